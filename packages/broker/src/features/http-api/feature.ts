@@ -5,8 +5,8 @@ import type { Route } from "../../http/route.js";
 import { missingFeature } from "../../util/missing-feature.js";
 import type { FeatureContext, RunningFeature } from "../feature.js";
 import type { JsonEncoding, RegistryShares } from "../registry/shared.js";
-import { EventStreams } from "./reading/event-streams.js";
 import { SharedReads } from "./reading/shared-reads.js";
+import { EventStreams } from "./responses/event-streams.js";
 import { httpApiRoutes } from "./routes.js";
 
 const TRIM_INTERVAL_MS = 10_000;

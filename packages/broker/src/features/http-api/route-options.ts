@@ -3,7 +3,7 @@
 import { MAX_MESSAGE_BYTES_DEFAULT, MillraceError } from "@millrace/protocol";
 import type { RouteRequest } from "../../http/route.js";
 import { type Authorization, topicResource } from "../../requests/authorization.js";
-import { apiErrorResponse } from "./errors.js";
+import { apiErrorResponse } from "./responses/errors.js";
 import type { HttpApiBroker } from "./services.js";
 
 export const TOPIC_PATH = "/v1/topics/:topic";

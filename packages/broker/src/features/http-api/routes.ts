@@ -2,13 +2,13 @@
 
 import { json } from "../../http/responses.js";
 import { operationRoute, type Route } from "../../http/route.js";
-import { sendResponse } from "./errors.js";
 import { keyRoutes, type RouteParts } from "./keys/key-routes.js";
 import { linkRoute, loginByLink } from "./links.js";
 import { openApi } from "./openapi.js";
-import { page } from "./reading/pages.js";
 import { decodeRead, type ReadRequest } from "./reading/read-request.js";
 import { TopicReader } from "./reading/topic-reader.js";
+import { sendResponse } from "./responses/errors.js";
+import { page } from "./responses/pages.js";
 import { admitted, common, maxBodyBytes, onTopic, TOPIC_PATH } from "./route-options.js";
 import { RecordSender } from "./sending/record-sender.js";
 import { decodeSend, type SendRequest } from "./sending/send-request.js";

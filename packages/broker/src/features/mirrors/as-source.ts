@@ -26,7 +26,7 @@ import {
   schemaScope,
   topicsOf,
 } from "./topics.js";
-import type { MirrorServices } from "./worker.js";
+import type { MirrorServices } from "./workers/worker.js";
 
 type Description = ResponseOf<"describeMirrorSource">;
 

@@ -7,7 +7,6 @@ import type { Partition } from "../../partitions/partition.js";
 import { hasSlept } from "../../util/has-slept.js";
 import { Copier } from "./copy/copier.js";
 import { Exporter } from "./copy/exporter.js";
-import { unknownLag } from "./copy/lag.js";
 import { SwitchDuties } from "./copy/switch-duties.js";
 import { CutFollower } from "./cuts/cut-follower.js";
 import { CutKeeper } from "./cuts/cut-keeper.js";
@@ -21,7 +20,8 @@ import { KafkaCluster } from "./sources/kafka-cluster.js";
 import { openSource } from "./sources/open-source.js";
 import { missingKey } from "./sources/settings.js";
 import { matchingTopics, schemaScope, topicsOf } from "./topics.js";
-import type { MirrorServices, Worker, WorkerContext } from "./worker.js";
+import { unknownLag } from "./workers/lag.js";
+import type { MirrorServices, Worker, WorkerContext } from "./workers/worker.js";
 
 const STEP_INTERVAL_MS = 200;
 

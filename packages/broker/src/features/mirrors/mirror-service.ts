@@ -5,18 +5,18 @@ import type { RequestOf, ResponseOf } from "@millrace/protocol";
 import type { MetricsText } from "../../monitoring/metrics-text.js";
 import type { Access } from "../../security/access.js";
 import type { Keyring } from "../../security/keyring.js";
-import { alterMirror } from "./alter-mirror.js";
 import { blockSource, describeSource } from "./as-source.js";
-import { CutStore } from "./cuts/cut-store.js";
 import { SourceCuts } from "./cuts/source-cuts.js";
-import { addMirrorMetrics, describeMirror } from "./describe-mirrors.js";
 import { fixedSettings, MirrorRunner } from "./mirror-runner.js";
 import { OwnCluster } from "./own-cluster.js";
 import { isInactive } from "./phases.js";
+import { alterMirror } from "./requests/alter-mirror.js";
+import { addMirrorMetrics, describeMirror } from "./requests/describe-mirrors.js";
 import { Resealer } from "./resealer.js";
 import { MirrorSecrets } from "./secrets.js";
 import type { MirrorBroker } from "./services.js";
-import type { MirrorServices } from "./worker.js";
+import { CutStore } from "./stored-cuts/cut-store.js";
+import type { MirrorServices } from "./workers/worker.js";
 
 export class MirrorService {
   readonly sourceCuts: SourceCuts;

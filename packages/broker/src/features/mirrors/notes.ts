@@ -2,9 +2,9 @@
 
 import type { Mirror } from "@millrace/controller/internal";
 import { remoteStorageUrl } from "../../config/remote-storage-url.js";
-import { isTieredSource } from "./plan/topic-settings.js";
 import type { MirrorBroker } from "./services.js";
 import type { SourceView } from "./sources/source.js";
+import { isTieredSource } from "./sources/topic-settings.js";
 import { topicsOf } from "./topics.js";
 
 const NOTES_MAX = 20;

@@ -6,8 +6,8 @@ import type { NativeOperation } from "../../handlers/base/handler.js";
 import { onCluster } from "../../requests/authorization.js";
 import { HiddenNames } from "../../security/hidden-names.js";
 import type { MirrorService } from "./mirror-service.js";
+import { shownMirror } from "./requests/shown-mirrors.js";
 import type { MirrorBroker } from "./services.js";
-import { shownMirror } from "./shown-mirrors.js";
 
 type Services = Pick<MirrorBroker, "controller" | "freshMetadata"> & {
   /** Loads the code of mirrors at the first call. */

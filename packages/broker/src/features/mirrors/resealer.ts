@@ -4,7 +4,7 @@
 import { AbortSource } from "@millrace/client-core";
 import { mirrorsOf } from "@millrace/controller/internal";
 import { Mutex, retry, stallReport } from "@millrace/runtime/internal";
-import type { MirrorServices } from "./worker.js";
+import type { MirrorServices } from "./workers/worker.js";
 
 export class Resealer {
   readonly #services: MirrorServices;

@@ -8,8 +8,8 @@ import { type Encoding, encodings } from "../lines/encode-line.js";
 import { choiceIn, invalid, numberIn, refuseUnknown } from "../parameters.js";
 import { LIMIT_MAX, liveModes } from "../reading/read-request.js";
 import { topicOf } from "../route-options.js";
+import { allowedVersions, versionOfTag, versionsIn } from "../sending/preconditions.js";
 import { decodeContent, type SendRequest } from "../sending/send-request.js";
-import { allowedVersions, versionOfTag, versionsIn } from "./preconditions.js";
 
 export interface KeyRead {
   readonly topic: string;

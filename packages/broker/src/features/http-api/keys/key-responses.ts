@@ -4,13 +4,13 @@ import { MillraceError } from "@millrace/protocol";
 import type { HttpResponse } from "@millrace/runtime";
 import { text } from "../../../http/responses.js";
 import { inChunks } from "../reading/chunks.js";
-import { KEEP_ALIVE_INTERVAL_MS, outdatedEvents } from "../reading/event-streams.js";
-import { FAILOVER_MS, LONG_POLL_MS } from "../reading/pages.js";
 import { LIMIT_MAX } from "../reading/read-request.js";
 import { WAIT_MS } from "../reading/shared-reads.js";
+import { KEEP_ALIVE_INTERVAL_MS, outdatedEvents } from "../responses/event-streams.js";
+import { FAILOVER_MS, LONG_POLL_MS } from "../responses/pages.js";
+import { matches } from "../sending/preconditions.js";
 import type { KeyReader, KeyStep, ReaderParts } from "./key-reader.js";
 import type { KeyRead } from "./key-requests.js";
-import { matches } from "./preconditions.js";
 
 const NOT_MODIFIED = 304;
 /** A larger page is encoded while its client reads it. */

@@ -7,9 +7,9 @@ import { recordIdProblem } from "@millrace/protocol/internal";
 import { createTextDecoder } from "@millrace/runtime";
 import { isGzip } from "../../../http/request-bodies.js";
 import type { RouteRequest } from "../../../http/route.js";
-import { refuseVersions } from "../keys/preconditions.js";
 import { type DecodedLine, decodeLine, type JsonParts } from "../lines/decode-line.js";
 import { choiceIn, invalid, numberIn, refuseUnknown } from "../parameters.js";
+import { refuseVersions } from "./preconditions.js";
 
 export interface SentRecord extends DecodedLine {
   /** The number of its line in NDJSON. */

@@ -12,7 +12,7 @@ import { isCopying } from "../phases.js";
 import { causeOf, Problems, startOver } from "../problems.js";
 import type { SchemaFollower } from "../schemas/schema-follower.js";
 import type { FetchedPartition, Source } from "../sources/source.js";
-import type { Worker, WorkerContext } from "../worker.js";
+import type { Worker, WorkerContext } from "../workers/worker.js";
 import { PartitionCopy, type SentFetch } from "./partition-copy.js";
 import { Throttle } from "./throttle.js";
 

@@ -14,8 +14,8 @@ import { fault, Problems } from "../problems.js";
 import type { KafkaCluster, KafkaTopic } from "../sources/kafka-cluster.js";
 import { TRANSFER_TIMEOUT_MS } from "../sources/source.js";
 import { checkNoLoop, matchingTopics, partitionName } from "../topics.js";
-import type { Worker, WorkerContext } from "../worker.js";
-import { LagMeter } from "./lag.js";
+import { LagMeter } from "../workers/lag.js";
+import type { Worker, WorkerContext } from "../workers/worker.js";
 import { type Repacked, repack } from "./repack.js";
 import { Throttle } from "./throttle.js";
 

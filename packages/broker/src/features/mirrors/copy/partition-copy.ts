@@ -26,8 +26,8 @@ import type {
   WantedPartition,
 } from "../sources/source.js";
 import { partitionName } from "../topics.js";
+import { LagMeter } from "../workers/lag.js";
 import { endTransactions } from "./end-transactions.js";
-import { LagMeter } from "./lag.js";
 import { isPurged } from "./purged-topics.js";
 
 /** A source may need this long for the download of tiered records. */

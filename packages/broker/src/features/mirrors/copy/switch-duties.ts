@@ -9,7 +9,7 @@ import { type Partition, STORED } from "../../../partitions/partition.js";
 import { within } from "../../../util/within.js";
 import { Problems } from "../problems.js";
 import { partitionName, topicsOf } from "../topics.js";
-import type { Worker, WorkerContext } from "../worker.js";
+import type { Worker, WorkerContext } from "../workers/worker.js";
 import { assertSaved } from "./end-rules.js";
 import { endTransactions } from "./end-transactions.js";
 import { LostRecords } from "./lost-records.js";

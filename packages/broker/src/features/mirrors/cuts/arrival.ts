@@ -1,9 +1,9 @@
 // Decides whether the copies have all records of a source's cut, and translates it to their ids.
 
 import type { StoredCut, StoredTopic } from "../../../cuts/stored-cut.js";
-import type { Pass } from "../plan/pass.js";
+import type { CutState, CutTopic } from "../sources/remote-cut.js";
 import type { OwnTopic } from "../topics.js";
-import type { CutState, CutTopic } from "./remote-cut.js";
+import type { Pass } from "../workers/pass.js";
 
 /** A copy with its partitions at the cut. */
 interface ArrivedTopic extends OwnTopic {

@@ -6,8 +6,8 @@ import type { StoredCut, StoredTopic } from "../../../cuts/stored-cut.js";
 import type { OwnSchedule, WaitingCopy } from "../../scheduling/shared.js";
 import { addSchemaIds, type SchemaId } from "../schemas/record-ids.js";
 import type { SchemaFollower } from "../schemas/schema-follower.js";
+import type { CutState, RemoteCut } from "../sources/remote-cut.js";
 import { type Arrival, copyIdsOf } from "./arrival.js";
-import type { CutState, RemoteCut } from "./remote-cut.js";
 
 export interface DelayedCopy {
   readonly remote: RemoteCut;

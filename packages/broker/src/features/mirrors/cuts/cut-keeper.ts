@@ -6,7 +6,7 @@ import type { RewindPoint } from "../../../partitions/log-life/log-holds.js";
 import type { Partition } from "../../../partitions/partition.js";
 import { Problems } from "../problems.js";
 import { topicsOf } from "../topics.js";
-import type { Worker, WorkerContext } from "../worker.js";
+import type { Worker, WorkerContext } from "../workers/worker.js";
 
 export const KEEPER_INTERVAL_MS = 1_000;
 /** Holds everything: the cut is not known yet, or the partition is younger. */

@@ -12,8 +12,8 @@ import type { Partition } from "../../../partitions/partition.js";
 import type { Access } from "../../../security/access.js";
 import { pageBytesOf, shortenBacklogs } from "../../queues/shared.js";
 import type { MirrorBroker } from "../services.js";
+import { CUT_BYTES_MAX } from "../stored-cuts/cut-machine.js";
 import { matchingTopics } from "../topics.js";
-import { CUT_BYTES_MAX } from "./cut-machine.js";
 
 type Reading = ResponseOf<"readMirrorCut">;
 type GroupsPart = Pick<Reading, "committing" | "pending" | "positions">;

@@ -5,7 +5,7 @@ import { isCompacted } from "@millrace/storage";
 import { startOver } from "../problems.js";
 import type { SourceView } from "../sources/source.js";
 import type { OwnTopic } from "../topics.js";
-import type { Pass } from "./pass.js";
+import type { Pass } from "../workers/pass.js";
 
 /** The time is stored at most this often. */
 const INTERVAL_MS_MIN = 900_000;

@@ -17,8 +17,8 @@ import {
   truncateProgress,
 } from "../../queues/shared.js";
 import type { Source, SourceGroup, SourceView } from "../sources/source.js";
+import type { Pass } from "../workers/pass.js";
 import { explained, type Settings, SettingsFollower } from "./follow-settings.js";
-import type { Pass } from "./pass.js";
 
 /** Unchanged offsets are committed again after this time, because they would expire here. */
 const REFRESH_MS = 86_400_000;

@@ -13,7 +13,7 @@ import {
 import type { MirrorBroker } from "../services.js";
 import type { SourceTopic } from "../sources/source.js";
 import type { OwnTopic } from "../topics.js";
-import type { Pass } from "./pass.js";
+import type { Pass } from "../workers/pass.js";
 
 /** The source's history grows when the source is itself a mirror, and is promoted. */
 export async function followHistory(

@@ -6,7 +6,7 @@ import { reasonOf } from "@millrace/protocol";
 import { pasteable } from "@millrace/protocol/internal";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import { fault, isRefusal } from "../problems.js";
-import type { Pass } from "./pass.js";
+import type { Pass } from "../workers/pass.js";
 
 export type Settings = Readonly<Record<string, string>>;
 

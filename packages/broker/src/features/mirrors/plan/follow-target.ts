@@ -5,9 +5,9 @@ import { demandSuccess } from "../../cluster-requests.js";
 import type { MirrorBroker } from "../services.js";
 import type { KafkaCluster } from "../sources/kafka-cluster.js";
 import { REQUEST_TIMEOUT_MS } from "../sources/source.js";
+import { keepingAll } from "../sources/topic-settings.js";
 import { copiedConfig, matchingTopics } from "../topics.js";
-import type { Pass } from "./pass.js";
-import { keepingAll } from "./topic-settings.js";
+import type { Pass } from "../workers/pass.js";
 
 /** Room for the header with the offset. */
 const HEADROOM_BYTES = 1024;

@@ -7,11 +7,11 @@ import { checkSourceTopic } from "../copy/partition-copy.js";
 import { fault, isRefusal } from "../problems.js";
 import type { MirrorBroker } from "../services.js";
 import type { SourcePartition, SourceTopic, SourceView } from "../sources/source.js";
+import { configChanges } from "../sources/topic-settings.js";
 import type { OwnTopic } from "../topics.js";
+import type { Pass } from "../workers/pass.js";
 import { followHistory } from "./follow-history.js";
-import type { Pass } from "./pass.js";
 import { isUnusedId } from "./topic-id.js";
-import { configChanges } from "./topic-settings.js";
 
 /** Returns whether all topics follow. */
 export async function followTopics(pass: Pass, view: SourceView): Promise<boolean> {

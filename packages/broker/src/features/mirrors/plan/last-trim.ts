@@ -7,7 +7,7 @@ import { groupBy } from "@millrace/runtime/internal";
 import { demandSuccess } from "../../cluster-requests.js";
 import type { SourceView } from "../sources/source.js";
 import type { OwnTopic } from "../topics.js";
-import type { Pass } from "./pass.js";
+import type { Pass } from "../workers/pass.js";
 
 const TIMEOUT_MS = 4_000;
 

@@ -4,7 +4,7 @@
 import { emptySelection } from "../notes.js";
 import { isIncurable, type Problem } from "../problems.js";
 import type { SourceView } from "../sources/source.js";
-import type { Pass } from "./pass.js";
+import type { Pass } from "../workers/pass.js";
 import type { Drain } from "./promotion.js";
 
 /** A fault that an operator has just ended stays in the brokers' reports for a moment. */

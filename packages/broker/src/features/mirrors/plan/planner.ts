@@ -2,7 +2,6 @@
 // promotion or a reversal. It runs on the controller's node, and keeps its state in the metadata.
 
 import type { Mirror } from "@millrace/controller/internal";
-import { applyCut } from "../cuts/apply-cut.js";
 import type { CutFollower } from "../cuts/cut-follower.js";
 import { sourceNotes, storedNotes } from "../notes.js";
 import { isEnding } from "../phases.js";
@@ -10,12 +9,13 @@ import { Problems } from "../problems.js";
 import type { SchemaFollower } from "../schemas/schema-follower.js";
 import type { Source } from "../sources/source.js";
 import { isReversing } from "../topics.js";
-import type { Worker, WorkerContext } from "../worker.js";
+import { Pass } from "../workers/pass.js";
+import type { Worker, WorkerContext } from "../workers/worker.js";
+import { applyCut } from "./apply-cut.js";
 import { checkTombstones } from "./check-tombstones.js";
 import { GroupFollower } from "./follow-groups.js";
 import { followTopics } from "./follow-topics.js";
 import { canFinish, Obstacles } from "./obstacles.js";
-import { Pass } from "./pass.js";
 import { Drain, finishPromotion, hasArrived, stopCopying } from "./promotion.js";
 import { advanceReversal, releaseOrphans } from "./reversal.js";
 

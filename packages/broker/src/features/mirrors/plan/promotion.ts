@@ -4,15 +4,15 @@ import { SOURCE_NOT_BLOCKED } from "@millrace/controller/internal";
 import { isMillraceError } from "@millrace/protocol";
 import { removeMirror } from "../as-source.js";
 import { assertDrained } from "../copy/end-rules.js";
-import { forgetCut } from "../cuts/apply-cut.js";
 import { storedNotes } from "../notes.js";
 import { isKafka } from "../sources/settings.js";
 import type { Source, SourceView } from "../sources/source.js";
 import type { OwnTopic } from "../topics.js";
+import type { Pass } from "../workers/pass.js";
+import { forgetCut } from "./apply-cut.js";
 import { promotionKind } from "./follow-history.js";
 import { allPartitions } from "./follow-topics.js";
 import { trimToStarts, withSourceStarts } from "./last-trim.js";
-import type { Pass } from "./pass.js";
 
 /** A source that cannot be blocked counts as idle when its ends have not moved for this long. */
 const QUIET_MS = 2_000;

@@ -8,7 +8,7 @@ import { LostRecords } from "../copy/lost-records.js";
 import type { PartitionProgress } from "../own-cluster.js";
 import type { Source, SourceView } from "../sources/source.js";
 import { type OwnTopic, receivingTopic } from "../topics.js";
-import type { Pass } from "./pass.js";
+import type { Pass } from "../workers/pass.js";
 
 const NAME_LENGTH_MAX = 249;
 

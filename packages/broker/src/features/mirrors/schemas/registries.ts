@@ -7,7 +7,7 @@ import { RegistryError, SchemaImport } from "@millrace/schema-registry";
 import { contentOf, type Fields, type Version } from "@millrace/schema-registry/internal";
 import { demandFeature } from "../../../util/missing-feature.js";
 import type { SourceRegistry } from "../sources/source.js";
-import type { MirrorServices } from "../worker.js";
+import type { MirrorServices } from "../workers/worker.js";
 
 const PAGE_VERSIONS = 200;
 

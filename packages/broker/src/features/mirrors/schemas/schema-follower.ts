@@ -5,11 +5,11 @@ import { batchHeaders } from "@millrace/protocol";
 import { pasteable } from "@millrace/protocol/internal";
 import { Mutex } from "@millrace/runtime/internal";
 import type { Version } from "@millrace/schema-registry/internal";
-import type { Pass } from "../plan/pass.js";
 import { fault } from "../problems.js";
 import type { FetchedPartition, SourceRegistry, SourceView } from "../sources/source.js";
 import { topicsOf } from "../topics.js";
-import type { WorkerContext } from "../worker.js";
+import type { Pass } from "../workers/pass.js";
+import type { WorkerContext } from "../workers/worker.js";
 import { type SchemaId, schemaIdsOf } from "./record-ids.js";
 import {
   type Entry,

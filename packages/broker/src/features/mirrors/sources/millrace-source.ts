@@ -14,10 +14,10 @@ import { fetchRequest } from "../../../util/fetch-request.js";
 import { partitionKey } from "../../../util/partition-map.js";
 import { demandSuccess } from "../../cluster-requests.js";
 import type { ScheduleEnd } from "../../scheduling/shared.js";
-import { RemoteCut } from "../cuts/remote-cut.js";
 import { fault } from "../problems.js";
 import type { MirrorBroker } from "../services.js";
 import { LoginBackoff } from "./login-backoff.js";
+import { RemoteCut } from "./remote-cut.js";
 import { checkClusterId, networkFor, type RemoteSettings } from "./settings.js";
 import {
   CLIENT_ID,

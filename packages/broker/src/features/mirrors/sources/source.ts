@@ -5,7 +5,7 @@ import type { NodeId, ResponseOf } from "@millrace/protocol";
 import type { GroupOffset } from "../../cluster-requests.js";
 import type { QueueDefaults } from "../../queues/shared.js";
 import type { ScheduleEnd } from "../../scheduling/shared.js";
-import type { RemoteCut } from "../cuts/remote-cut.js";
+import type { RemoteCut } from "./remote-cut.js";
 
 type DescribedTopic = ResponseOf<"describeMirrorSource">["topics"][number];
 

@@ -8,15 +8,15 @@ import {
   type RequestOf,
   type ResponseOf,
 } from "@millrace/protocol";
-import { rewindableCut } from "../../cuts/stored-cut.js";
-import { removeMirror } from "./as-source.js";
+import { rewindableCut } from "../../../cuts/stored-cut.js";
+import { removeMirror } from "../as-source.js";
+import { emptySelection } from "../notes.js";
+import { isInactive, stateAfter } from "../phases.js";
+import { isKafka } from "../sources/settings.js";
+import { isReversing, topicsOf, withSchemaScope } from "../topics.js";
+import type { MirrorServices } from "../workers/worker.js";
 import { createMirror, describeRemote, refusal } from "./begin-mirror.js";
-import { emptySelection } from "./notes.js";
-import { isInactive, stateAfter } from "./phases.js";
 import { reverseMirror } from "./reverse-mirror.js";
-import { isKafka } from "./sources/settings.js";
-import { isReversing, topicsOf, withSchemaScope } from "./topics.js";
-import type { MirrorServices } from "./worker.js";
 
 type Request = RequestOf<"alterMirror">;
 type State = Mirror["state"];

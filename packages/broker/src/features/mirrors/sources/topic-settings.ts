@@ -6,8 +6,8 @@ import { allBrokersSupport, DEDUPLICATION_KEY, KEY_INDEX_KEY } from "@millrace/c
 import { canonicalTopicConfigValue } from "@millrace/storage/internal";
 import { remoteStorageUrl } from "../../../config/remote-storage-url.js";
 import type { MirrorBroker } from "../services.js";
-import type { SourceTopic } from "../sources/source.js";
 import { copiedConfig, TIERING_KEY, tieringKeys } from "../topics.js";
+import type { SourceTopic } from "./source.js";
 
 /**
  * The settings that keep every record. A copy always sets these keys itself, so that no default of

@@ -5,12 +5,12 @@ import type { MetadataImage, TopicImage } from "@millrace/controller";
 import type { AlterMirrorRequest, Mirror, MirroredTopic } from "@millrace/controller/internal";
 import { partitionKey } from "../../../util/partition-map.js";
 import type { Switch } from "../../feature-state.js";
-import type { CutStore } from "../cuts/cut-store.js";
 import type { OwnCluster, PartitionProgress } from "../own-cluster.js";
 import type { Problem, Problems } from "../problems.js";
 import type { MirrorBroker } from "../services.js";
+import type { CutStore } from "../stored-cuts/cut-store.js";
 import { type OwnTopic, topicsOf } from "../topics.js";
-import type { MirrorServices } from "../worker.js";
+import type { MirrorServices } from "./worker.js";
 
 export class Pass implements Switch {
   readonly broker: MirrorBroker;

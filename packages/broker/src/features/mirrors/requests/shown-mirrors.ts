@@ -1,7 +1,7 @@
 // A mirror as a caller sees it who may describe the cluster, but perhaps not all of its topics.
 
 import type { ResponseOf } from "@millrace/protocol";
-import { type HiddenNames, placeholder } from "../../security/hidden-names.js";
+import { type HiddenNames, placeholder } from "../../../security/hidden-names.js";
 
 type Description = ResponseOf<"describeMirrors">["mirrors"][number];
 

@@ -4,10 +4,10 @@
 import { assertInvariant } from "@millrace/runtime/internal";
 import { type StoredCut, topicsAtCut } from "../../../cuts/stored-cut.js";
 import { stepsOf } from "../../states.js";
-import type { Pass } from "../plan/pass.js";
-import { advanceReversal } from "../plan/reversal.js";
 import type { Source } from "../sources/source.js";
 import { isReversing } from "../topics.js";
+import type { Pass } from "../workers/pass.js";
+import { advanceReversal } from "./reversal.js";
 
 const NO_CUT =
   "the mirror had not copied the source's delayed records and schedules yet, so any that wait there are missing here";

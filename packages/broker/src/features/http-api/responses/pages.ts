@@ -2,10 +2,10 @@
 
 import type { Clock, HttpResponse } from "@millrace/runtime";
 import { text } from "../../../http/responses.js";
-import { inChunks } from "./chunks.js";
-import type { ReadRequest } from "./read-request.js";
-import type { EncodedRecord } from "./shared-reads.js";
-import { type Step, type TopicReader, take } from "./topic-reader.js";
+import { inChunks } from "../reading/chunks.js";
+import type { ReadRequest } from "../reading/read-request.js";
+import type { EncodedRecord } from "../reading/shared-reads.js";
+import { type Step, type TopicReader, take } from "../reading/topic-reader.js";
 
 /** Proxies commonly cut a connection that is silent for 30 seconds. */
 export const LONG_POLL_MS = 25_000;

@@ -3,9 +3,9 @@
 import type { ErrorName, MillraceError } from "@millrace/protocol";
 import { provesNotAppended } from "@millrace/protocol/internal";
 import type { HttpResponse } from "@millrace/runtime";
-import { errorResponse, json, problemOf } from "../../http/responses.js";
-import { StaleCursorError } from "./reading/topic-reader.js";
-import type { Sent } from "./sending/record-sender.js";
+import { errorResponse, json, problemOf } from "../../../http/responses.js";
+import { StaleCursorError } from "../reading/topic-reader.js";
+import type { Sent } from "../sending/record-sender.js";
 
 const statuses: Partial<Record<ErrorName, number>> = {
   POLICY_VIOLATION: 403,

@@ -10,16 +10,16 @@ import {
   type ResponseOf,
   reasonOf,
 } from "@millrace/protocol";
-import { copyWarnings, sourceNotes, storedNotes } from "./notes.js";
-import { checkNewTopic } from "./plan/follow-topics.js";
-import { causeOf } from "./problems.js";
-import type { MirrorBroker } from "./services.js";
-import { KafkaCluster } from "./sources/kafka-cluster.js";
-import { openSource } from "./sources/open-source.js";
-import { checkRemote, invalid, isKafka } from "./sources/settings.js";
-import type { SourceView } from "./sources/source.js";
-import { blankMirror, checkNoLoop, isPattern, matchingTopics, withSchemaScope } from "./topics.js";
-import type { MirrorServices } from "./worker.js";
+import { copyWarnings, sourceNotes, storedNotes } from "../notes.js";
+import { checkNewTopic } from "../plan/follow-topics.js";
+import { causeOf } from "../problems.js";
+import type { MirrorBroker } from "../services.js";
+import { KafkaCluster } from "../sources/kafka-cluster.js";
+import { openSource } from "../sources/open-source.js";
+import { checkRemote, invalid, isKafka } from "../sources/settings.js";
+import type { SourceView } from "../sources/source.js";
+import { blankMirror, checkNoLoop, isPattern, matchingTopics, withSchemaScope } from "../topics.js";
+import type { MirrorServices } from "../workers/worker.js";
 
 type Request = RequestOf<"alterMirror">;
 

@@ -11,15 +11,15 @@ import {
   mirrorsOf,
 } from "@millrace/controller/internal";
 import type { RequestOf, ResponseOf } from "@millrace/protocol";
+import { entryOf, isInactive, isOriginal } from "../phases.js";
+import { replacedHistory, reversedHistory } from "../plan/follow-history.js";
+import { allPartitions } from "../plan/follow-topics.js";
+import type { MirrorBroker } from "../services.js";
+import { invalid, isKafka } from "../sources/settings.js";
+import type { SourceTopic, SourceView } from "../sources/source.js";
+import { matchingTopics, withSchemaScope } from "../topics.js";
+import type { MirrorServices } from "../workers/worker.js";
 import { describeRemote, isRepeated, refusal, requested } from "./begin-mirror.js";
-import { entryOf, isInactive, isOriginal } from "./phases.js";
-import { replacedHistory, reversedHistory } from "./plan/follow-history.js";
-import { allPartitions } from "./plan/follow-topics.js";
-import type { MirrorBroker } from "./services.js";
-import { invalid, isKafka } from "./sources/settings.js";
-import type { SourceTopic, SourceView } from "./sources/source.js";
-import { matchingTopics, withSchemaScope } from "./topics.js";
-import type { MirrorServices } from "./worker.js";
 
 type Promotion = NonNullable<SourceTopic["promotion"]>;
 

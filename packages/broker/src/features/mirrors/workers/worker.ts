@@ -2,13 +2,13 @@
 
 import type { Mirror } from "@millrace/controller/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
-import type { Partition } from "../../partitions/partition.js";
-import type { Lag } from "./copy/lag.js";
-import type { CutStore } from "./cuts/cut-store.js";
-import type { OwnCluster } from "./own-cluster.js";
-import type { Problems } from "./problems.js";
-import type { MirrorSecrets } from "./secrets.js";
-import type { MirrorBroker } from "./services.js";
+import type { Partition } from "../../../partitions/partition.js";
+import type { OwnCluster } from "../own-cluster.js";
+import type { Problems } from "../problems.js";
+import type { MirrorSecrets } from "../secrets.js";
+import type { MirrorBroker } from "../services.js";
+import type { CutStore } from "../stored-cuts/cut-store.js";
+import type { Lag } from "./lag.js";
 
 export interface MirrorServices {
   readonly broker: MirrorBroker;

@@ -4,13 +4,13 @@ import type { MetadataImage } from "@millrace/controller";
 import { blankEntry, type Mirror } from "@millrace/controller/internal";
 import type { ResponseOf } from "@millrace/protocol";
 import { groupBy } from "@millrace/runtime/internal";
-import { rewindableCut, type StoredCut } from "../../cuts/stored-cut.js";
-import type { MetricsText } from "../../monitoring/metrics-text.js";
-import { emptySelection } from "./notes.js";
-import type { MirrorProgress, PartitionProgress } from "./own-cluster.js";
-import { isEnding } from "./phases.js";
-import { causes, type Problem } from "./problems.js";
-import { isReversing, matchingTopics, schemaScope, topicsOf } from "./topics.js";
+import { rewindableCut, type StoredCut } from "../../../cuts/stored-cut.js";
+import type { MetricsText } from "../../../monitoring/metrics-text.js";
+import { emptySelection } from "../notes.js";
+import type { MirrorProgress, PartitionProgress } from "../own-cluster.js";
+import { isEnding } from "../phases.js";
+import { causes, type Problem } from "../problems.js";
+import { isReversing, matchingTopics, schemaScope, topicsOf } from "../topics.js";
 
 type Description = ResponseOf<"describeMirrors">["mirrors"][number];
 

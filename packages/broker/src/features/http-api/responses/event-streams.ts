@@ -3,10 +3,10 @@
 import { isMillraceError } from "@millrace/protocol";
 import type { Clock, HttpResponse } from "@millrace/runtime";
 import { eventStream, problemOf } from "../../../http/responses.js";
-import { cursorOf } from "../errors.js";
-import { inChunks } from "./chunks.js";
-import { type SharedReads, WAIT_MS } from "./shared-reads.js";
-import { type Step, type TopicReader, take } from "./topic-reader.js";
+import { inChunks } from "../reading/chunks.js";
+import { type SharedReads, WAIT_MS } from "../reading/shared-reads.js";
+import { type Step, type TopicReader, take } from "../reading/topic-reader.js";
+import { cursorOf } from "./errors.js";
 
 /** A silent stream gets a comment within 15 seconds, so that proxies keep it open. */
 export const KEEP_ALIVE_INTERVAL_MS: number = 15_000 - WAIT_MS;

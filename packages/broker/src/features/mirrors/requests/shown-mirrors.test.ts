@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { HiddenNames } from "../../security/hidden-names.js";
+import { HiddenNames } from "../../../security/hidden-names.js";
 import { shownMirror } from "./shown-mirrors.js";
 
 it("keeps a hidden topic's lag and problems, without the names of topics and groups", () => {
