@@ -34,9 +34,12 @@ export function folderProblem(layout, from, to) {
       ? undefined
       : folderProblem({ ...layout, within: undefined }, inFrom, inTo);
   }
-  const folderOf = (path) => (path.includes("/") ? path.split("/")[0] : undefined);
+  const folderOf = (path) =>
+    path.includes("/")
+      ? path.split("/")[0]
+      : layout?.order.find((name) => name === path.replace(/\.js$/, ".ts"));
   const [source, target] = [folderOf(from), folderOf(to)];
-  const isOpen = layout?.open.includes(from.replace(/\.ts$/, "")) === true;
+  const isOpen = layout?.open?.includes(from.replace(/\.ts$/, "")) === true;
   const hidden = layout?.hiddenFromOpen === "all" ? layout.order : layout?.hiddenFromOpen;
   if (isOpen && hidden?.includes(target)) {
     return `${to}: every folder may import ${from}, so it must not import from ${target}/`;
@@ -56,12 +59,14 @@ export function folderProblem(layout, from, to) {
   }
   if (target === undefined) {
     const name = to.replace(/\.js$/, "");
-    return layout.open.includes(name) || layout.openTo?.[name]?.includes(source)
+    const { open = [], openTo, order } = layout;
+    const allowed = [...open, ...order.slice(place + 1).filter((part) => part.endsWith(".ts"))];
+    return open.includes(name) || openTo?.[name]?.includes(source)
       ? undefined
-      : `${to}: of the files at the top, folders import only ${layout.open.join(", ")}`;
+      : `${to}: of the files at the top, ${source} imports only ${allowed.join(", ") || "none"}`;
   }
   if (layout.order.indexOf(target) < place) {
-    return `${to}: ${source}/ stands below ${target}/; imports only point to folders further down`;
+    return `${to}: ${source} stands below ${target}; imports only point further down`;
   }
   const entry = `${target}/${layout.through}`;
   return layout.through === undefined || source === target || to === `${entry}.js`
@@ -96,4 +101,26 @@ export function importCycles(imports) {
     visit(file);
   }
   return cycles;
+}
+
+/**
+ * Returns the cycles among the folders and files that share a parent, at every depth below `root`.
+ * @param {ReadonlyMap<string, readonly string[]>} imports the files that each file imports
+ * @param {string} root
+ * @returns {string[][]}
+ */
+export function folderCycles(imports, root) {
+  /** @type {Map<string, string[]>} */
+  const siblings = new Map();
+  for (const [file, targets] of imports) {
+    const from = file.split("/");
+    for (const to of targets.map((target) => target.split("/"))) {
+      const depth = from.findIndex((name, index) => name !== to[index]) + 1;
+      const [source = "", target = ""] = [from, to].map((path) => path.slice(0, depth).join("/"));
+      if (source.startsWith(`${root}/`)) {
+        siblings.set(source, [...(siblings.get(source) ?? []), target]);
+      }
+    }
+  }
+  return importCycles(siblings);
 }

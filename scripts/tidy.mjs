@@ -7,7 +7,13 @@ import { dirname, join, posix, relative, resolve, sep } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { drawArchitecture, picture } from "./draw-architecture.js";
 import { slugOf } from "./heading-slug.js";
-import { folderProblem, importCycles, importsOf, stripComments } from "./import-rules.js";
+import {
+  folderCycles,
+  folderProblem,
+  importCycles,
+  importsOf,
+  stripComments,
+} from "./import-rules.js";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
@@ -174,8 +180,12 @@ function checkEveryFile() {
     );
     imports.set(name.replace(/\.tsx?$/, ""), stems);
   }
-  const cycles = importCycles(imports).map((cycle) => `import cycle: ${cycle.join(" -> ")}`);
-  return [...problems, ...cycles];
+  const sources = new Map([...imports].filter(([name]) => !name.endsWith(".test")));
+  const cycles = [
+    ...importCycles(imports),
+    ...folderCycles(sources, "packages/broker/src/features"),
+  ];
+  return [...problems, ...cycles.map((cycle) => `import cycle: ${cycle.join(" -> ")}`)];
 }
 
 /** @param {string} path a Markdown file's @returns {string[]} */

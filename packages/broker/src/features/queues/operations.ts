@@ -47,7 +47,7 @@ export {
   recallChange,
   sweepJobs,
 } from "./requests/jobs/operations.js";
-export { createQueue } from "./requests/settings/create-queue.js";
+export { claimQueueTopic, createQueue } from "./requests/settings/create-queue.js";
 export { limitQueue, listLimitedKeys } from "./requests/settings/limit-operations.js";
 export {
   alterQueueSettings,
@@ -55,7 +55,6 @@ export {
   queuePermits,
 } from "./requests/settings/operations.js";
 export { addUniqueJobs } from "./requests/unique/operations.js";
-export { claimQueueTopic } from "./settings/queue-object.js";
 
 export const queueHeartbeat: ConnectionOperation<"queueHeartbeat", QueueBroker> = {
   authorize: memberAuthorization,

@@ -2,7 +2,6 @@
 
 import type { Needs } from "../../broker-services.js";
 import type { Queues } from "./delivery/queues.js";
-import type { RecentChanges } from "./requests/jobs/recent-changes.js";
 import type { RateLimits } from "./settings/rate-limits.js";
 import type { FigureReads } from "./storage/figure-reads.js";
 
@@ -25,7 +24,6 @@ export type QueueBroker = Needs<
   readonly queues: Queues;
   /** The rate limits of the share groups that this node coordinates. */
   readonly rateLimits: RateLimits;
-  readonly recentChanges: RecentChanges;
   /** The reads behind `describeQueue`. Counts have their own, since a count may be left out. */
   readonly figureReads: { readonly counts: FigureReads; readonly timestamps: FigureReads };
 };

@@ -9,12 +9,9 @@ import {
   queueObjects,
 } from "@millrace/controller/internal";
 import { matchesTopicPattern } from "@millrace/groups/internal";
-import { isMillraceError, MillraceError, type TopicId } from "@millrace/protocol";
-import { resultsTopicOf } from "@millrace/protocol/internal";
+import { isMillraceError, type TopicId } from "@millrace/protocol";
 import type { Needs } from "../../../broker-services.js";
-import type { NativeOperation } from "../../../handlers/base/handler.js";
 import { within } from "../../../util/within.js";
-import type { QueueBroker } from "../services.js";
 
 const CONTROLLER_TIMEOUT_MS = 1_000;
 
@@ -37,7 +34,7 @@ export async function recordQueue(
 
 /** Runs on the group's coordinator. A queue of an earlier release keeps the topics in which it has started. */
 export async function recordSubscriptions(
-  broker: QueueBroker,
+  broker: Needs<"controller" | "groups" | "runtime">,
   groupId: string,
   wanted: readonly string[],
 ): Promise<void> {
@@ -83,7 +80,7 @@ export const createdTopicsOf = (image: MetadataImage, groupId: string): string[]
 
 /** Ends the subscriptions of the deleted groups that this node would coordinate. */
 export async function forgetDeletedQueues(
-  broker: QueueBroker,
+  broker: Needs<"controller" | "groups" | "runtime">,
   existing: ReadonlySet<string>,
 ): Promise<void> {
   for (const groupId of queueObjects
@@ -98,30 +95,3 @@ export async function forgetDeletedQueues(
     }
   }
 }
-
-export const claimQueueTopic: NativeOperation<"claimQueueTopic", QueueBroker> = {
-  authorize: { topic: "create", whole: ({ topicId }) => [{ topicId }] },
-  audit: "none",
-  quota: "time",
-  async handle(broker, { queue, topicId }, { access }) {
-    await broker.freshMetadata.whenCurrent();
-    const { image } = broker.controller;
-    const name = image.topicsById.get(topicId)?.name;
-    if (name === undefined) {
-      throw new MillraceError("UNKNOWN_TOPIC_ID");
-    }
-    // This node may not have known the topic when the request was authorized.
-    access.demand([{ type: "topic", name }]);
-    if (![queue, resultsTopicOf(queue), `${queue}-dead`].includes(name)) {
-      throw new MillraceError(
-        "INVALID_REQUEST",
-        `queue ${queue} has no topic with the name ${name}`,
-      );
-    }
-    // An ordinary group's dead letters can have such a name too.
-    if (name === queue || queueObjects.has(image, queue)) {
-      await recordQueue(broker, { groupId: queue, createdTopicIds: [topicId] });
-    }
-    return { body: {} };
-  },
-};

@@ -35,6 +35,13 @@ export const kafkaDefaults: QueueDefaults = {
   startOnlyFor: null,
 };
 
+/** The defaults of a worker of the SDK: no job is skipped, and only committed ones run. */
+export const workerDefaults: QueueDefaults = {
+  startTimestamp: EARLIEST_TIMESTAMP,
+  isolationLevel: COMMITTED,
+  startOnlyFor: null,
+};
+
 export class QueueSettings {
   readonly #groupId: string;
   readonly #config: BrokerConfig;

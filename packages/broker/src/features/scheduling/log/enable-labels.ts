@@ -5,15 +5,13 @@ import {
   schedulesMark,
 } from "@millrace/controller/internal";
 import { MillraceError } from "@millrace/protocol";
-import type { SchedulerServices } from "../delivery/lane.js";
+import type { Needs } from "../../../broker-services.js";
 
 /**
  * Raises `metadata.version` before the first envelope with a label.
  * @throws MillraceError `POLICY_VIOLATION` while a broker runs an older release
  */
-export async function enableLabels({
-  controller,
-}: Pick<SchedulerServices, "controller">): Promise<void> {
+export async function enableLabels({ controller }: Needs<"controller">): Promise<void> {
   if (!hasMark(controller.image, schedulesMark)) {
     await controller.submit("enableSchedules", {});
   }
@@ -23,9 +21,7 @@ export async function enableLabels({
  * Raises `metadata.version` before the first record with `replace`.
  * @throws MillraceError `POLICY_VIOLATION` while a broker runs an older release
  */
-export async function enableReplacements({
-  controller,
-}: Pick<SchedulerServices, "controller">): Promise<void> {
+export async function enableReplacements({ controller }: Needs<"controller">): Promise<void> {
   // An older controller would ignore the request's field, and report a success.
   const older = brokerWithout(controller.image, "replacements");
   if (older !== undefined) {

@@ -4,6 +4,7 @@
 import type { TopicImage } from "@millrace/controller";
 import type { Offset, RequestOf, ResponseOf } from "@millrace/protocol";
 import { READ_JOBS_MAX } from "@millrace/protocol/internal";
+import { groupResource, topicResource } from "../../../../requests/authorization.js";
 import type { Access } from "../../../../security/access.js";
 import type { QueueBroker } from "../../services.js";
 import type { FoundJob } from "./job-rules.js";
@@ -19,6 +20,16 @@ interface Round {
   readonly response: Promise<Response>;
   isSent: boolean;
 }
+
+/** The rights of a question. A change needs more, depending on the jobs that it finds. */
+export const readerRights = {
+  group: "describe",
+  topic: "read",
+  whole: ({ groupId, topic }: { readonly groupId: string; readonly topic: string }) => [
+    topicResource(topic),
+    groupResource(groupId),
+  ],
+} as const;
 
 export class QueueReader {
   readonly broker: QueueBroker;

@@ -5,9 +5,8 @@ import { isMillraceError } from "@millrace/protocol";
 import type { Partition } from "../../../../partitions/partition.js";
 import type { QueueHolder } from "../../jobs/queue-holder.js";
 import { QueueWindow } from "../../jobs/queue-window.js";
-import { workerDefaults } from "../../requests/settings/create-queue.js";
 import type { QueueBroker } from "../../services.js";
-import type { QueueDefaults } from "../../settings/queue-settings.js";
+import { type QueueDefaults, workerDefaults } from "../../settings/queue-settings.js";
 import { currentState } from "./queue-figures.js";
 
 export const isMissingGroup = (error: unknown): boolean =>

@@ -8,13 +8,12 @@ import { deadLetterTopicOf, JOB_PREVIEW_BYTES, resultsTopicOf } from "@millrace/
 import { groupBy } from "@millrace/runtime/internal";
 import type { NativeOperation } from "../../../../handlers/base/handler.js";
 import { topicResource } from "../../../../requests/authorization.js";
-import { readerRights } from "../../requests/jobs/operations.js";
 import type { QueueBroker } from "../../services.js";
 import { adoptResult, verifiedId } from "../job/job-answer.js";
 import { DONE, type RecordPlace } from "../job/job-rules.js";
 import { marksOf } from "../job/open-letters.js";
 import { askNode, catchUp, leaderOf } from "../job/peer-requests.js";
-import { QueueReader } from "../job/queue-reader.js";
+import { QueueReader, readerRights } from "../job/queue-reader.js";
 import { findResult, resultsTopic } from "../job/side-records.js";
 import { LIST_BYTES } from "../leader/job-content.js";
 import type { EndedJob } from "./ended-sources.js";

@@ -4,24 +4,17 @@ import { MillraceError, type RequestOf, type ResponseOf } from "@millrace/protoc
 import { jobChanges, recordIdProblem } from "@millrace/protocol/internal";
 import type { NativeOperation } from "../../../../handlers/base/handler.js";
 import { groupText } from "../../../../requests/audit-texts.js";
-import { groupResource, ofGroup, topicResource } from "../../../../requests/authorization.js";
+import { ofGroup } from "../../../../requests/authorization.js";
 import { answerForId, answerForPlace } from "../../answers/job/job-answer.js";
 import { countFailed } from "../../answers/job/open-letters.js";
 import { catchUp, demandTopic, requireJobAnswerSupport } from "../../answers/job/peer-requests.js";
-import { QueueReader } from "../../answers/job/queue-reader.js";
+import { QueueReader, readerRights } from "../../answers/job/queue-reader.js";
 import type { QueueBroker } from "../../services.js";
 import { changeJobsOfId } from "./change-job.js";
+import type { RecentChanges } from "./recent-changes.js";
 import { countDelayed, figuresOf, JobSweep } from "./sweep-jobs.js";
 
-/** A change needs more, depending on the jobs that it finds. */
-export const readerRights = {
-  group: "describe",
-  topic: "read",
-  whole: ({ groupId, topic }: { readonly groupId: string; readonly topic: string }) => [
-    topicResource(topic),
-    groupResource(groupId),
-  ],
-} as const;
+type ChangeBroker = QueueBroker & { readonly recentChanges: RecentChanges };
 
 const verbOf = (change: number): string => (change === jobChanges.remove ? "remove" : "retry");
 
@@ -83,7 +76,7 @@ export const findJob: NativeOperation<"findJob", QueueBroker> = {
   },
 };
 
-export const changeJob: NativeOperation<"changeJob", QueueBroker> = {
+export const changeJob: NativeOperation<"changeJob", ChangeBroker> = {
   authorize: readerRights,
   audit: ({ change, groupId }) => [`${groupText(groupId)} ${verbOf(change)} the jobs of an id`],
   quota: "time",
@@ -96,7 +89,7 @@ export const changeJob: NativeOperation<"changeJob", QueueBroker> = {
   },
 };
 
-export const sweepJobs: NativeOperation<"sweepJobs", QueueBroker> = {
+export const sweepJobs: NativeOperation<"sweepJobs", ChangeBroker> = {
   authorize: { group: "describe", whole: ofGroup },
   audit(request) {
     const states = (["delayed", "waiting", "retrying"] as const).filter((state) => request[state]);
@@ -113,7 +106,7 @@ export const sweepJobs: NativeOperation<"sweepJobs", QueueBroker> = {
   },
 };
 
-export const recallChange: NativeOperation<"recallChange", QueueBroker> = {
+export const recallChange: NativeOperation<"recallChange", ChangeBroker> = {
   authorize: { callers: "nodes" },
   audit: "none",
   quota: "exempt",

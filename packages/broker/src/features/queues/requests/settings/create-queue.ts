@@ -1,30 +1,26 @@
 // Creates a queue's group without a member, and fixes its start in each partition of a topic. Jobs
 // are then counted and watched from the first `add` on, before any worker has run.
+// A sender also names the topics that it has created for the queue.
 
-import { EARLIEST_TIMESTAMP, MillraceError, type RequestOf } from "@millrace/protocol";
+import { queueObjects } from "@millrace/controller/internal";
+import { MillraceError, type RequestOf } from "@millrace/protocol";
+import { resultsTopicOf } from "@millrace/protocol/internal";
 import { groupBy } from "@millrace/runtime/internal";
 import type { NativeOperation } from "../../../../handlers/base/handler.js";
 import { enableQueuesAndStreams } from "../../../../nodes/enable-queues-and-streams.js";
 import { inParallel } from "../../../../partitions/in-parallel.js";
-import { COMMITTED } from "../../../../partitions/partition.js";
 import type { Caller } from "../../../../requests/caller.js";
 import { mapSliced } from "../../../../requests/slices.js";
 import { QueueHolder } from "../../jobs/queue-holder.js";
 import type { QueueBroker } from "../../services.js";
-import { recordSubscriptions } from "../../settings/queue-object.js";
+import { recordQueue, recordSubscriptions } from "../../settings/queue-object.js";
+import { workerDefaults } from "../../settings/queue-settings.js";
 import { workerRights } from "../rights.js";
 
 type Request = RequestOf<"createQueue">;
 
 const LEADER_TIMEOUT_MS = 10_000;
 const PARTITIONS_AT_ONCE = 64;
-
-/** The defaults of a worker of the SDK: no job is skipped, and only committed ones run. */
-export const workerDefaults = {
-  startTimestamp: EARLIEST_TIMESTAMP,
-  isolationLevel: COMMITTED,
-  startOnlyFor: null,
-};
 
 export const createQueue: NativeOperation<"createQueue", QueueBroker> = {
   authorize: workerRights,
@@ -88,3 +84,30 @@ async function startPartitions(
     holder.close();
   }
 }
+
+export const claimQueueTopic: NativeOperation<"claimQueueTopic", QueueBroker> = {
+  authorize: { topic: "create", whole: ({ topicId }) => [{ topicId }] },
+  audit: "none",
+  quota: "time",
+  async handle(broker, { queue, topicId }, { access }) {
+    await broker.freshMetadata.whenCurrent();
+    const { image } = broker.controller;
+    const name = image.topicsById.get(topicId)?.name;
+    if (name === undefined) {
+      throw new MillraceError("UNKNOWN_TOPIC_ID");
+    }
+    // This node may not have known the topic when the request was authorized.
+    access.demand([{ type: "topic", name }]);
+    if (![queue, resultsTopicOf(queue), `${queue}-dead`].includes(name)) {
+      throw new MillraceError(
+        "INVALID_REQUEST",
+        `queue ${queue} has no topic with the name ${name}`,
+      );
+    }
+    // An ordinary group's dead letters can have such a name too.
+    if (name === queue || queueObjects.has(image, queue)) {
+      await recordQueue(broker, { groupId: queue, createdTopicIds: [topicId] });
+    }
+    return { body: {} };
+  },
+};
