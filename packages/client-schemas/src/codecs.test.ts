@@ -238,6 +238,35 @@ describe("JSON text", () => {
     expect(codec.toJson(codec.fromJson(json), [])).toBe(json);
   });
 
+  it("may have the spellings of Protobuf's own JSON form", async () => {
+    const schema = protobuf(`syntax = "proto3";
+      import "google/protobuf/timestamp.proto";
+      import "google/protobuf/duration.proto";
+      import "google/protobuf/wrappers.proto";
+      message Order {
+        string order_id = 1;
+        string note = 2 [json_name = "Remark"];
+        repeated Order sub_orders = 3;
+        google.protobuf.Timestamp paid_at = 4;
+        google.protobuf.Duration took = 5;
+        google.protobuf.Int32Value count = 6;
+      }`);
+    const { fromJson } = await loadJsonCodec(schema["~codec"].source);
+    for (const [canonical, declared] of [
+      ['{"orderId":"1","Remark":"r"}', '{"order_id":"1","note":"r"}'],
+      ['{"subOrders":[{"orderId":"2"}]}', '{"sub_orders":[{"order_id":"2"}]}'],
+      ['{"paidAt":"1970-01-01T01:00:02.5+01:00"}', '{"paid_at":{"seconds":2,"nanos":500000000}}'],
+      ['{"took":"-1.25s"}', '{"took":{"seconds":-1,"nanos":-250000000}}'],
+      ['{"took":"-0.5s","count":7}', '{"took":{"nanos":-500000000},"count":{"value":7}}'],
+    ]) {
+      expect(fromJson(canonical)).toEqual(fromJson(declared));
+    }
+    expect(() => fromJson('{"orderId":"1","order_id":"2"}')).toThrow("the same field");
+    for (const time of ["2026-02-30T00:00:00Z", "2026-01-01", "2026-13-01T00:00:00Z"]) {
+      expect(faultOf(() => fromJson(`{"paidAt":"${time}"}`))).toBe("paid_at");
+    }
+  });
+
   it("is laid out like JSON.stringify's", () => {
     const value = { a: [1, { b: 'x,{"' }], c: {}, d: [] };
     const schema = { schemaType: "JSON", schema: JSON.stringify(value) } as const;

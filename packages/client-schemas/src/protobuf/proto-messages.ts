@@ -28,9 +28,12 @@ export interface ProtoField {
 
 export interface ProtoMessage {
   readonly name: string;
+  readonly fullName: string;
   /** In the order of their numbers. A field that a writer may name in two ways appears twice. */
   readonly fields: Map<string, ProtoField>;
   readonly byNumber: Map<number, ProtoField>;
+  /** By the names of Protobuf's own JSON form. */
+  readonly byJsonName: Map<string, ProtoField>;
 }
 
 /** Returns the value of an edition's `features.field_presence`. */
@@ -47,7 +50,11 @@ function isImplicit({ label, options }: LinkedField, { declaration, file }: Defi
 }
 
 const camelCase = (name: string): string =>
-  name.replace(/_(.)/g, (_, letter: string) => letter.toUpperCase());
+  name.replace(/_+(.?)/g, (_, letter: string) => letter.toUpperCase());
+
+/** An option's value is source text, with its quotes. */
+const jsonNameOf = ({ name, options }: LinkedField): string =>
+  options.find((option) => option.name === "json_name")?.value.slice(1, -1) ?? camelCase(name);
 
 export class ProtoMessages {
   readonly #types: ProtoTypes;
@@ -82,7 +89,13 @@ export class ProtoMessages {
   #message(definition: Definition): ProtoMessage {
     let message = this.#messages.get(definition);
     if (message === undefined) {
-      message = { name: definition.declaration.name, fields: new Map(), byNumber: new Map() };
+      message = {
+        name: definition.declaration.name,
+        fullName: definition.fullName,
+        fields: new Map(),
+        byNumber: new Map(),
+        byJsonName: new Map(),
+      };
       this.#messages.set(definition, message);
       this.#pending.push([definition, message]);
     }
@@ -102,6 +115,7 @@ export class ProtoMessages {
       const read = isCamelCase ? { ...field, name: camelCase(field.name) } : field;
       message.fields.set(field.name, field).set(read.name, read);
       message.byNumber.set(read.number, read);
+      message.byJsonName.set(jsonNameOf(each), read);
     }
   }
 

@@ -11,11 +11,11 @@ function kindsOf({ isRepeated, keyType, oneof, type }: ProtoField): readonly Val
   return type.kinds.map((kind) => (kind === "string" && oneof !== undefined ? "symbol" : kind));
 }
 
-export const protoShape = ({ fields }: ProtoMessage): ValueShape => ({
+export const protoShape = ({ byJsonName, fields }: ProtoMessage): ValueShape => ({
   forms: [{ kind: "object" }],
   names: [...fields.keys()],
   member(key) {
-    const field = fields.get(String(key));
+    const field = fields.get(String(key)) ?? byJsonName.get(String(key));
     return (
       field && {
         forms: kindsOf(field).map((kind) => ({ kind })),

@@ -83,6 +83,8 @@ function readEntry(
   const key = { ...plain, name: "key", number: 1, type: keyType };
   const value = { ...plain, name: "value", number: 2 };
   const entry: ProtoMessage = {
+    fullName: "",
+    byJsonName: new Map(),
     name: field.name,
     fields: new Map([key, value].map((each) => [each.name, each])),
     byNumber: new Map([key, value].map((each) => [each.number, each])),

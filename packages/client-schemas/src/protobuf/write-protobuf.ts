@@ -3,6 +3,7 @@
 import { ByteWriter } from "../encoding/byte-writer.js";
 import { at, DataError, deeper } from "../encoding/data-error.js";
 import { fieldOf, fieldsOf, listOf, type Origin, refuseUnknown } from "../encoding/scalars.js";
+import { declaredFieldsOf } from "./proto-json.js";
 import type { ProtoField, ProtoMessage } from "./proto-messages.js";
 import { type Scalar, wireTypes, writeSized } from "./proto-scalars.js";
 
@@ -88,7 +89,7 @@ function writeField(out: ByteWriter, field: ProtoField, value: unknown, context:
 
 /** @throws DataError */
 export function writeProtobuf(message: ProtoMessage, value: unknown, context: Context): Uint8Array {
-  const fields = fieldsOf(value);
+  const fields = context.origin === "json" ? declaredFieldsOf(message, value) : fieldsOf(value);
   refuseUnknown(fields, message.fields);
   const out = new ByteWriter();
   const chosen = new Set<string>();

@@ -174,6 +174,19 @@ describe("a failed produce", () => {
     expect((await produce("[]", "-i json --key-column id")).error?.hint).toContain("--key-field");
   });
 
+  it("takes the keys of JSON lines from a field, and says why a line has none", async () => {
+    const line = '{"_id": {"$oid": "a1"}}';
+    for (const [unfit, hint] of [
+      ["{}", "missing"],
+      ["text", "not JSON"],
+      ['{"_id":{"$oid":9007199254740993}}', "2^53"],
+    ]) {
+      const { error, pairs } = await produce(`${line}\n${unfit}\n`, "--key-field _id.$oid");
+      expect(error?.hint).toContain(hint);
+      expect(pairs).toEqual([["a1", line]]);
+    }
+  });
+
   it("lists the lines that the broker refused", async () => {
     const { error, pairs } = await produce("a\nb\n", "", { "cleanup.policy": "compact" });
     expect(pairs).toEqual([]);

@@ -19,6 +19,8 @@ type RuleOptions = ClientOptions & { readonly deny?: boolean; readonly literal?:
 const user = "the user; * for all, ANONYMOUS for clients that have not logged in";
 const literal = "a * at the end of the name is part of the name, and no wildcard";
 const right = "the operations and their resource: read,write topic:orders";
+const DASH_HINT =
+  "For a user whose name begins with a dash, write the options, then --, and then the arguments.";
 const NOT_ENFORCED =
   "ACLs are not enforced: every client has all permissions. `millrace acls enforce` enforces them.";
 
@@ -174,6 +176,7 @@ async function enforceAcls(
 export const aclsListCommand: Definition = (command) =>
   command
     .argument("[user]", "only those of this user")
+    .hint("unknown option", DASH_HINT)
     .clientOptions()
     .examples(["millrace acls list", "millrace acls list billing"])
     .runs(listAcls);
@@ -181,6 +184,7 @@ export const aclsListCommand: Definition = (command) =>
 export const aclsAddCommand: Definition = (command) =>
   command
     .argument("<user>", user)
+    .hint("unknown option", DASH_HINT)
     .argument("<right...>", right)
     .option("--deny", "deny the operations; a deny overrides every allow")
     .option("--literal", literal)
@@ -191,12 +195,14 @@ export const aclsAddCommand: Definition = (command) =>
       "millrace acls add shop write,create topic:orders",
       "millrace acls add prometheus describe cluster",
       "millrace acls add alice everything",
+      "millrace acls add -- -Xq3 read topic:orders   # a name that begins with a dash",
     ])
     .runs(addAcls);
 
 export const aclsRemoveCommand: Definition = (command) =>
   command
     .argument("<user>", user)
+    .hint("unknown option", DASH_HINT)
     .argument("[right...]", `${right}; without it all`)
     .option("--deny", "those that deny")
     .option("--literal", literal)
@@ -211,6 +217,7 @@ export const aclsRemoveCommand: Definition = (command) =>
 export const aclsCheckCommand: Definition = (command) =>
   command
     .argument("<user>", user)
+    .hint("unknown option", DASH_HINT)
     .argument("<right...>", "one operation and one resource")
     .clientOptions()
     .examples(["millrace acls check billing read topic:orders-paid"])

@@ -169,7 +169,7 @@ function chooseSource(
   const isLines = (options.inputFormat ?? "lines") === "lines";
   const { expect, key, recordId } = options;
   const isTyped = file === undefined && terminal.isInteractive && !options.json && isLines;
-  if (isTyped && recordId === undefined && expect === undefined) {
+  if (isTyped && (recordId ?? expect ?? options.keyField) === undefined) {
     return async (producer, _, encoder) => {
       await produceInteractively(context, producer, async (line) => {
         await encoder?.confirm();

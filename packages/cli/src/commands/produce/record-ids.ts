@@ -4,7 +4,7 @@ import { isUtf8 } from "node:buffer";
 import { recordIdProblem } from "@millrace/protocol/internal";
 import { InvalidArgumentError, Option } from "commander";
 import { type InputRecord, lineError } from "./input/input-line.js";
-import { FIELD_HINT, fieldOf } from "./input/json-field.js";
+import { type Field, fieldOf } from "./input/json-field.js";
 
 const PLACEHOLDER = /\{([^{}]*)\}/g;
 const KNOWN = /^(item|line|key|value|(value|header)\..+)$/;
@@ -33,22 +33,28 @@ export const recordIdOption = (): Option =>
     .argParser(parseTemplate)
     .conflicts("stream");
 
-const textOf = (bytes: Uint8Array | null | undefined): string | undefined =>
-  bytes && isUtf8(bytes) ? Buffer.from(bytes).toString() : undefined;
+function textOf(bytes: Uint8Array | null | undefined): Field {
+  if (bytes === null || bytes === undefined) {
+    return { hint: "It is missing." };
+  }
+  return isUtf8(bytes) ? { text: Buffer.from(bytes).toString() } : { hint: "It is not UTF-8." };
+}
 
-function partOf({ line, record }: InputRecord, item: number, name: string): string | undefined {
+function partOf({ line, record }: InputRecord, item: number, name: string): Field {
   const [part, ...path] = name.split(".");
   switch (part) {
     case "item":
-      return String(item);
+      return { text: String(item) };
     case "line":
-      return String(line);
+      return { text: String(line) };
     case "key":
       return textOf(record.key);
     case "header":
       return textOf(record.headers.findLast(({ key }) => key === path.join("."))?.value);
-    default:
-      return path.length === 0 ? textOf(record.value) : fieldOf(textOf(record.value) ?? "", path);
+    default: {
+      const value = textOf(record.value);
+      return path.length === 0 || value.text === undefined ? value : fieldOf(value.text, path);
+    }
   }
 }
 
@@ -69,9 +75,9 @@ export async function* withRecordIds(
     }
     item += 1;
     const recordId = template.replace(PLACEHOLDER, (placeholder, name: string) => {
-      const part = partOf(input, item, name);
+      const { hint = "It is empty.", text: part } = partOf(input, item, name);
       if (part === undefined || part === "") {
-        throw lineError(line, `The record has no ${placeholder} for its id.`, FIELD_HINT);
+        throw lineError(line, `The record has no ${placeholder} for its id.`, hint);
       }
       return part;
     });

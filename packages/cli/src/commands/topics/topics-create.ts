@@ -1,6 +1,6 @@
 // `millrace topics create NAME...`
 
-import type { Admin, CreatedTopic } from "@millrace/client-admin";
+import type { Admin, CreatedTopic, NewTopic } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
@@ -17,6 +17,7 @@ import {
 } from "./set-option.js";
 
 interface CreateOptions extends ClientOptions, SetOptions {
+  readonly like?: string;
   readonly partitions?: number;
   readonly replicationFactor?: number;
   readonly ifNotExists?: boolean;
@@ -34,16 +35,36 @@ function describeCreated(topic: CreatedTopic, options: CreateOptions): string {
     : `Topic ${topic.name} exists already (${size}), and stays as it is.`;
 }
 
+/** Returns the partitions and settings of the new topics. The command line overrides `--like`. */
+async function shapeOf(
+  admin: Admin,
+  options: CreateOptions,
+  signal: AbortSignal,
+): Promise<Omit<NewTopic, "name">> {
+  const { like, partitions, replicationFactor } = options;
+  const model = like === undefined ? undefined : await admin.describeTopic(like, { signal });
+  const own = model?.config.filter(({ source }) => source === "topic") ?? [];
+  return {
+    partitions: partitions ?? model?.partitions.length,
+    replicationFactor: replicationFactor ?? model?.replicationFactor,
+    config: {
+      ...Object.fromEntries(own.map(({ key, value }) => [key, value])),
+      ...settingsOf(options),
+    },
+  };
+}
+
 async function createTopics(
   context: CommandContext,
   names: readonly string[],
   options: CreateOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
-  const { partitions, replicationFactor, ifNotExists, validateOnly } = options;
+  const { ifNotExists, validateOnly } = options;
   const config = settingsOf(options);
-  const topics = names.map((name) => ({ name, partitions, replicationFactor, config }));
   const create = async (admin: Admin, client: ClusterClient): Promise<void> => {
+    const shape = await shapeOf(admin, options, signal);
+    const topics = names.map((name) => ({ name, ...shape }));
     const results = await admin.createTopics(topics, { ifNotExists, validateOnly, signal });
     const created = results.filter((item) => item.ok);
     if (options.json) {
@@ -75,6 +96,7 @@ export const topicsCreateCommand: Definition = (command) =>
       "replicas of each partition (default: the broker's)",
       parsePositiveCount,
     )
+    .option("--like <topic>", "take the partitions, replicas and own settings of this topic")
     .option("--if-not-exists", "a topic that exists already is fine")
     .option("--validate-only", "check, and create nothing")
     .with(addSetOption)

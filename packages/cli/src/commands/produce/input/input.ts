@@ -24,7 +24,7 @@ const formatsByOption: Partial<Record<keyof InputOptions, readonly InputFormat[]
   delimiter: ["lines"],
   nullValue: ["lines", "csv", "tsv"],
   repartition: ["records"],
-  keyField: ["json"],
+  keyField: ["lines", "json"],
   separator: ["csv"],
   headerRow: ["csv", "tsv"],
   keyColumn: ["csv", "tsv"],
@@ -36,8 +36,7 @@ const ROW_KEY = "--key-column names the key of a row.";
 const keyHints: Partial<Record<InputFormat, string>> = {
   csv: ROW_KEY,
   tsv: ROW_KEY,
-  lines:
-    "Lines take their keys from --key-separator. --key-field reads one JSON array, which jq -s makes of JSON lines.",
+  lines: "Lines take their keys from --key-separator, or JSON lines from --key-field.",
   json: "--key-field names the key of an item.",
 };
 
@@ -90,7 +89,12 @@ export function addFormatOptions(command: Command): Command {
       parseEncoding,
     )
     .option("--repartition", "records: choose partitions by key instead of keeping them")
-    .option("--key-field <field>", "json: the field that has the key, such as id or customer.id")
+    .addOption(
+      new Option(
+        "--key-field <field>",
+        "lines, json: the JSON field that has the key, such as id or customer.id",
+      ).conflicts(["keySeparator", "stream"]),
+    )
     .option("--separator <text>", "csv: between fields (default: detected)", parseSeparator)
     .option("--header-row", "csv, tsv: the first row names the columns; values are JSON objects")
     .option("--key-column <column>", "csv, tsv: the key, by number from 1 or by header name")

@@ -4,7 +4,7 @@
 import { isUtf8 } from "node:buffer";
 import { quoteInput } from "@millrace/client-core/internal";
 import { encodingError, type InputRecord, lineError } from "./input-line.js";
-import { FIELD_HINT, fieldOf } from "./json-field.js";
+import { fieldOf } from "./json-field.js";
 import { type LineRecordOptions, lineToRecord } from "./line-record.js";
 
 /** A record may have 64 MiB, and its indentation as much again. */
@@ -146,10 +146,10 @@ export interface JsonOptions extends LineRecordOptions {
 }
 
 function keyOf(value: Buffer, field: string, line: number, number: number): Buffer {
-  const key = fieldOf(value.toString(), field.split("."));
+  const { hint, text: key } = fieldOf(value.toString(), field.split("."));
   if (key === undefined) {
     const problem = `Item ${number} has no usable field ${quoteInput(field)} for its key.`;
-    throw lineError(line, problem, FIELD_HINT);
+    throw lineError(line, problem, hint);
   }
   return Buffer.from(key);
 }

@@ -2,10 +2,12 @@
 // refused or noted, unless the user has asked for lines.
 
 import { isUtf8 } from "node:buffer";
+import { quoteInput } from "@millrace/client-core/internal";
 import type { RecordPart, ValueShape } from "@millrace/client-schemas/internal";
 import { counted } from "@millrace/runtime/internal";
 import { CliError } from "../../../cli-error.js";
-import { type InputRecord, lineError, type Note } from "./input-line.js";
+import { encodingError, type InputRecord, lineError, type Note } from "./input-line.js";
+import { fieldOf } from "./json-field.js";
 import { type LineRecordOptions, lineToRecord } from "./line-record.js";
 import { splitLines } from "./line-splitter.js";
 
@@ -13,6 +15,8 @@ export interface LinesOptions extends LineRecordOptions {
   readonly delimiter?: string | undefined;
   readonly encoding?: string | undefined;
   readonly file?: string | undefined;
+  /** The field that has the key of each line, which is JSON. */
+  readonly keyField?: string | undefined;
   /** Set if the user has named the format. */
   readonly inputFormat?: string | undefined;
   /** The types that the topic's schemas expect. */
@@ -129,12 +133,25 @@ function onLine<Value>(line: number, read: () => Value): Value {
   }
 }
 
+/** @throws CliError */
+function withKeyField({ line, record }: InputRecord, field: string): InputRecord {
+  const json = Buffer.from(record.value ?? []);
+  if (!isUtf8(json)) {
+    throw encodingError(line);
+  }
+  const { hint, text } = fieldOf(json.toString(), field.split("."));
+  if (text === undefined) {
+    throw lineError(line, `The line has no usable field ${quoteInput(field)} for its key.`, hint);
+  }
+  return { line, record: { ...record, key: Buffer.from(text) } };
+}
+
 export async function* readLines(
   chunks: AsyncIterable<Buffer>,
   options: LinesOptions,
   note: Note,
 ): AsyncGenerator<InputRecord> {
-  const { delimiter, encoding, inputFormat, keySeparator = "", nullValue } = options;
+  const { delimiter, encoding, inputFormat, keyField, keySeparator = "", nullValue } = options;
   const toRecord = lineToRecord(options);
   const isGuessed = inputFormat === undefined && encoding !== "binary";
   const mayBeCsv = isGuessed && CSV_SEPARATORS.includes(keySeparator);
@@ -158,7 +175,9 @@ export async function* readLines(
       throw lineError(line, "The line has a quoted field, as in CSV.", CSV_HINT);
     }
     oddities.count(input, bytes, options);
-    return input;
+    // The encoder skips and reports a blank line.
+    const isSkipped = options.shapes?.value !== undefined && isBlank(bytes);
+    return keyField === undefined || isSkipped ? input : withKeyField(input, keyField);
   };
   // Blank lines are held back until another line follows them.
   const held: Buffer[] = [];
