@@ -170,6 +170,8 @@ export interface ListenLimits {
   readonly maxConnections: number;
   /** Time for a whole HTTP request, with its body. */
   readonly handshakeTimeoutMs: number;
+  /** How long an idle HTTP connection stays open for a further request. Default: 5 seconds. */
+  readonly keepAliveTimeoutMs?: number | undefined;
 }
 
 export interface AcceptedConnection extends Connection {

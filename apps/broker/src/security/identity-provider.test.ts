@@ -260,6 +260,7 @@ describe("a token of the provider", () => {
       () =>
         headed({ alg: "EdDSA", kid: "ed" }, (t) => sign(null, Buffer.from(t), edwards.privateKey)),
     ],
+    ["a token of the type JOSE", () => headed({ typ: "JOSE" })],
     ["an access token", () => headed({ typ: "at+jwt" })],
     ["one of several audiences", () => saying({ aud: ["billing", "millrace"] })],
     ["a clock that is 20 seconds ahead", () => saying({ nbf: nowS() + 20 })],

@@ -50,9 +50,9 @@ const SKEW_S = 30;
 const LOGIN_MS_MAX = 366 * 86_400_000;
 /**
  * The types of tokens that name a user. The broker refuses the provider's other tokens, such as
- * those for a logout.
+ * those for a logout. `JOSE` names only the compact form (RFC 7515, section 4.1.9).
  */
-const types = /^(application\/)?(at\+)?jwt$/i;
+const types = /^(application\/)?((at\+)?jwt|jose)$/i;
 
 /** Some providers' subjects are base64. */
 const BASE64_PADDING = /={1,2}$/;

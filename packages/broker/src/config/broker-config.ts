@@ -39,10 +39,14 @@ export const developmentConfig: Readonly<Partial<Record<BrokerConfigKeyName, str
   "group.consumer.heartbeat.interval.ms": "200",
 };
 
+/** A configuration that a program has built for an earlier release lacks these keys. */
+type LaterKeyName = "http.keep.alive.timeout.ms";
+
+type KeyValues = Readonly<Record<Exclude<BrokerConfigKeyName, LaterKeyName>, number>> &
+  Readonly<Partial<Record<LaterKeyName, number>>>;
+
 /** Each key of the table with its value, and what is not a number. */
-export interface BrokerConfig
-  extends Readonly<Record<BrokerConfigKeyName, number>>,
-    DeprecatedBrokerFields {
+export interface BrokerConfig extends KeyValues, DeprecatedBrokerFields {
   readonly groups: GroupsConfig;
   readonly transactions: TransactionsConfig;
   /** Topic entries that apply where a topic sets nothing itself. */
@@ -102,7 +106,7 @@ export function parseBrokerConfig(given: Readonly<Record<string, string>> = {}):
 
 /** Returns the fields that follow from the keys' values. `base` has the fields without a key. */
 export function fieldsOf(
-  values: Readonly<Record<BrokerConfigKeyName, number>>,
+  values: KeyValues,
   base: Pick<BrokerConfig, "groups" | "transactions">,
 ): Omit<BrokerConfig, "entries" | "topicDefaults"> {
   return {

@@ -32,7 +32,7 @@ export function startUpValues(config: BrokerConfig): StartUpValues {
     // A program may set a field without its entry. `--join` does so too, but chooses no value.
     const isChanged = config[name] !== key.default && name !== "default.replication.factor";
     if (isChanged || name in config.entries) {
-      values[name] = configText(key, config[name]);
+      values[name] = configText(key, config[name] ?? key.default);
     }
   }
   for (const [name, key] of Object.entries(topicDefaultKeys)) {

@@ -16,7 +16,11 @@ import {
   type UpgradeRefusal,
 } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
-import { type BrokerConfig, effectiveBrokerConfig } from "../config/broker-config.js";
+import {
+  type BrokerConfig,
+  brokerConfigKeys,
+  effectiveBrokerConfig,
+} from "../config/broker-config.js";
 import { dashboardRoutes } from "../http/dashboard-routes.js";
 import { isOpenToAll, monitoringRoutes, withoutNames } from "../http/monitoring-routes.js";
 import { failure } from "../http/responses.js";
@@ -98,6 +102,7 @@ const listenerRoutes: readonly Route[] = [...monitoringRoutes, ...dashboardRoute
 const NODE_SLOTS = 1000;
 /** The authority of a `Host` header: a name or an address, and a port. */
 const authorityPattern = /^(\[[0-9a-f:.]{2,45}\]|[a-z0-9._-]{1,253})(:\d{1,5})?$/i;
+const KEEP_ALIVE_KEY = "http.keep.alive.timeout.ms";
 const wildcards: ReadonlySet<string> = new Set(["0.0.0.0", "::", "[::]"]);
 
 const bracketed = (host: string): string =>
@@ -235,6 +240,7 @@ export class BrokerListener {
           (hasNodes === true ? NODE_SLOTS : 0) +
           (requiresLogin === true ? UNAUTHENTICATED_MAX : 0),
         handshakeTimeoutMs: config["connection.hello.timeout.ms"],
+        keepAliveTimeoutMs: config[KEEP_ALIVE_KEY] ?? brokerConfigKeys[KEEP_ALIVE_KEY].default,
       },
       allowUpgrade: (request) => this.#upgradeProblem(request, named) ?? true,
       onConnection: (connection) => this.#accept(connection, "onConnection", named),

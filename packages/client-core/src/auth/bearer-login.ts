@@ -31,7 +31,7 @@ export class BearerLogin {
     if (!mechanisms.includes(BEARER_MECHANISM)) {
       throw new MillraceError(
         "UNSUPPORTED_SASL_MECHANISM",
-        "the broker takes no tokens of an identity provider: start it with --oidc-issuer and --oidc-audience",
+        "the broker takes no tokens of an identity provider on this connection: it needs --oidc-issuer and --oidc-audience, and a proxy on another machine must reach it over TLS",
       );
     }
     await step(BEARER_MECHANISM, textBytes(`n,,\x01auth=Bearer ${this.#token}\x01\x01`));

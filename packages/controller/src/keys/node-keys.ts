@@ -57,6 +57,10 @@ export const nodeKeys = {
     { default: 10_000, min: 100, unit: "ms", example: 30_000 },
     "The broker cuts a connection whose unfinished message grows by less than a byte per second over this time.",
   ),
+  "http.keep.alive.timeout.ms": number(
+    { default: 65_000, min: 1000, max: 86_400_000, unit: "ms", example: 620_000 },
+    "How long an idle HTTP connection stays open. Keep it above a load balancer's idle timeout, or a request that crosses the close gets status 502.",
+  ),
   "fetch.max.bytes": number(
     { default: 55 * MIB, min: KIB, unit: "bytes", example: 16 * MIB },
     "The maximum bytes of one fetch response, whatever the client requests. The first batch is always returned.",

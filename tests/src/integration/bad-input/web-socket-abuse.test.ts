@@ -61,7 +61,7 @@ describe("something that is not HTTP", () => {
     ["noise", Buffer.from("\u0000\u0001\u0002\u0003\r\n\r\n")],
     ["a TLS hello", Buffer.from("16030100c8010000c40303", "hex")],
     ["a Kafka request", Buffer.from("000000230012000300000001000d6b61666b612d636c69656e74", "hex")],
-    ["a second request without an end", `GET / HTTP/1.1\r\nHost: x\r\nX: ${"a".repeat(20_000)}`],
+    ["a second request without an end", `GET / HTTP/1.1\r\nHost: x\r\nX: ${"a".repeat(40_000)}`],
     ["a Host header with a line feed alone", "GET / HTTP/1.1\nHost : x\n\n"],
   ])("is answered with a 4xx or cut, and harms nobody: %s", async (_, bytes) => {
     await witness.during(async () => {

@@ -186,7 +186,7 @@ describe("a listener and a hostile client", () => {
     const garbage = rawClient(listener, "\u0000\u0001\u0002 not HTTP\r\n\r\n");
     const head = rawClient(
       listener,
-      `GET / HTTP/1.1\r\nHost: x\r\nX: ${"a".repeat(20_000)}\r\n\r\n`,
+      `GET / HTTP/1.1\r\nHost: x\r\nX: ${"a".repeat(40_000)}\r\n\r\n`,
     );
     const body = rawClient(
       listener,
@@ -198,6 +198,23 @@ describe("a listener and a hostile client", () => {
     expect(head.text()).toContain("HTTP/1.1 431");
     expect(body.text()).toContain("HTTP/1.1 413");
     await stillServes(listener);
+  });
+
+  it("serves requests that offer HTTP/2 or have a large head, on one connection", async () => {
+    const { listener } = await listen({ keepAliveTimeoutMs: 65_000 }, { onHttpRequest: readsBody });
+    const offer = "Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABk";
+    const client = rawClient(listener);
+    for (const [request, answer] of [
+      [`GET /a HTTP/1.1\r\nHost: x\r\n${offer}\r\n\r\n`, "you asked for /a"],
+      [`${post(`${offer}\r\nContent-Length: 3`)}abc`, "3 bytes"],
+      [`${post(`${offer}\r\nTransfer-Encoding: chunked`)}2\r\nab\r\n0\r\n\r\n`, "2 bytes"],
+      [`GET /b HTTP/1.1\r\nHost: x\r\nCookie: ${"a".repeat(30_000)}\r\n\r\n`, "you asked for /b"],
+    ] as const) {
+      client.socket.write(request);
+      await until(nodeClock, () => client.text().endsWith(answer), answer);
+    }
+    expect(client.text()).toContain("Keep-Alive: timeout=65");
+    expect(violations).toEqual([]);
   });
 
   it("answers a chunked body that grows too large with 413", async () => {

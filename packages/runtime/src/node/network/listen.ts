@@ -16,6 +16,7 @@ import {
 import type { BufferPool } from "../../pools/buffer-pool.js";
 import { malformedRequest, refuse, toHttpRequest } from "../http/http-answers.js";
 import { HttpExchanges } from "../http/http-exchanges.js";
+import { WebSocketOnlyRequest } from "../http/websocket-only-request.js";
 import { clearInterval, clearTimeout, monotonicMs, setInterval, setTimeout } from "../real-time.js";
 import { createScratch } from "../sockets/own-socket.js";
 import { PartialMessages, TURNS_INTERVAL_MS } from "../sockets/partial-messages.js";
@@ -29,7 +30,8 @@ import { LengthPrefixedConnection } from "./length-prefixed-connection.js";
 import { bind } from "./listen-error.js";
 import { PENDING_HANDSHAKES_MAX, PendingHandshakes } from "./pending-handshakes.js";
 
-const MAX_HEADER_BYTES = 8 * 1024;
+/** Room for a JWT of 12 KiB beside a percent-encoded key of 4 KiB, or beside a site's cookies. */
+const MAX_HEADER_BYTES = 32 * 1024;
 const KEEP_ALIVE_TIMEOUT_MS = 5_000;
 /** Sockets that have closed may still count for a moment. */
 const SPARE_SOCKETS = 64;
@@ -89,11 +91,12 @@ class NodeListener implements Listener {
     });
     checkWs(WebSocket);
     this.#server = createServer({
+      IncomingMessage: WebSocketOnlyRequest,
       maxHeaderSize: MAX_HEADER_BYTES,
       headersTimeout: handshakeTimeoutMs,
       requestTimeout: handshakeTimeoutMs,
       connectionsCheckingInterval: Math.max(50, Math.min(1_000, handshakeTimeoutMs / 4)),
-      keepAliveTimeout: KEEP_ALIVE_TIMEOUT_MS,
+      keepAliveTimeout: options.limits.keepAliveTimeoutMs ?? KEEP_ALIVE_TIMEOUT_MS,
       noDelay: true,
       keepAlive: true,
       keepAliveInitialDelay: KEEP_ALIVE_DELAY_MS,
