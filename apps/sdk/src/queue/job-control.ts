@@ -1,11 +1,6 @@
 // Cancels a delayed job, retries failed ones, and clears a queue.
 
-import {
-  changeRecord,
-  findDelayedIds,
-  findJob,
-  type JobQuery,
-} from "@millrace/client-admin/internal";
+import { changeRecord, type JobQuery, jobLookUps } from "@millrace/client-admin/internal";
 import { prepareDrop, retryFailedJobs, retryJob } from "@millrace/client-consumer/internal";
 import { underSignal } from "@millrace/client-core";
 import { parseDelayedJobId, parseScheduleId } from "@millrace/protocol/internal";
@@ -23,7 +18,7 @@ export async function cancelDelayed(query: JobQuery, jobId: string): Promise<boo
     : false;
 }
 
-/** Resolves to false unless the job has failed, and its dead letter is open. */
+/** Resolves to false unless the job has failed, its dead letter is open, and no newer job of its id is done. */
 export async function retryOne(parts: QueueParts, query: JobQuery, id: string): Promise<boolean> {
   const { groupId, options } = query;
   const { cluster: client } = parts;
@@ -33,7 +28,7 @@ export async function retryOne(parts: QueueParts, query: JobQuery, id: string): 
         client,
         groupId,
         signal: options.signal,
-        find: async (jobId) => (await findJob(query, { topic: groupId, jobId })).status,
+        ...jobLookUps(query, groupId),
         send: (record) => parts.retryProducer.send(record),
         warn: (text) => client.runtime.logger.warn({ queue: groupId, jobId: id }, text),
       },
@@ -59,15 +54,14 @@ export function retryMany(
         groupId,
         topic,
         signal: options.signal,
-        jobAt: async (place) => (await findJob(query, { ...place, topic })).status,
-        findDelayed: (ids) => findDelayedIds(query, topic, ids),
+        ...jobLookUps(query, topic),
       },
       {
         jobIds,
         send: (record) => parts.retryProducer.send(record),
         warn: (text) => client.runtime.logger.warn({ queue: groupId }, text),
       },
-    );
+    ).then(({ sentCount }) => sentCount);
   return beforeClose(parts, query, parts.workers.whenFailuresStored(jobIds).then(retry));
 }
 

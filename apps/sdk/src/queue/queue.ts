@@ -434,8 +434,8 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
 
   /**
    * Runs a failed job again, under the same id and with all its attempts, and finishes its dead letter.
-   * Resolves to false if the job is in another state, or has no open dead letter. Of several calls at
-   * once, one runs the job.
+   * Resolves to false if the job is in another state or has no open dead letter, or if a newer job with
+   * its id is done. Of several calls at once, one runs the job.
    */
   async retry(id: string, options: QueueCallOptions = {}): Promise<boolean> {
     readArgument(id, "id", jobId);
@@ -448,8 +448,9 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
    * Runs all failed jobs again, or those with `jobIds`, and resolves to their number. Each keeps its
    * id. Jobs that fail during the call stay failed.
    *
-   * The failed jobs of one id are sent oldest first. A job whose id has a newer done or unfinished job
-   * stays failed, and the client logs a warning.
+   * A job whose id has a newer done or unfinished job stays failed, and the client logs a warning. Of an
+   * id's unique or debounced jobs only the newest runs, and not beside an unfinished one. Other jobs of
+   * one id are sent oldest first.
    * @throws MillraceError with the number of retried jobs in `details.changed`, if others could not be sent
    */
   async retryFailed(options: RetryFailedOptions = {}): Promise<number> {

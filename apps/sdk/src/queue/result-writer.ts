@@ -2,7 +2,12 @@
 // therefore has its result, in every consistent copy of the cluster.
 
 import { findJob, resultOf } from "@millrace/client-admin/internal";
-import { type HeldJob, jobIdOf, type ResultKeeper } from "@millrace/client-consumer/internal";
+import {
+  ageHeadersOf,
+  type HeldJob,
+  jobIdOf,
+  type ResultKeeper,
+} from "@millrace/client-consumer/internal";
 import { retryLog } from "@millrace/client-core/internal";
 import type { ProducerRecord } from "@millrace/client-producer";
 import { withCopiedBytes } from "@millrace/client-producer/internal";
@@ -197,6 +202,7 @@ export class ResultWriter<Result> implements ResultKeeper {
         { key: RECORD_COPY_HEADER, value: "" },
         { key: JOB_RECORD_HEADER, value: jobIdAt(record) },
         { key: JOB_RUN_HEADER, value: jobRunText(run) },
+        ...ageHeadersOf(record),
       ],
     };
   }

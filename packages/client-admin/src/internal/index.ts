@@ -5,7 +5,6 @@
 
 export type { QueueActivity } from "@millrace/protocol/internal";
 export { mapBounded } from "../calls/map-bounded.js";
-export { findDelayedIds } from "../features/jobs/delayed-ids.js";
 export { countJobs, countStates, endOf, findJob, resultOf } from "../features/jobs/job-answers.js";
 export {
   type JobList,
@@ -14,6 +13,7 @@ export {
   listedStates,
   listJobs,
 } from "../features/jobs/job-lists.js";
+export { jobLookUps, jobLookUpsBy } from "../features/jobs/job-look-ups.js";
 export type {
   JobOutcome,
   JobQuery,

@@ -20,6 +20,7 @@ import { CoordinatorLink } from "../groups/coordinator-link.js";
 import { withGroupLock } from "../groups/group-lock.js";
 
 const LOCK_SUFFIX = "~lock";
+const SUPERSEDED_SUFFIX = "~superseded";
 
 export interface LockOptions {
   readonly signal?: AbortSignalLike | undefined;
@@ -42,6 +43,9 @@ interface Topic {
   readonly topicId: string;
 }
 
+const groupBeside = (topic: Topic, suffix: string): string =>
+  deadLetterMarksGroup(topic).slice(0, GROUP_ID_LENGTH_MAX - suffix.length) + suffix;
+
 export class DeadLetterMarks {
   /** Whether a job has run again under a generated id. It is stored with the next marks. */
   hasRetries = false;
@@ -55,10 +59,21 @@ export class DeadLetterMarks {
   readonly #writes = new Mutex();
   #isWritable = false;
 
-  constructor(client: ClusterClient, topic: Topic) {
+  /** Of the marks of superseded letters: those of the finished ones. */
+  readonly #finished: DeadLetterMarks | undefined;
+  readonly #groupId: string;
+
+  constructor(client: ClusterClient, topic: Topic, finished?: DeadLetterMarks) {
     this.#client = client;
     this.#topic = topic;
-    this.#link = new CoordinatorLink(client, deadLetterMarksGroup(topic));
+    this.#finished = finished;
+    this.#groupId = finished ? groupBeside(topic, SUPERSEDED_SUFFIX) : deadLetterMarksGroup(topic);
+    this.#link = new CoordinatorLink(client, this.#groupId);
+  }
+
+  /** Returns a second set of marks, for the letters that are superseded. */
+  superseded(): DeadLetterMarks {
+    return new DeadLetterMarks(this.#client, this.#topic, this);
   }
 
   /** Returns the offset below which all letters of the partition are finished. */
@@ -76,7 +91,7 @@ export class DeadLetterMarks {
   /** Takes in the stored marks, including those that other programs have added. */
   async load(signal?: AbortSignalLike): Promise<void> {
     const request = {
-      groupId: deadLetterMarksGroup(this.#topic),
+      groupId: this.#groupId,
       partitions: null,
       withProgress: true,
     };
@@ -95,9 +110,7 @@ export class DeadLetterMarks {
 
   /** Runs the work with the newest marks, while no other program does so for this topic. */
   exclusively<T>({ needsLock, signal, warn }: LockOptions, work: () => Promise<T>): Promise<T> {
-    const groupId =
-      deadLetterMarksGroup(this.#topic).slice(0, GROUP_ID_LENGTH_MAX - LOCK_SUFFIX.length) +
-      LOCK_SUFFIX;
+    const groupId = groupBeside(this.#topic, LOCK_SUFFIX);
     const onLapsed = (): void =>
       warn(
         "This replay may have lost its lock. If a second one ran meanwhile, both can have sent the same letters.",
@@ -135,10 +148,23 @@ export class DeadLetterMarks {
     return this.#writes.run(() => this.#store(added));
   }
 
+  /** Marks single letters. The finished ones before all open letters join them, so that old marks take no room. */
+  addOffsets(letters: readonly { partition: number; offset: Offset }[]): Promise<void> {
+    const spans = new Map<number, Span[]>();
+    for (const { offset, partition } of letters) {
+      const own = spans.get(partition) ?? [
+        { from: 0, to: this.#finished?.firstOpen(partition) ?? 0 },
+      ];
+      own.push({ from: offset, to: offset + 1 });
+      spans.set(partition, own);
+    }
+    return this.add(spans);
+  }
+
   /** Brokers up to 0.8.0 do not merge marks, so a commit has all that are known. */
   async #store(added: Spans): Promise<void> {
     await this.load();
-    const groupId = deadLetterMarksGroup(this.#topic);
+    const groupId = this.#groupId;
     const plan = this.#plan(added);
     for (const some of inRequests(plan)) {
       const partitions = some

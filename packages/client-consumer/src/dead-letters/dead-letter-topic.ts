@@ -24,9 +24,10 @@ import {
 } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { Budget, counted } from "@millrace/runtime/internal";
+import { firstRecordHeader } from "../job-age.js";
 import { type DeadLetter, originalHeaders } from "../processing/dead-letters.js";
 import { carriedJobId } from "../queue/job-names.js";
-import type { LockOptions, Span, Spans } from "./dead-letter-marks.js";
+import type { DeadLetterMarks, LockOptions, Span, Spans } from "./dead-letter-marks.js";
 import { PagePlan, type PageRanges } from "./dead-letter-pages.js";
 import { findRepeats, type LetterPlace, type Repeats } from "./dead-letter-repeats.js";
 import {
@@ -38,7 +39,13 @@ import {
   subjectOf,
 } from "./dead-letter-source.js";
 import type { FoundLetter } from "./find-letters.js";
-import { hasGeneratedId, jobIdOfLetter, withJobId } from "./job-letters.js";
+import {
+  firstRecordOf,
+  hasGeneratedId,
+  hasOwnId,
+  jobIdOfLetter,
+  withJobId,
+} from "./job-letters.js";
 import type { Source } from "./replay-evidence.js";
 import { createHistoryCheck, type HistoryCheck } from "./replay-history.js";
 
@@ -103,10 +110,11 @@ function keptJobId(
 
 /** Returns the record that runs a letter again: for one group or for all, and under a job's id. */
 export function recordOf(
-  { origin, record }: FailedRecord,
+  letter: FailedRecord,
   topic: string,
   { group, jobId }: { readonly group: string | undefined; readonly jobId: string | undefined },
 ): Omit<DeadLetter, "timestamp"> {
+  const { origin, record } = letter;
   const target =
     group === undefined
       ? []
@@ -117,7 +125,10 @@ export function recordOf(
       : withJobId(originalHeaders(record), jobId);
   const hasJobId = own.some(({ key }) => key === RECORD_ID_HEADER || key === JOB_TOKEN_HEADER);
   const mark = hasJobId && origin?.topic === topic ? [replayOriginHeader(origin)] : [];
-  return { topic, key: record.key, value: record.value, headers: [...own, ...mark, ...target] };
+  const first = jobId !== undefined && hasOwnId(letter) ? firstRecordOf(letter) : undefined;
+  const age = first?.topic === topic ? [firstRecordHeader(first)] : [];
+  const headers = [...own, ...age, ...mark, ...target];
+  return { topic, key: record.key, value: record.value, headers };
 }
 
 /** Numbers that say what went wrong: `HTTP 404`, `status code 503`, `exit code 1`. */
@@ -189,7 +200,10 @@ export class DeadLetterTopic {
     for (const { record } of all) {
       readers.set(record, reader);
     }
-    await tryToLookUpGroups(source, all.filter(hasGeneratedId));
+    await tryToLookUpGroups(
+      source,
+      all.filter((it) => hasGeneratedId(it) || hasOwnId(it)),
+    );
     return letters;
   }
 
@@ -290,6 +304,18 @@ export class DeadLetterTopic {
    */
   async finish(letters: readonly FailedRecord[]): Promise<void> {
     await this.#source.marks.add(this.#spansOf(letters));
+  }
+
+  /** @internal Resolves to those of the letters that are of queues. */
+  async jobsAmong(letters: readonly FailedRecord[]): Promise<FailedRecord[]> {
+    const { groups, place } = this.#source;
+    await groups.lookUp(place, letters);
+    return letters.filter((letter) => groups.isJob(letter));
+  }
+
+  /** @internal Returns the marks of the letters that a retry has found superseded. */
+  supersededMarks(): DeadLetterMarks {
+    return this.#source.marks.superseded();
   }
 
   /**

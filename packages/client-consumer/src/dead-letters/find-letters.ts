@@ -1,7 +1,8 @@
 // Finds records through the brokers' index of names: the dead letters of one record, or the jobs of an id.
 
-import type { TopicMetadata } from "@millrace/client-core";
+import { errorFromItem, type TopicMetadata } from "@millrace/client-core";
 import {
+  EARLIEST_TIMESTAMP,
   MillraceError,
   type Offset,
   RecordWalker,
@@ -52,16 +53,37 @@ export const partitionsOf = (source: Source): Promise<number[]> =>
     isFresh: true,
   });
 
+function leaderIn({ name, partitions }: TopicMetadata, partition: number): { nodeId: number } {
+  const nodeId = partitions[partition]?.leaderId ?? -1;
+  if (nodeId < 0) {
+    throw new MillraceError("LEADER_NOT_AVAILABLE", `${name}-${partition} has no leader`);
+  }
+  return { nodeId };
+}
+
 export function search(source: Source, wanted: Search): Promise<ResponseOf<"searchRecords">> {
-  const { client, signal, topic } = source;
-  const { partition } = wanted;
-  const ask = async ({ partitions, topicId }: TopicMetadata) => {
-    const nodeId = partitions[partition]?.leaderId ?? -1;
-    if (nodeId < 0) {
-      throw new MillraceError("LEADER_NOT_AVAILABLE", `${topic}-${partition} has no leader`);
+  const { client, signal } = source;
+  const ask = async (metadata: TopicMetadata) => {
+    const request = { ...anyRecord, ...wanted, topicId: metadata.topicId };
+    const leader = leaderIn(metadata, wanted.partition);
+    return (await client.request(leader, "searchRecords", request, { signal })).body;
+  };
+  return withTopic(source, ask, { isFresh: false });
+}
+
+export function logStartOf(source: Source, partition: number): Promise<Offset> {
+  const { client, signal } = source;
+  const ask = async (metadata: TopicMetadata): Promise<Offset> => {
+    const { topicId } = metadata;
+    const wanted = { topicId, partition, timestamp: EARLIEST_TIMESTAMP, currentLeaderEpoch: -1 };
+    const request = { isolationLevel: 0, partitions: [wanted] } as const;
+    const leader = leaderIn(metadata, partition);
+    const [found] = (await client.request(leader, "listOffsets", request, { signal })).body
+      .partitions;
+    if (found !== undefined && found.errorCode !== 0) {
+      throw errorFromItem(found);
     }
-    const request = { ...anyRecord, ...wanted, topicId };
-    return (await client.request({ nodeId }, "searchRecords", request, { signal })).body;
+    return found?.offset ?? 0;
   };
   return withTopic(source, ask, { isFresh: false });
 }

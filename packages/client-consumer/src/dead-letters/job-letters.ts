@@ -7,12 +7,16 @@ import {
   deadLetterTopicOf,
   headersOfCopy,
   JOB_TOKEN_HEADER,
+  type JobRecord,
   jobIdAt,
+  parseJobRecord,
   RECORD_ID_HEADER,
+  REPLAY_FIRST_HEADER,
   withoutRecordId,
 } from "@millrace/protocol/internal";
 import { printable } from "@millrace/runtime";
 import { CoordinatorLink } from "../groups/coordinator-link.js";
+import { parseFirstRecord } from "../job-age.js";
 import { carriedJobId } from "../queue/job-names.js";
 import type { FailedRecord } from "./failed-record.js";
 import type { Source } from "./replay-evidence.js";
@@ -26,6 +30,20 @@ export const hasGeneratedId = ({ record }: FailedRecord): boolean =>
 export function failedRecordId({ origin, record }: FailedRecord): string | undefined {
   const timestamp = record.header(deadLetterHeaders.recordTimestamp);
   return origin && timestamp ? jobIdAt({ ...origin, timestamp: Number(timestamp) }) : undefined;
+}
+
+/** Returns whether a sender has chosen the job's id, so that other jobs may have it too. */
+export function hasOwnId({ origin, record: { recordId } }: FailedRecord): boolean {
+  return Boolean(recordId) && parseJobRecord(origin?.topic ?? "", recordId ?? "") === undefined;
+}
+
+/** Returns the first record of the letter's job; undefined if the letter does not name one. */
+export function firstRecordOf(letter: FailedRecord): JobRecord | undefined {
+  const topic = letter.origin?.topic ?? "";
+  return (
+    parseFirstRecord(topic, letter.record.header(REPLAY_FIRST_HEADER)) ??
+    parseJobRecord(topic, failedRecordId(letter) ?? "")
+  );
 }
 
 export const jobIdOfLetter = (letter: FailedRecord): string | undefined =>

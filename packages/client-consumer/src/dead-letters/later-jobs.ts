@@ -1,142 +1,224 @@
-// Finds the failed jobs whose id has had a later job. To run them again would put old data over new.
+// Collects what a queue still knows about the other jobs of a failed job's id. A question that the
+// caller may not ask, or that a broker does not know, leaves a gap in that history.
 
 import { textBytes } from "@millrace/client-core";
+import { isMillraceError, type Offset } from "@millrace/protocol";
 import {
-  type JobRecord,
+  JOB_ERROR_HEADER,
+  JOB_RECORD_HEADER,
+  parseJobRecord,
+  RECORD_COPY_HEADER,
+  REPLAY_FIRST_HEADER,
   replayGroupIn,
   replayOriginIn,
+  resultsTopicOf,
   SEARCHED_NAMES_MAX,
 } from "@millrace/protocol/internal";
-import { partitionsOf, search, searchAll } from "./find-letters.js";
+import { type JobPlace, parseFirstRecord, placeName } from "../job-age.js";
+import { type FoundRecord, logStartOf, partitionsOf, search, searchAll } from "./find-letters.js";
 import type { Source } from "./replay-evidence.js";
+import { undefinedIfRefused } from "./replay-history.js";
 
-export type JobPlace = Omit<JobRecord, "topic">;
+export interface JobStatus {
+  readonly state: string;
+  readonly jobId?: string;
+  readonly partition?: number | null;
+  readonly offset?: number | null;
+}
 
-/** The jobs of each id that have an open letter, oldest first. */
-export type Failures = ReadonlyMap<string, readonly JobPlace[]>;
-
-export interface QueueSource extends Source {
-  readonly groupId: string;
+/** The look-ups of the admin client, which this package cannot import. */
+export interface JobLookUps {
   /** Resolves as `admin.queues.job` does. */
-  readonly jobAt: (place: JobPlace) => Promise<{ readonly state: string; readonly jobId?: string }>;
+  readonly find: (job: JobPlace | { readonly jobId: string }) => Promise<JobStatus>;
   /** Resolves to those of the ids that a delayed job has. */
   readonly findDelayed: (jobIds: readonly string[]) => Promise<readonly string[]>;
 }
 
-/** `"retried"`: the job itself was sent again, by a program that did not get to finish its letter. */
-export type Successor = "newer job" | "retried";
+export interface QueueSource extends Source, JobLookUps {
+  readonly groupId: string;
+}
 
-interface LaterRecord extends JobPlace {
+export interface AgedJob extends JobPlace {
+  /** The job's first record, as far as it is known. */
+  readonly first: JobPlace;
+}
+
+export interface LaterRecord extends AgedJob {
   /** The failed record that it replays, as `PARTITION@OFFSET`. */
   readonly replayOf: string | undefined;
 }
 
-/** The ids that are examined at once. */
-const CONCURRENCY = 32;
+/** The first record of the oldest failed job of each id. */
+export type Oldest = ReadonlyMap<string, JobPlace>;
 
-export const byAge = (one: JobPlace, other: JobPlace): number =>
-  one.partition === other.partition ? one.offset - other.offset : one.timestamp - other.timestamp;
+const headerOf = ({ headers }: FoundRecord, name: string): string | undefined =>
+  headers.findLast(({ key }) => key === name)?.value;
 
-const nameOf = ({ offset, partition }: JobPlace): string => `${partition}@${offset}`;
+const startIn = (partition: number, oldest: JobPlace): Offset =>
+  oldest.partition === partition ? oldest.offset : 0;
 
-/** Returns the first offset of the partition at which the id can have a later job. */
-function startIn(partition: number, [oldest]: readonly JobPlace[]): number {
-  return oldest?.partition === partition ? oldest.offset + 1 : 0;
-}
+export class QueueHistory {
+  /** The first question that was refused. */
+  refusal: unknown;
+  readonly #source: QueueSource;
+  #delayed = new Set<string>();
+  /** The partitions that may have a later record of each id. Most ids have none. */
+  readonly #candidates = new Map<string, number[]>();
+  /** The offset of each partition's first record. */
+  #starts: Promise<number[] | undefined> | undefined;
+  #hasResults = true;
 
-/** Returns the partitions that may have a later record of each id. Most ids have none. */
-async function candidatesOf(source: Source, failures: Failures): Promise<Map<string, number[]>> {
-  const candidates = new Map<string, number[]>();
-  const all = [...failures];
-  for (const partition of await partitionsOf(source)) {
-    for (let from = 0; from < all.length; from += SEARCHED_NAMES_MAX) {
-      const some = all.slice(from, from + SEARCHED_NAMES_MAX);
-      const starts = some.map(([, places]) => startIn(partition, places));
-      const names = some.map(([jobId]) => jobId);
-      const request = { partition, offset: Math.min(...starts), name: names[0] ?? null, names };
-      // Brokers up to 0.8.0 do not answer for a list, so each id is searched for there.
-      const { lastOffsets } = await search(source, request);
-      for (const [at, jobId] of names.entries()) {
-        if ((lastOffsets?.[at] ?? Number.POSITIVE_INFINITY) >= (starts[at] ?? 0)) {
-          candidates.set(jobId, [...(candidates.get(jobId) ?? []), partition]);
+  private constructor(source: QueueSource) {
+    this.#source = source;
+  }
+
+  static async of(source: QueueSource, oldest: Oldest): Promise<QueueHistory> {
+    const history = new QueueHistory(source);
+    // A job moves from the schedule to its topic, so this order cannot miss it.
+    history.#delayed = new Set(await history.#ask(source.findDelayed([...oldest.keys()])));
+    await history.#ask(history.#findCandidates(oldest));
+    return history;
+  }
+
+  isDelayed(jobId: string): boolean {
+    return this.#delayed.has(jobId);
+  }
+
+  find(job: Parameters<JobLookUps["find"]>[0]): Promise<JobStatus | undefined> {
+    return this.#ask(this.#source.find(job));
+  }
+
+  /** Resolves to the id's records from `oldest` on; to none if that is the last one. */
+  async recordsOf(jobId: string, oldest: JobPlace): Promise<LaterRecord[]> {
+    const records = new Map<string, LaterRecord>();
+    const read = async (partition: number): Promise<void> => {
+      const wanted = { partition, name: jobId, offset: startIn(partition, oldest) };
+      for await (const found of searchAll(this.#source, wanted)) {
+        const record = await this.#aged(jobId, partition, found, records);
+        if (record !== undefined) {
+          records.set(placeName(record), record);
+        }
+      }
+    };
+    for (const partition of this.#candidates.get(jobId) ?? []) {
+      await this.#ask(read(partition));
+    }
+    return [...records.values()];
+  }
+
+  /** Resolves to whether the history may lack a job that is newer than this record. */
+  async hasGapAfter(first: JobPlace): Promise<boolean> {
+    this.#starts ??= this.#ask(this.#readStarts());
+    const starts = (await this.#starts) ?? [];
+    return (
+      this.refusal !== undefined ||
+      starts.some((start, partition) => start > startIn(partition, first))
+    );
+  }
+
+  /** Resolves to the id's jobs that have a result. */
+  async resultsOf(jobId: string): Promise<AgedJob[]> {
+    const { topic } = this.#source;
+    const results = { ...this.#source, topic: resultsTopicOf(topic) };
+    const jobs: AgedJob[] = [];
+    const read = async (): Promise<true> => {
+      for await (const found of searchAll(results, { partition: 0, offset: 0, name: jobId })) {
+        const job = parseJobRecord(topic, headerOf(found, JOB_RECORD_HEADER) ?? "");
+        if (job !== undefined && headerOf(found, JOB_ERROR_HEADER) === undefined) {
+          const first = parseFirstRecord(topic, headerOf(found, REPLAY_FIRST_HEADER));
+          jobs.push({ ...job, first: first ?? job });
+        }
+      }
+      return true;
+    };
+    // Most queues have no such topic.
+    if (this.#hasResults && !(await read().catch(undefinedIfUnavailable))) {
+      this.#hasResults = false;
+    }
+    return jobs;
+  }
+
+  async #ask<T>(question: Promise<T>): Promise<T | undefined> {
+    try {
+      return await question;
+    } catch (error) {
+      undefinedIfUnavailable(error);
+      this.refusal ??= error;
+      return undefined;
+    }
+  }
+
+  async #findCandidates(oldest: Oldest): Promise<void> {
+    const all = [...oldest];
+    for (const partition of await partitionsOf(this.#source)) {
+      for (let from = 0; from < all.length; from += SEARCHED_NAMES_MAX) {
+        const some = all.slice(from, from + SEARCHED_NAMES_MAX);
+        const starts = some.map(([, it]) => (it.partition === partition ? it.offset + 1 : 0));
+        const names = some.map(([jobId]) => jobId);
+        const request = { partition, offset: Math.min(...starts), name: names[0] ?? null, names };
+        // Brokers up to 0.8.0 do not answer for a list, so each id is searched for there.
+        const { lastOffsets } = await search(this.#source, request);
+        for (const [at, jobId] of names.entries()) {
+          if ((lastOffsets?.[at] ?? Number.POSITIVE_INFINITY) >= (starts[at] ?? 0)) {
+            this.#candidates.set(jobId, [...(this.#candidates.get(jobId) ?? []), partition]);
+          }
         }
       }
     }
   }
-  return candidates;
-}
 
-async function laterRecords(
-  source: QueueSource,
-  name: string,
-  partitions: readonly number[],
-  failed: readonly JobPlace[],
-): Promise<LaterRecord[]> {
-  const { groupId, topic } = source;
-  const records: LaterRecord[] = [];
-  for (const partition of partitions) {
-    const wanted = { partition, name, offset: startIn(partition, failed) };
-    for await (const { headers: texts, offset, timestamp } of searchAll(source, wanted)) {
-      const headers = texts.map(({ key, value }) => ({ key, value: textBytes(value) }));
-      if ((replayGroupIn(headers, topic) ?? groupId) === groupId) {
-        records.push({ partition, offset, timestamp, replayOf: replayOriginIn(headers, topic) });
-      }
+  async #readStarts(): Promise<number[]> {
+    const starts: number[] = [];
+    for (const partition of await partitionsOf(this.#source)) {
+      starts[partition] = await logStartOf(this.#source, partition);
     }
+    return starts;
   }
-  return records.sort(byAge);
-}
 
-/** A retry is as old as the job that it repeats, if that lies in the same partition. */
-function ageOf(record: LaterRecord): JobPlace {
-  const [partition, offset = record.offset] = record.replayOf?.split("@").map(Number) ?? [];
-  return partition === record.partition ? { ...record, offset } : record;
-}
-
-/** Resolves to the newest job that is done or unfinished. One that the queue has forgotten counts as done. */
-async function newestSound(
-  { jobAt }: QueueSource,
-  jobId: string,
-  records: readonly LaterRecord[],
-): Promise<JobPlace | undefined> {
-  for (const record of [...records].sort((one, other) => byAge(ageOf(other), ageOf(one)))) {
-    const job = await jobAt(record);
-    // A record that has only copied the id is a job of another id.
-    if (!["failed", "removed"].includes(job.state) && (job.jobId ?? jobId) === jobId) {
-      return ageOf(record);
+  /** Returns undefined for a replay that addresses another group. */
+  async #aged(
+    name: string,
+    partition: number,
+    found: FoundRecord,
+    known: ReadonlyMap<string, LaterRecord>,
+  ): Promise<LaterRecord | undefined> {
+    const { groupId, topic } = this.#source;
+    const headers = found.headers.map(({ key, value }) => ({ key, value: textBytes(value) }));
+    if ((replayGroupIn(headers, topic) ?? groupId) !== groupId) {
+      return undefined;
     }
+    const place = { partition, offset: found.offset, timestamp: found.timestamp };
+    const replayOf = replayOriginIn(headers, topic);
+    if (replayOf === undefined || headerOf(found, RECORD_COPY_HEADER) === undefined) {
+      return { ...place, first: place, replayOf };
+    }
+    // A retry by a client up to 0.9.0 names only the record before it.
+    const [formerPartition, offset = place.offset] = replayOf.split("@").map(Number);
+    const isEarlier = formerPartition === partition && offset < place.offset;
+    const named =
+      parseFirstRecord(topic, headerOf(found, REPLAY_FIRST_HEADER)) ??
+      (isEarlier ? { ...place, offset } : place);
+    const before = known.get(placeName(named)) ?? (await this.#before(name, named, place, known));
+    return { ...place, first: before?.first ?? named, replayOf };
   }
-  return undefined;
+
+  /** Reads a record that lies before the searched range. */
+  async #before(
+    name: string,
+    { offset, partition }: JobPlace,
+    retry: JobPlace,
+    known: ReadonlyMap<string, LaterRecord>,
+  ): Promise<LaterRecord | undefined> {
+    if (partition !== retry.partition || offset >= retry.offset) {
+      return undefined;
+    }
+    const { record } = await search(this.#source, { partition, offset, name });
+    return record?.offset === offset ? await this.#aged(name, partition, record, known) : undefined;
+  }
 }
 
-/** Resolves to the failures that must not run again. */
-export async function findSuccessors(
-  source: QueueSource,
-  failures: Failures,
-): Promise<Map<JobPlace, Successor>> {
-  // A job moves from the schedule to its topic, so this order cannot miss it.
-  const delayed = await source.findDelayed([...failures.keys()]);
-  const successors = new Map<JobPlace, Successor>(
-    delayed.flatMap((jobId) => failures.get(jobId) ?? []).map((place) => [place, "newer job"]),
-  );
-  const candidates = (await candidatesOf(source, failures)).entries();
-  const examine = async (): Promise<void> => {
-    for (const [jobId, partitions] of candidates) {
-      const failed = failures.get(jobId) ?? [];
-      const failedNames = new Set(failed.map(nameOf));
-      const records = await laterRecords(source, jobId, partitions, failed);
-      const retried = new Set(records.map(({ replayOf }) => replayOf));
-      const others = records.filter((record) => !failedNames.has(nameOf(record)));
-      const open = failed.filter((place) => !retried.has(nameOf(place)));
-      const newest = open.length > 0 ? await newestSound(source, jobId, others) : undefined;
-      for (const place of failed) {
-        if (retried.has(nameOf(place))) {
-          successors.set(place, "retried");
-        } else if (newest !== undefined && byAge(place, newest) < 0) {
-          successors.set(place, "newer job");
-        }
-      }
-    }
-  };
-  await Promise.all(Array.from({ length: CONCURRENCY }, examine));
-  return successors;
+function undefinedIfUnavailable(error: unknown): undefined {
+  const isUnknown =
+    isMillraceError(error) && ["GROUP_ID_NOT_FOUND", "UNSUPPORTED_VERSION"].includes(error.code);
+  return isUnknown ? undefined : undefinedIfRefused(error);
 }

@@ -19,6 +19,8 @@ export interface ReplayRequest {
   /** The sources that the operator has confirmed. */
   readonly allowed: readonly string[];
   readonly signal?: AbortSignalLike | undefined;
+  /** Whether a letter must reach only its own group, because the record is also a job that stays failed. */
+  readonly sharesHeldJob?: ((letter: FailedRecord) => boolean) | undefined;
 }
 
 export interface ReplayVerdict {
@@ -117,10 +119,12 @@ async function planSource(
     !request.allowed.includes(source.topic) &&
     letters.some((letter) => unprovenSource(letter, request.isLoggedIn) !== undefined);
   const proven = new Set(isClaim ? await prove(source, letters).catch(undefinedIfRefused) : []);
+  const isForAll = (letter: FailedRecord): boolean =>
+    letter.group === null || (request.isForAll && request.sharesHeldJob?.(letter) !== true);
   const verdictOf = (letter: FailedRecord): ReplayVerdict =>
     isClaim
       ? { recipients: proven.has(letter) ? "group" : "none", doubt: "unproven" }
-      : { recipients: request.isForAll || letter.group === null ? "all" : "group" };
+      : { recipients: isForAll(letter) ? "all" : "group" };
   const verdicts = new Map(letters.map((letter) => [letter, verdictOf(letter)]));
   const { client, signal, topic } = source;
   // A page that has been open for long must see added partitions and a new index.

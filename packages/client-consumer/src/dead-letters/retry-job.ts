@@ -8,29 +8,26 @@ import type { AbortSignalLike } from "@millrace/runtime";
 import { Mutex } from "@millrace/runtime/internal";
 import { DeadLetterTopic } from "./dead-letter-topic.js";
 import { findLetters } from "./find-letters.js";
-import { failedRecordId } from "./job-letters.js";
+import { failedRecordId, hasOwnId } from "./job-letters.js";
+import { JobVerdicts } from "./job-verdicts.js";
+import type { JobLookUps, JobStatus } from "./later-jobs.js";
 import { planRetries, type ReplayOptions, replayLetters } from "./replay-letters.js";
 
-interface JobState {
+interface FailedJob extends JobRecord {
   readonly state: string;
-}
-
-interface FailedJob extends JobState, JobRecord {
   readonly jobId: string;
 }
 
-export interface RetryContext {
+export interface RetryContext extends JobLookUps {
   readonly client: ClusterClient;
   readonly groupId: string;
   readonly signal: AbortSignalLike | undefined;
-  /** Resolves as `admin.queues.job` does. */
-  readonly find: (jobId: string) => Promise<JobState>;
   readonly send: ReplayOptions["send"];
   readonly warn: (text: string) => void;
 }
 
-/** `"no letter"`: the job has failed, but has no open letter in `TOPIC-dead`. */
-export type RetryOutcome = "retried" | "not failed" | "no letter";
+/** `"no letter"`: the job has failed, but has no open letter in `TOPIC-dead`. `"superseded"`: a newer job of its id is done. */
+export type RetryOutcome = "retried" | "not failed" | "no letter" | "superseded";
 
 const OLDER_BROKER =
   "a job with a generated id runs again, but brokers up to 0.7.0 go on reporting its first failure; upgrade all brokers";
@@ -45,10 +42,10 @@ function turnsOf(client: ClusterClient, topic: string): Mutex {
   return mutex;
 }
 
-const isFailed = (job: JobState): job is FailedJob => job.state === "failed";
+const isFailed = (job: JobStatus): job is FailedJob => job.state === "failed";
 
 export async function retryJob(context: RetryContext, jobId: string): Promise<RetryOutcome> {
-  const job = await context.find(jobId);
+  const job = await context.find({ jobId });
   return isFailed(job)
     ? await turnsOf(context.client, job.topic).run(() => replayFailure(context, job))
     : "not failed";
@@ -77,9 +74,19 @@ async function replayFailure(context: RetryContext, job: FailedJob): Promise<Ret
       letter.origin?.topic === topic &&
       failedRecordId(letter) === jobIdAt(job),
   );
+  const verdicts = await JobVerdicts.of({ ...context, lookUpsOf: () => context, areJobs: true }, [
+    { letters, chosen: own.filter(hasOwnId) },
+  ]);
+  const isSuperseded = own.some((letter) => verdicts.verdictOf(letter) === "done");
+  for (const text of [...(isSuperseded ? verdicts.heldNotes : []), ...verdicts.warnings]) {
+    warn(text);
+  }
+  if (isSuperseded) {
+    return "superseded";
+  }
   // Another call may have retried the job, and its new run may have failed already.
   const isUnchanged = async (): Promise<boolean> => {
-    const current = await find(jobId);
+    const current = await find({ jobId });
     return isFailed(current) && jobIdAt(current) === jobIdAt(job);
   };
   const options = { signal, send, warn, jobId, needsLock: true, isStillWanted: isUnchanged };

@@ -9,6 +9,7 @@ export { TimeSlicer } from "../attempts/time-slicer.js";
 export { confirmedEnds, whenReadable } from "../confirmed-ends.js";
 export { prepareDrop, retryFailedJobs } from "../dead-letters/failed-jobs.js";
 export { hasGeneratedId, jobIdOfLetter } from "../dead-letters/job-letters.js";
+export { JobVerdicts } from "../dead-letters/job-verdicts.js";
 export {
   lettersToSend,
   type PlannedLetters,
@@ -24,6 +25,7 @@ export {
 export { retryJob } from "../dead-letters/retry-job.js";
 export { EventListeners, Listeners } from "../event-listeners.js";
 export { firstRecords } from "../first-records.js";
+export { ageHeadersOf } from "../job-age.js";
 export { keyRule } from "../key-option.js";
 export { LoopConsumer } from "../loop-consumer.js";
 export { isTopicGone, topicDeletedError } from "../partitions/missing-topics.js";

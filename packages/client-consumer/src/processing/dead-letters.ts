@@ -7,12 +7,14 @@ import {
   deadLetterHeaders,
   EXPIRY_HEADER,
   headersOfCopy,
+  REPLAY_FIRST_HEADER,
   REPLAY_ORIGIN_HEADER,
   REPLAY_SEAL_HEADER,
   REPLAY_TARGET_HEADER,
 } from "@millrace/protocol/internal";
 import { createTextEncoder } from "@millrace/runtime";
 import type { ConsumerRecord } from "../consumer-record.js";
+import { ageHeadersOf } from "../job-age.js";
 import type { ResultsOutlet, TransactionalReader } from "./results-outlet.js";
 
 /** A record for a dead-letter topic. */
@@ -49,6 +51,7 @@ export { deadLetterHeaders };
 
 const addedHeaders = new Set<string>([
   ...Object.values(deadLetterHeaders),
+  REPLAY_FIRST_HEADER,
   REPLAY_ORIGIN_HEADER,
   REPLAY_SEAL_HEADER,
   REPLAY_TARGET_HEADER,
@@ -110,7 +113,7 @@ export function deadLetter(topic: string, record: ConsumerRecord, failure: Failu
     key: record.key,
     value: record.value,
     // A record that fails again after it was sent once more has one story, the last.
-    headers: [...originalHeaders(record), ...added],
+    headers: [...originalHeaders(record), ...ageHeadersOf(record), ...added],
     timestamp: nowMs,
   };
 }

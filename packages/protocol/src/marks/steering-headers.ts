@@ -13,6 +13,7 @@ const steering: ReadonlySet<string> = new Set([
   names.JOB_TOKEN_HEADER,
   names.MAX_DELAY_HEADER,
   names.PLACED_BY_KEY_HEADER,
+  names.REPLAY_FIRST_HEADER,
   names.REPLAY_ORIGIN_HEADER,
   names.REPLAY_SEAL_HEADER,
   names.REPLAY_TARGET_HEADER,

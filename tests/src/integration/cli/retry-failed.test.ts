@@ -39,3 +39,36 @@ it("fails for an id that no failed job has, and refuses a bare list of ids", asy
   });
   await expect(queue.retryFailed(["waits"])).rejects.toThrow("{ jobIds: [...] }");
 });
+
+it("leaves a superseded job failed, also if another group has failed on its record", async () => {
+  const { client } = keyed;
+  const queue = client.queue(defineQueue("prices", { retry: { attempts: 1 } }));
+  const stored = [];
+  const worker = queue.worker();
+  void worker.run(({ data, offset }) =>
+    offset < 2 ? Promise.reject(new Error("down")) : stored.push(data),
+  );
+  const run = (command) => millrace([...command.split(" "), "--bootstrap", keyed.broker.url]);
+  const open = async () => (await client.deadLetters("prices-dead")).open.length;
+  for (const [at, data] of ["a1", "b1", "a2", "b2"].entries()) {
+    await queue.add(data, { id: data[0], key: data[0], unique: true });
+    await expect
+      .poll(async () => (await queue.job(data[0])).state)
+      .toBe(at < 2 ? "failed" : "done");
+  }
+  const audit = client.consumer({ group: "audit", topics: "prices", from: "earliest" });
+  const options = { deadLetter: "prices-dead", retry: { attempts: 1 } };
+  void audit.run(({ offset }) => (offset === 0 ? Promise.reject(new Error("no")) : 0), options);
+  await expect.poll(open).toBe(3);
+
+  const retried = await run("queues retry prices --failed --json");
+  expect(JSON.parse(retried.stdout)).toEqual({ retried: 0, superseded: 2 });
+  const replayed = await run("dead replay prices-dead --yes --json");
+  expect(replayed).toMatchObject({ code: 0, stderr: expect.stringContaining("--only-superseded") });
+  expect(JSON.parse(replayed.stdout)).toMatchObject({ sent: 1, superseded: 2 });
+  expect((await run("dead replay prices-dead --key b --superseded --yes")).code).toBe(0);
+  await expect.poll(() => stored).toEqual(["a2", "b2", "b1"]);
+  expect((await run("dead drop prices-dead --only-superseded --yes")).stdout).toContain("1 record");
+  expect(await open()).toBe(0);
+  await Promise.all([worker.close(), audit.close()]);
+});

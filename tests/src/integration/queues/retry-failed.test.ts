@@ -65,6 +65,10 @@ it.each([10_000, 1])("sends the jobs of an id oldest first, with pages of %i", (
       simulated(async (scene) => {
         const queue = scene.client.queue(charges);
         const done = [];
+        await queue.ready();
+        await scene.client
+          .admin()
+          .alterConfig({ topic: "charges" }, { set: { "deduplication.window.ms": 1 } });
         // The oldest job fails last.
         const work = async ({ data, offset }) => {
           if (offset < 3) {
@@ -75,7 +79,7 @@ it.each([10_000, 1])("sends the jobs of an id oldest first, with pages of %i", (
         };
         void queue.work(work, { concurrency: 3 });
         for (const data of [1, 2, 3]) {
-          await queue.add(data, { id: "page", delayMs: 1, replace: true });
+          await queue.add(data, { id: "page" });
           await scene.sleep(1_000);
         }
         await scene.sleep(20_000);
@@ -122,7 +126,7 @@ it("runs each job once, although the first caller stops before its marks", () =>
     const { add, doneWith, edit, mend, queue } = working(scene);
     await add(0);
     for (const data of [1, 2, 3]) {
-      await edit(data);
+      await edit(data, `page-${data}`);
     }
     mend();
     const caller = scene.connect();

@@ -7,16 +7,26 @@ import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
-import { addFilterOptions, type LetterFilter, noteSince, readLetters } from "./letter-filter.js";
+import {
+  addFilterOptions,
+  judgeJobs,
+  type LetterFilter,
+  narrowed,
+  noteSince,
+  readLetters,
+} from "./letter-filter.js";
 
 interface DropOptions extends ClientOptions, LetterFilter {
+  readonly onlySuperseded?: boolean;
   readonly yes?: boolean;
 }
 
 async function drop(context: CommandContext, topic: string, options: DropOptions): Promise<void> {
   const { signal, terminal } = context;
   await withClient(context, options, async (client) => {
-    const pages = await readLetters(client, topic, options, signal);
+    const all = await readLetters(client, topic, options, signal);
+    const jobs = options.onlySuperseded ? await judgeJobs(client, all, signal) : undefined;
+    const pages = narrowed(all, (letter) => jobs?.isSuperseded(letter) ?? true);
     noteSince(context, options);
     let count = 0;
     for await (const { chosen, letters } of pages) {
@@ -28,7 +38,9 @@ async function drop(context: CommandContext, topic: string, options: DropOptions
       return;
     }
     for await (const { chosen, letters } of pages) {
-      await letters.finish(chosen);
+      if (chosen.length > 0) {
+        await letters.finish(chosen);
+      }
     }
     terminal.out(
       options.json ? jsonText({ topic, dropped: count }) : `Dropped ${counted(count, "record")}.`,
@@ -39,6 +51,10 @@ async function drop(context: CommandContext, topic: string, options: DropOptions
 export const deadDropCommand: Definition = (command) =>
   command
     .argument("<topic>", "a dead-letter topic")
+    .option(
+      "--only-superseded",
+      "only the failed jobs that a newer job with the same id supersedes",
+    )
     .option("-y, --yes", "do not ask")
     .with(addFilterOptions)
     .clientOptions()

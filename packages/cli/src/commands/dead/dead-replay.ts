@@ -2,9 +2,9 @@
 // are new records there, for every group, or with --group for that one alone. On a topic with
 // key.index each goes only to the group that failed. A letter whose
 // source is only a claim stays open until --allow or --to names its target. So does a record that
-// names no source, unless --to is given.
+// names no source, unless --to is given. A superseded job stays failed, unless --to or --superseded is given.
 
-import { replayLetters } from "@millrace/client-consumer/internal";
+import { type JobVerdicts, replayLetters } from "@millrace/client-consumer/internal";
 import type { ClusterClient } from "@millrace/client-core";
 import { isDefinite, Producer } from "@millrace/client-producer";
 import { reasonOf } from "@millrace/protocol";
@@ -17,7 +17,16 @@ import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
 import { formatCount } from "../../terminal/numbers.js";
 import { Progress } from "../../terminal/progress.js";
-import { addFilterOptions, type LetterFilter, noteSince, readLetters } from "./letter-filter.js";
+import { escapeControls } from "../../terminal/text.js";
+import {
+  addFilterOptions,
+  type ChosenPage,
+  judgeJobs,
+  type LetterFilter,
+  narrowed,
+  noteSince,
+  readLetters,
+} from "./letter-filter.js";
 import {
   type PlannedPage,
   planned,
@@ -28,6 +37,7 @@ import {
 } from "./replay-survey.js";
 
 interface ReplayOptions extends ClientOptions, LetterFilter, ReplayTargets {
+  readonly superseded?: boolean;
   readonly yes?: boolean;
 }
 
@@ -89,6 +99,24 @@ async function sendAll(
   return { sent: sentCount, ...leftOut };
 }
 
+function jobNotes({ heldCount, heldNotes, warnings }: JobVerdicts, withHeld: boolean): string[] {
+  const forced = `This runs ${counted(heldCount, "job")} whose id has a newer or unfinished job, so old data may replace new.`;
+  return [...(withHeld && heldCount > 0 ? [forced] : heldNotes), ...warnings].map((it) =>
+    escapeControls(it),
+  );
+}
+
+/** Returns a function that prints those notes which it has not printed before. */
+function notesOnce({ terminal }: CommandContext): (notes: readonly string[]) => void {
+  const printed = new Set<string>();
+  return (notes) => {
+    for (const note of notes.filter((it) => !printed.has(it))) {
+      printed.add(note);
+      terminal.note(note);
+    }
+  };
+}
+
 async function replay(
   context: CommandContext,
   topic: string,
@@ -99,24 +127,34 @@ async function replay(
   await withClient(context, options, async (client) => {
     const all = await readLetters(client, topic, options, signal);
     noteSince(context, options);
-    const survey = await surveyOf(planned(client, all, options, signal), options);
+    const withHeld = options.superseded === true;
+    const judge = (): Promise<JobVerdicts> =>
+      judgeJobs(client, options.to === undefined ? all : [], signal);
+    let jobs = await judge();
+    const plan = (pages: AsyncIterable<ChosenPage>): AsyncIterable<PlannedPage> =>
+      planned(client, pages, options, {
+        signal,
+        sharesHeldJob: (letter) => !withHeld && jobs.sharesHeldJob(letter),
+      });
+    const due = narrowed(all, (letter) => jobs.isDue(letter, { withHeld }));
+    const survey = await surveyOf(plan(due), options);
     const { count, groupless, outdated, sourceless, withheld } = survey;
     const topics = [...survey.topics];
-    for (const note of survey.notes) {
-      terminal.note(note);
-    }
-    if (
-      count + groupless + outdated + sourceless.count + withheld.size === 0 &&
-      options.group !== undefined
-    ) {
+    const noteOnce = notesOnce(context);
+    noteOnce([...survey.notes, ...jobNotes(jobs, withHeld)]);
+    const leftCount = groupless + outdated + sourceless.count + withheld.size + jobs.heldCount;
+    if (count + leftCount === 0 && options.group !== undefined) {
       terminal.note(`No open letter of the group ${options.group} matches.`);
     }
     const question = `Send ${counted(count, "record")} to ${topics.join(", ")}?`;
     if (count > 0 && !(await isConfirmed(context, options, question, "sent"))) {
       return;
     }
-    // The plan is made again, because keys may have got new values while the question was open.
-    const { sent, ...leftOut } = await sendAll(planned(client, all, options, signal), {
+    // The plan is made again, because keys and ids may have got new values while the question was open.
+    jobs = options.yes || count === 0 ? jobs : await judge();
+    noteOnce(jobNotes(jobs, withHeld));
+    const superseded = withHeld ? 0 : jobs.supersededCount;
+    const { sent, ...leftOut } = await sendAll(plan(jobs.due(all, { withHeld })), {
       client,
       context,
       count,
@@ -124,7 +162,7 @@ async function replay(
     });
     terminal.out(
       options.json
-        ? jsonText({ topic, sent, topics })
+        ? jsonText({ topic, sent, topics, ...(superseded > 0 && { superseded }) })
         : `Sent ${counted(sent, "record")}${topics.length === 0 ? "" : ` to ${topics.join(", ")}`}.`,
     );
     if (sent + leftOut.groupless + leftOut.outdated < count + groupless + outdated) {
@@ -143,6 +181,7 @@ export const deadReplayCommand: Definition = (command) =>
       "a source topic that the dead-letter topic is not named after; repeatable",
       (source: string, earlier: readonly string[] = []) => [...earlier, source],
     )
+    .option("--superseded", "also run the failed jobs that a newer job with the same id supersedes")
     .option("-y, --yes", "do not ask")
     .with(addFilterOptions)
     .clientOptions()

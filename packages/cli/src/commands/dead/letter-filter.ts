@@ -1,6 +1,8 @@
 // The dead letters that a command is about.
 
+import { jobLookUpsBy } from "@millrace/client-admin/internal";
 import { DeadLetterTopic, type FailedRecord, kindOfFailure } from "@millrace/client-consumer";
+import { JobVerdicts } from "@millrace/client-consumer/internal";
 import type { ClusterClient } from "@millrace/client-core";
 import { formatMoment, parseMoment } from "@millrace/client-core/internal";
 import { deadLetterTopicOf, pasteable } from "@millrace/protocol/internal";
@@ -61,7 +63,7 @@ export interface ChosenPage {
 }
 
 /**
- * Returns the pages that have a matching letter. Each iteration reads them again.
+ * Returns the pages with their matching letters. Each iteration reads them again.
  * @throws CliError when something else is in the topic
  */
 export async function readLetters(
@@ -87,11 +89,28 @@ export async function readLetters(
   return {
     async *[Symbol.asyncIterator]() {
       for await (const letters of pages) {
-        const chosen = letters.open.filter((letter) => matches(letter, filter));
-        if (chosen.length > 0) {
-          yield { letters, chosen };
-        }
+        yield { letters, chosen: letters.open.filter((letter) => matches(letter, filter)) };
       }
     },
   };
 }
+
+/** Finds out which of the chosen letters are of superseded jobs. */
+export const judgeJobs = (
+  client: ClusterClient,
+  pages: AsyncIterable<ChosenPage> | Iterable<ChosenPage>,
+  signal: AbortSignal,
+): Promise<JobVerdicts> =>
+  JobVerdicts.of({ client, signal, lookUpsOf: jobLookUpsBy(client, signal) }, pages);
+
+/** Returns the pages with only some of their chosen letters. Each iteration reads them again. */
+export const narrowed = (
+  pages: AsyncIterable<ChosenPage>,
+  accept: (letter: FailedRecord) => boolean,
+): AsyncIterable<ChosenPage> => ({
+  async *[Symbol.asyncIterator]() {
+    for await (const { chosen, letters } of pages) {
+      yield { letters, chosen: chosen.filter(accept) };
+    }
+  },
+});

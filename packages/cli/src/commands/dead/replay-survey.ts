@@ -60,11 +60,17 @@ export async function* planned(
   client: ClusterClient,
   pages: AsyncIterable<ChosenPage>,
   { allow: allowed = [], group, to }: ReplayTargets,
-  signal: AbortSignal,
+  {
+    sharesHeldJob,
+    signal,
+  }: { readonly signal: AbortSignal; readonly sharesHeldJob: (letter: FailedRecord) => boolean },
 ): AsyncGenerator<PlannedPage> {
   const isLoggedIn = await hasLogin(new Admin({ client }), signal);
-  const request = { allowed, isForAll: group === undefined, isLoggedIn, signal };
+  const request = { allowed, isForAll: group === undefined, isLoggedIn, sharesHeldJob, signal };
   for await (const page of pages) {
+    if (page.chosen.length === 0) {
+      continue;
+    }
     const verdicts =
       to === undefined
         ? await planReplay(client, page.chosen, request)

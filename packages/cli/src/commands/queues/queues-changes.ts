@@ -1,6 +1,7 @@
 // `millrace queues retry`, `remove` and `clear`.
 
 import type { Admin, JobIdentifier } from "@millrace/client-admin";
+import { jobLookUpsBy } from "@millrace/client-admin/internal";
 import { retryJob } from "@millrace/client-consumer/internal";
 import type { ClusterClient } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
@@ -38,15 +39,18 @@ function reportRemoved({ terminal }: CommandContext, options: Options, removed: 
 function reportRetried(
   { terminal }: CommandContext,
   options: Options,
-  due: number | undefined,
-  failed: number | undefined,
+  { due, failed, superseded }: Partial<Record<"due" | "failed" | "superseded", number | undefined>>,
 ): void {
   const sentences = [
     ...(failed === undefined ? [] : [`Retried ${counted(failed, "failed job")}.`]),
     ...(due === undefined ? [] : [`Made ${counted(due, "job")} due now.`]),
   ];
   const retried = (due ?? 0) + (failed ?? 0);
-  terminal.out(options.json ? jsonText({ retried }) : sentences.join(" "));
+  terminal.out(
+    options.json
+      ? jsonText({ retried, ...(superseded ? { superseded } : {}) })
+      : sentences.join(" "),
+  );
 }
 
 /** Calls `change` once for each id. @returns the ids for which it has resolved to false */
@@ -111,9 +115,9 @@ async function retryByIds(
         client,
         groupId: queue,
         signal,
-        find: (jobId) => queues.job(queue, { ...job, jobId }, { signal }),
+        ...jobLookUpsBy(client, signal)(queue, job.topic),
         send: (record) => producer.send(record),
-        warn: (text) => terminal.note(text),
+        warn: (text) => terminal.note(escapeControls(text)),
       },
       job.jobId,
     ).catch((error: unknown) => {
@@ -133,7 +137,10 @@ async function retryByIds(
     failed += Number(outcome === "retried");
     return outcome === "retried";
   });
-  reportRetried(context, options, due > 0 || failed === 0 ? due : undefined, failed || undefined);
+  reportRetried(context, options, {
+    due: due > 0 || failed === 0 ? due : undefined,
+    failed: failed || undefined,
+  });
   refuseUnchanged(unchanged, "job that can be retried");
 }
 
@@ -155,8 +162,9 @@ async function retry(
       ? await admin.queues.retryAll(queue, { topic, signal: context.signal })
       : undefined;
     const jobs = { queue, topic, jobIds: jobIds.length > 0 ? jobIds : undefined };
-    const count = failed ? await retryFailed(context, admin, client, jobs) : undefined;
-    reportRetried(context, options, due, count);
+    const counts = failed ? await retryFailed(context, admin, client, jobs) : undefined;
+    const count = counts?.sentCount;
+    reportRetried(context, options, { due, failed: count, superseded: counts?.supersededCount });
     if (count === 0) {
       refuseUnchanged(jobIds, "failed job that can be retried");
     } else if (count !== undefined && count < new Set(jobIds).size) {

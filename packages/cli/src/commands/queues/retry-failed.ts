@@ -1,7 +1,7 @@
 // `millrace queues retry --failed`: runs the jobs again that have an open letter in `TOPIC-dead`.
 
 import type { Admin } from "@millrace/client-admin";
-import { findDelayedIds } from "@millrace/client-admin/internal";
+import { jobLookUpsBy } from "@millrace/client-admin/internal";
 import { retryFailedJobs } from "@millrace/client-consumer/internal";
 import type { ClusterClient } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
@@ -18,32 +18,24 @@ interface FailedJobs {
   readonly jobIds: readonly string[] | undefined;
 }
 
-/** Resolves to the number of jobs that run again. */
 export async function retryFailed(
   context: CommandContext,
   admin: Admin,
   client: ClusterClient,
   { jobIds, queue: groupId, topic: named }: FailedJobs,
-): Promise<number> {
+): ReturnType<typeof retryFailedJobs> {
   const { signal, terminal } = context;
   const topic =
     named ?? (await onlyTopicOf(context, admin, groupId, "Name the jobs' topic with --topic."));
-  const query = {
-    context: { client, timeoutMs: client.requestTimeoutMs, isIdleTimeout: true },
-    groupId,
-    options: { signal },
-  };
   const progress = new Progress({ terminal, label: "retrying", format: formatCount });
   await using producer = new Producer({ client, compressToFit: true });
-  const count = await retryFailedJobs(
+  const counts = await retryFailedJobs(
     {
       client,
       groupId,
       topic,
       signal,
-      jobAt: ({ offset, partition }) =>
-        admin.queues.job(groupId, { topic, partition, offset }, { signal }),
-      findDelayed: (ids) => findDelayedIds(query, topic, ids),
+      ...jobLookUpsBy(client, signal)(groupId, topic),
     },
     {
       jobIds,
@@ -57,5 +49,5 @@ export async function retryFailed(
       `Only the letters in ${deadLetterTopicOf(topic)} count. For those of another topic, use \`millrace dead replay\`.`,
     );
   }
-  return count;
+  return counts;
 }

@@ -1,7 +1,9 @@
 // Reads and sends records, over the page's connections. Loaded with the first view that does: it is
 // half of the client.
 
+import { jobLookUpsBy } from "@millrace/client-admin/internal";
 import { Consumer, readDeadLetters } from "@millrace/client-consumer";
+import { JobVerdicts } from "@millrace/client-consumer/internal";
 import { type Millrace, Producer } from "millrace";
 import type { RecordSource } from "../records/read-ranges.js";
 import { cluster } from "./cluster.js";
@@ -9,6 +11,7 @@ import { cluster } from "./cluster.js";
 export {
   describeReplay,
   hasGeneratedId,
+  type JobVerdicts,
   jobIdOfLetter,
   planReplay,
   type ReplayVerdict,
@@ -30,3 +33,7 @@ export function sharedProducer(): Producer {
   producers.set(present, producer);
   return producer;
 }
+
+/** Finds out which of the chosen letters are of superseded jobs. */
+export const judgeJobs = (pages: Parameters<typeof JobVerdicts.of>[1]): Promise<JobVerdicts> =>
+  JobVerdicts.of({ client: cluster(), lookUpsOf: jobLookUpsBy(cluster()) }, pages);

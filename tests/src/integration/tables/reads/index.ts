@@ -32,6 +32,7 @@ export const neutralHeaders = [
   "__dlq.errors.timestamp",
   "__dlq.errors.topic",
   "__dlq.record.timestamp",
+  "__dlq.replay.first",
   "__dlq.replay.of",
   "__expires.after",
   "__job.error",

@@ -9,7 +9,9 @@ import { usePolling } from "../../data/polling.js";
 import {
   describeReplay,
   hasGeneratedId,
+  type JobVerdicts,
   jobIdOfLetter,
+  judgeJobs,
   planReplay,
   type ReplayVerdict,
   replayLetters,
@@ -51,14 +53,25 @@ async function replay(
   {
     verdicts,
     permitted,
+    withHeld,
   }: {
     readonly verdicts: ReadonlyMap<FailedRecord, ReplayVerdict>;
     readonly permitted: readonly FailedRecord[];
+    readonly withHeld: boolean;
   },
 ): Promise<number> {
   const chosen = permitted.filter((letter) => open.has(letter));
   let retried: FailedRecord | undefined;
-  const { errors, sentCount } = await replayLetters([{ letters, chosen, verdicts }], {
+  // Ids may have got newer jobs while the dialog was open.
+  const jobs = await judgeJobs([{ letters, chosen }]);
+  for (const text of withHeld ? [] : jobs.heldNotes) {
+    notify(text);
+  }
+  const pages = [];
+  for await (const page of jobs.due([{ letters, chosen }], { withHeld })) {
+    pages.push({ ...page, verdicts });
+  }
+  const { errors, sentCount } = await replayLetters(pages, {
     async send(record, letter) {
       await sharedProducer().send(record);
       open.delete(letter);
@@ -114,13 +127,19 @@ function ReplayDialog({
   const [isForAll, setForAll] = useState(false);
   const [open] = useState(() => new Set(chosen));
   const [allowed, setAllowed] = useState<readonly string[]>([]);
+  const [withHeld, setWithHeld] = useState(false);
   const plan = usePolling(
-    async () =>
-      planReplay(cluster(), chosen, { allowed, isForAll, isLoggedIn: await hasLogin(admin) }),
+    async () => {
+      const jobs = await judgeJobs([{ letters, chosen }]);
+      const sharesHeldJob = (letter: FailedRecord): boolean =>
+        !withHeld && jobs.sharesHeldJob(letter);
+      const request = { allowed, isForAll, isLoggedIn: await hasLogin(admin), sharesHeldJob };
+      return { jobs, verdicts: await planReplay(cluster(), chosen, request) };
+    },
     0,
-    JSON.stringify([isForAll, allowed]),
+    JSON.stringify([isForAll, allowed, withHeld]),
   );
-  const verdicts = plan.data ?? new Map<FailedRecord, ReplayVerdict>();
+  const { jobs, verdicts = new Map<FailedRecord, ReplayVerdict>() } = plan.data ?? {};
   const notes = new Set([...verdicts.values()].flatMap(describeReplay));
   const claimOf = (letter: FailedRecord): string | undefined => {
     const source = letter.origin?.topic ?? "";
@@ -129,7 +148,9 @@ function ReplayDialog({
     return needsConsent || allowed.includes(source) ? source : undefined;
   };
   const permitted = chosen.filter(
-    (letter) => (verdicts.get(letter)?.recipients ?? "none") !== "none",
+    (letter) =>
+      (verdicts.get(letter)?.recipients ?? "none") !== "none" &&
+      (withHeld || !jobs?.isHeld(letter)),
   );
   const topics = [...new Set(permitted.flatMap(({ origin }) => origin?.topic ?? []))];
   const groups = [...new Set((plan.data ? permitted : chosen).flatMap(({ group }) => group ?? []))];
@@ -137,7 +158,7 @@ function ReplayDialog({
   const withoutGroup = permitted.filter(({ group }) => group === null).length;
   const records = plural(permitted.length, "record");
   const submit = async (): Promise<void> => {
-    const sentCount = await replay(letters, open, { verdicts, permitted });
+    const sentCount = await replay(letters, open, { verdicts, permitted, withHeld });
     notify(`${plural(sentCount, "record")} went back to the source topic.`);
     onClose();
   };
@@ -158,6 +179,7 @@ function ReplayDialog({
         {Array.from(notes, (note) => (
           <p key={note}>{note}</p>
         ))}
+        {jobs && <HeldJobs jobs={jobs} isChecked={withHeld} onChange={setWithHeld} />}
         {plan.error !== undefined && (
           <p role="alert">The replay cannot be planned: {String(plan.error)}</p>
         )}
@@ -172,6 +194,31 @@ function ReplayDialog({
         )}
       </Form>
     </Dialog>
+  );
+}
+
+/** Warns of the jobs that would put old data over new, and lets the user run them anyway. */
+function HeldJobs({
+  isChecked,
+  jobs: { heldCount, heldNotes, warnings },
+  onChange,
+}: {
+  readonly jobs: JobVerdicts;
+  readonly isChecked: boolean;
+  readonly onChange: (isChecked: boolean) => void;
+}): JSX.Element {
+  return (
+    <>
+      {[...(isChecked ? [] : heldNotes), ...warnings].map((note) => (
+        <p key={note}>{note}</p>
+      ))}
+      {heldCount > 0 && (
+        <label class="check">
+          <input type="checkbox" checked={isChecked} onChange={() => onChange(!isChecked)} />
+          Also run {plural(heldCount, "superseded job")}, although old data may then replace new
+        </label>
+      )}
+    </>
   );
 }
 

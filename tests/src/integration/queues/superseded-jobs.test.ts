@@ -1,0 +1,151 @@
+// No retry runs the older data of an id after its newer data.
+
+import { defineQueue, json, MillraceError, originalOf } from "millrace";
+import { Client } from "millrace/internal";
+import { expect, it } from "vitest";
+import { simulated } from "../sdk/sdk-world.js";
+
+const DEAD = "prices-dead";
+
+function shop({ client, sleep }, more = {}) {
+  const queue = client.queue(defineQueue("prices", { retry: { attempts: 1 }, ...more }));
+  const state = { failing: ["old", "new"], slow: [], stored: [] };
+  const work = async ({ data }) => {
+    await sleep(state.slow.includes(data) ? 60_000 : 0);
+    if (state.failing.includes(data)) {
+      throw new Error("down");
+    }
+    return state.stored.push(data);
+  };
+  void queue.work(work, { concurrency: 5 });
+  const settled = async (work) => (await Promise.all([work, sleep(3_000)]))[0];
+  return {
+    queue,
+    state,
+    add: (data, options = { unique: true }) => settled(queue.add(data, { id: "sku", ...options })),
+    retry(failing, options?) {
+      state.failing = failing;
+      return settled(queue.retryFailed(options));
+    },
+    /** Sends a letter as `dead replay --superseded` does. */
+    async force(data, change = (record) => record) {
+      const letters = await client.deadLetters(DEAD);
+      const letter = letters.open.find(({ record }) => record.json() === data);
+      await client.producer().send(change(originalOf(letter, "prices", { group: "prices" })));
+      await settled(letters.finish([letter]));
+    },
+    async trim() {
+      const [{ offset }] = await client.admin().listOffsets("prices", "latest");
+      await settled(
+        client.admin().deleteRecords("prices", [{ partition: 0, beforeOffset: offset }]),
+      );
+    },
+    open: async () => (await client.deadLetters(DEAD)).open.map(({ record }) => record.json()),
+  };
+}
+
+it.each([
+  ["unique", { unique: true }],
+  ["debounced", { delayMs: 1, replace: true }],
+])("sends only the newest of an id's %s jobs, also after retention", (_, options) =>
+  simulated(async (scene) => {
+    const { add, open, retry, state, trim } = shop(scene);
+    for (const data of ["old", "old", "new"]) {
+      await add(data, options);
+    }
+    expect(await retry(["new"])).toBe(1);
+    expect(await retry([], { jobIds: ["sku"] })).toBe(1);
+    await trim();
+    expect([await retry([]), state.stored, await open()]).toEqual([0, ["new"], ["old", "old"]]);
+    expect(scene.warnings.at(-1)).toMatch(/2 letters.*dead drop prices-dead --only-superseded/);
+  }),
+);
+
+it.each([
+  ["today's client", (record) => record],
+  [
+    "a client of 0.9.0",
+    (it) => ({ ...it, headers: it.headers.filter(({ key }) => !/first/.test(key)) }),
+  ],
+])("keeps a job's age through three retries by %s", (_, change) =>
+  simulated(async (scene) => {
+    const { add, force, queue, retry, state } = shop(scene);
+    await add("old");
+    await add("new");
+    await force("old", change);
+    await force("old", change);
+    await force("old", change);
+    expect([await retry([]), state.stored]).toEqual([1, ["new"]]);
+    expect([await retry([]), await queue.retry("sku"), state.stored]).toEqual([0, false, ["new"]]);
+  }),
+);
+
+it("refuses retry(id) for a job that has failed again after a newer one was done", () =>
+  simulated(async (scene) => {
+    const { add, force, queue, state } = shop(scene);
+    state.failing = ["old"];
+    await add("old");
+    await add("new");
+    await force("old");
+    expect([(await queue.job("sku")).state, await queue.retry("sku")]).toEqual(["failed", false]);
+    expect(scene.warnings.at(-1)).toContain("supersedes");
+  }));
+
+it("takes a kept result as evidence, by the age of its job", () =>
+  simulated(async (scene) => {
+    const { add, force, open, retry, state, trim } = shop(scene, { result: json() });
+    await add("old");
+    await add("new");
+    state.failing = ["new"];
+    await force("old");
+    await trim();
+    expect([await retry([]), state.stored]).toEqual([1, ["old", "new"]]);
+    state.failing = ["older"];
+    await add("older");
+    await add("newer");
+    await trim();
+    expect([await retry([]), await open()]).toEqual([0, ["older"]]);
+  }));
+
+it("sends no unique job beside an older one that still runs", () =>
+  simulated(async (scene) => {
+    const { add, retry, state } = shop(scene);
+    Object.assign(state, { failing: ["new"], slow: ["old"] });
+    await add("old");
+    await add("new", { delayMs: 1, replace: true });
+    expect(await retry([])).toBe(0);
+    expect(scene.warnings.at(-1)).toContain("Retry again when it has ended");
+    await scene.sleep(60_000);
+    expect([await retry([]), state.stored]).toEqual([1, ["old", "new"]]);
+  }));
+
+it("runs a job whose successor was removed after the verdict", () =>
+  simulated(async (scene) => {
+    const { add, queue, retry } = shop(scene);
+    await add("old");
+    await add("new", { unique: true, delayMs: "1h" });
+    expect(await retry([])).toBe(0);
+    await queue.cancel("sku");
+    expect(await retry([])).toBe(1);
+  }));
+
+it.each(["deleted records", "a refusal"])("sends the job and warns after %s", (gap) =>
+  simulated(async (scene) => {
+    const { add, retry, state, trim } = shop(scene);
+    state.failing = ["old"];
+    await add("old");
+    await add("new");
+    const cluster = Client.clusterOf(scene.client);
+    const request = cluster.request.bind(cluster);
+    if (gap === "a refusal") {
+      cluster.request = (target, api, ...rest) =>
+        api === "searchRecords"
+          ? Promise.reject(new MillraceError("TOPIC_AUTHORIZATION_FAILED"))
+          : request(target, api, ...rest);
+    } else {
+      await trim();
+    }
+    expect(await retry([])).toBe(1);
+    expect(scene.warnings.at(-1)).toMatch(/^Cannot tell.*"sku"/);
+  }),
+);
