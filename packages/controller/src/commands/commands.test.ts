@@ -8,6 +8,11 @@ import { alterConfigs, type ConfigOperation } from "./settings/alter-configs.js"
 import { createPartitions } from "./topics/create-partitions.js";
 import { createTopics, type NewTopic } from "./topics/create-topics.js";
 import { deleteTopics } from "./topics/delete-topics.js";
+import {
+  forgetRetentionMark,
+  markChangedDefaults,
+  segmentsFollowRetention,
+} from "./topics/retention-segments.js";
 
 const policy: TopicPolicy = {
   defaultPartitions: 3,
@@ -288,7 +293,7 @@ describe("deleteTopics", () => {
     const image = cluster();
     const [one] = create(image, topic("one"));
     const outcome = deleteTopics(image, { names: ["one", "one"], topicIds: [one?.topicId ?? ""] });
-    expect(outcome).toMatchObject({ records: [{ kind: "removeTopic" }] });
+    expect(outcome).toMatchObject({ records: [{ kind: "removeTopic" }, { kind: "config" }] });
   });
 
   it("keeps internal topics", () => {
@@ -509,5 +514,38 @@ describe("allocateProducerIds", () => {
     const image = cluster();
     image.nextProducerId = Number.MAX_SAFE_INTEGER - 10;
     expect(allocateProducerIds(image, { nodeId: 0 })).toMatchObject({ ok: false });
+  });
+});
+
+describe("the segments of an earlier release's topic", () => {
+  function older(config: Record<string, string> = {}): MutableMetadataImage {
+    const image = cluster();
+    const [created] = create(image, topic("old", { config }));
+    expect(segmentsFollowRetention(image, "old")).toBe(true);
+    run(image, { ok: true, records: forgetRetentionMark(image, created.topicId), response: {} });
+    return image;
+  }
+
+  it.each([
+    ["retention.ms", "1000", true],
+    ["retention.bytes", "1000", true],
+    ["retention.ms", "5000", false],
+    ["max.message.bytes", "5000", false],
+  ])("follow the retention after %s=%s: %s", (key, value, follows) => {
+    const image = older({ "retention.ms": "5000" });
+    const resources = [
+      { type: "topic", name: "old", operations: [{ operation: "set", key, value }] },
+    ];
+    run(image, alterConfigs(image, { resources, validateOnly: false }, context()));
+    expect(segmentsFollowRetention(image, "old")).toBe(follows);
+  });
+
+  it.each([
+    [{}, true],
+    [{ "retention.ms": "5000" }, false],
+  ])("follow a changed default that they inherit: %j", (config, follows) => {
+    const image = older(config);
+    run(image, { ok: true, records: markChangedDefaults(["log.retention.ms"]), response: {} });
+    expect(segmentsFollowRetention(image, "old")).toBe(follows);
   });
 });

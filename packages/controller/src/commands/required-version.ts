@@ -24,6 +24,7 @@ import { TIERING_KEY } from "./features/tiering.js";
 import { tableOf } from "./stored-tables.js";
 import { KEY_INDEX_KEY } from "./topics/key-index.js";
 import { DEDUPLICATION_KEY } from "./topics/record-ids.js";
+import { retentionMarks } from "./topics/retention-segments.js";
 
 const SCHEMA_VALIDATION_KEY = /^confluent\.(key|value)\.schema\.validation$/;
 
@@ -129,7 +130,11 @@ export function withRequiredVersion(
 /** Raises the version of data that an earlier release stored without doing so. */
 export function missingVersionRecords(image: MetadataImage): readonly MetadataRecord[] {
   const topicPrefix = configResourceKey("topic", "");
-  const harmless = [reportedValues.stored(image), valuesInForce.stored(image)];
+  const harmless = [
+    reportedValues,
+    valuesInForce,
+    ...retentionMarks.ids(image).map((id) => retentionMarks.of(id)),
+  ].map((table) => table.stored(image));
   const isRequired =
     metadataVersion(image) < versionOf.security &&
     (image.topicsByName.get(CONSUMER_OFFSETS_TOPIC)?.isInternal === true ||

@@ -31,6 +31,7 @@ import { queueObjects } from "./features/queue-objects.js";
 import { indexedTopics } from "./topics/indexed-topics.js";
 import { keyCheckProblems, keyChecks } from "./topics/key-index.js";
 import { partitionsAdded } from "./topics/record-ids.js";
+import { retentionMarks } from "./topics/retention-segments.js";
 
 const tables: readonly DeclaredTable[] = [
   aclEnforcement,
@@ -54,6 +55,7 @@ const tables: readonly DeclaredTable[] = [
   reportedValues,
   restoreParts,
   restores,
+  retentionMarks,
   schedulesMark,
   replacementsMark,
   parkedJobsMark,

@@ -43,6 +43,7 @@ export { isIndexedTopic } from "../commands/topics/indexed-topics.js";
 export { KEY_INDEX_KEY, keyCheckProblems, keyChecks } from "../commands/topics/key-index.js";
 export { DEDUPLICATION_KEY, partitionsAddedAtMs } from "../commands/topics/record-ids.js";
 export { replayBoundsOf } from "../commands/topics/replayed-topics.js";
+export { segmentsFollowRetention } from "../commands/topics/retention-segments.js";
 export { faultTimeoutOf, SLOW_DISK_MS } from "../fitness/find-faults.js";
 export { applyRecord } from "../image/apply.js";
 export {

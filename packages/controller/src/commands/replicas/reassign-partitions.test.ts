@@ -246,7 +246,7 @@ describe("the metadata's version", () => {
     cluster.heartbeat(0);
     cluster.advance(60_000);
     expect(kindsOf(cluster)).toEqual(
-      new Set(["registerBroker", "topic", "partition", "partitionChange"]),
+      new Set(["registerBroker", "config", "topic", "partition", "partitionChange"]),
     );
     cluster.register(1);
     expect(cluster.image.features.get(METADATA_VERSION_FEATURE)).toBe(2);

@@ -16,6 +16,7 @@ import {
 } from "../command.js";
 import { endTiering } from "../features/tiering.js";
 import { keyIndexChanges } from "../topics/key-index.js";
+import { markChangedTopic } from "../topics/retention-segments.js";
 import { alterSettings } from "./alter-settings.js";
 import {
   type ConfigOperation,
@@ -134,6 +135,7 @@ function alterTopic(
     holderProblem(image, topic, after) ?? [
       ...keyIndexChanges(image, topic, { after, nowMs }),
       ...configChanges(name, before, after),
+      ...markChangedTopic(image, topic, after),
       ...endTiering(image, name, after),
       ...(affectsElections ? eligibilityChanges(image, name, after, policy) : []),
     ]

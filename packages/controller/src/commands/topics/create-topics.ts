@@ -34,6 +34,7 @@ import {
 import { tieringProblem } from "../features/tiering.js";
 import { newTopicPolicy, policyFor } from "../settings/effective-policy.js";
 import { defaultReplicationFactor, minInsyncDefault } from "../settings/replication-defaults.js";
+import { markNewTopic } from "./retention-segments.js";
 
 /** By partition. */
 export type ChosenReplicas = readonly (readonly NodeId[])[];
@@ -328,6 +329,7 @@ function topicRecords(
       replicationFactor,
       replicas: topic.replicas,
     }),
+    ...markNewTopic({ isInternal, topicId }),
   ];
 }
 

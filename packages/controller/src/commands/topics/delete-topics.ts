@@ -7,6 +7,7 @@ import { type CommandOutcome, failure, type ItemResult, success } from "../comma
 import { forgetIndexedTopic } from "./indexed-topics.js";
 import { forgetKeyCheck } from "./key-index.js";
 import { forgetPartitionsAdded } from "./record-ids.js";
+import { forgetRetentionMark } from "./retention-segments.js";
 
 export interface DeleteTopicsRequest {
   readonly names: readonly string[];
@@ -39,6 +40,7 @@ export function deleteTopics(
       ...forgetPartitionsAdded(image, topicId),
       ...forgetKeyCheck(image, topicId),
       ...forgetIndexedTopic(image, topicId),
+      ...forgetRetentionMark(image, topicId),
       ...unpinRecords(topicId, pinnedPartitions(image, topicId)),
     );
     return { ...success, name, topicId };
