@@ -20,6 +20,10 @@ export type CleanupPolicy = "delete" | "compact" | "compact,delete";
 export interface LogConfig {
   readonly segmentBytes: number;
   readonly segmentMs: number;
+  /** A size below `segmentBytes` that ends a segment, and refuses no batch. Default: none. */
+  readonly rollBytes?: number;
+  /** A span of timestamps below `segmentMs` that ends a segment. Default: none. */
+  readonly rollMs?: number;
   readonly segmentIndexBytes: number;
   readonly indexIntervalBytes: number;
   readonly retentionMs: number;

@@ -263,7 +263,7 @@ export const topicConfigKeys = {
   ),
   "segment.bytes": integer(
     { default: 1_073_741_824, min: 14, max: INT32_MAX, unit: "bytes", example: 268_435_456 },
-    "The size at which a log starts a new segment file. Retention deletes whole segments. A batch must fit into one, whatever `max.message.bytes` allows.",
+    "The size at which a log starts a new segment file. Retention deletes whole segments, so without this setting a segment also ends at an eighth of `retention.bytes`. A batch must fit into one, whatever `max.message.bytes` allows.",
   ),
   "segment.index.bytes": integer(
     { default: 10_485_760, min: 4, max: INT32_MAX, unit: "bytes", example: 1_048_576 },
@@ -277,7 +277,7 @@ export const topicConfigKeys = {
   ),
   "segment.ms": integer(
     { default: 604_800_000, min: 1, unit: "ms", example: 3_600_000 },
-    "The age at which a log starts a new segment file, even if the present one is not full.",
+    "The age at which a log starts a new segment file, even if the present one is not full. Without this setting, a segment also ends at an eighth of `retention.ms`.",
   ),
   "unclean.leader.election.enable": flag(
     "Whether a replica that is not in sync becomes the leader when no other can. The acknowledged records that it lacks are lost.",

@@ -14,6 +14,7 @@ import {
   copiedPartition,
   isTopicDefaultRecord,
   readOnlyReason,
+  segmentsFollowRetention,
 } from "@millrace/controller/internal";
 import {
   type LeaderEpoch,
@@ -30,6 +31,7 @@ import {
   parseLogConfig,
   topicConfigKeys,
 } from "@millrace/storage";
+import { retentionRolls } from "@millrace/storage/internal";
 import type { MoveLimits } from "../replication/move-limits.js";
 import type { Replication } from "../replication/replication.js";
 import type { AppendServices } from "./appending/appender.js";
@@ -288,7 +290,10 @@ export class PartitionSet {
     if (minimum !== undefined && Number(minimum) > Number(entries["max.compaction.lag.ms"])) {
       entries["max.compaction.lag.ms"] = minimum;
     }
-    return parseLogConfig(entries);
+    const config = parseLogConfig(entries);
+    return segmentsFollowRetention(this.#options.controller.image, topic)
+      ? Object.freeze({ ...config, ...retentionRolls(config, entries) })
+      : config;
   }
 
   /**

@@ -34,6 +34,8 @@ export interface TopicLoss {
   readonly unknownCount: number;
   /** Says which records go, as in "those older than 6 minutes". */
   readonly which?: string;
+  /** Sentences about the space that the loss frees. */
+  readonly space?: string;
   readonly isDeleted?: boolean;
 }
 
@@ -92,12 +94,12 @@ export function lossOf(
 const recordsIn = ({ ranges }: TopicLoss): number => sumOf(ranges.map(({ from, to }) => to - from));
 
 function lossText(loss: TopicLoss): string {
-  const { topic, unknownCount, which } = loss;
+  const { space, topic, unknownCount, which } = loss;
   const unknown =
     unknownCount === 0
       ? ""
       : ` That leaves out ${counted(unknownCount, "partition")} that could not be counted.`;
-  return `This deletes up to ${counted(recordsIn(loss), "record")} of ${topic}${which === undefined ? "" : `: ${which}`}.${unknown}`;
+  return `This deletes up to ${counted(recordsIn(loss), "record")} of ${topic}${which === undefined ? "" : `: ${which}`}.${unknown}${space === undefined ? "" : ` ${space}`}`;
 }
 
 async function readerLines(

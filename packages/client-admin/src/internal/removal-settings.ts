@@ -5,7 +5,7 @@ import { plainSetting } from "@millrace/client-core/internal";
 import { counted } from "@millrace/runtime/internal";
 import { mapBounded } from "../calls/map-bounded.js";
 import type { ConfigChange, ConfigResource } from "../topics/configs.js";
-import type { TopicDescription } from "../topics/topics.js";
+import type { PartitionDescription, TopicDescription } from "../topics/topics.js";
 import {
   describeLosses,
   lossOf,
@@ -15,6 +15,7 @@ import {
   type TopicLoss,
   visibleTopics,
 } from "./removal-losses.js";
+import { spaceText } from "./removal-space.js";
 
 type Settings = ReadonlyMap<string, string>;
 
@@ -142,15 +143,24 @@ async function lossesBy(
       : [`the oldest, down to ${counted(bytes, "byte")} in each partition`]),
   ];
   const young = ageMs === undefined ? undefined : await offsetsByAge(planner, topic, ageMs);
-  const loss = lossOf(topic, ({ highWatermark, logStartOffset, partition, sizeBytes }) => {
+  const youngFrom = ({ highWatermark, logStartOffset, partition }: PartitionDescription): number =>
+    young === undefined ? logStartOffset : (young.get(partition) ?? highWatermark);
+  const loss = lossOf(topic, (each) => {
     // Records differ in size, and a tiered partition has more than its disk shows.
-    const isTooLarge = bytes !== undefined && (sizeBytes > bytes || before.get(TIERING) === "true");
-    if (scattered !== undefined || isTooLarge) {
-      return highWatermark;
-    }
-    return young === undefined ? logStartOffset : (young.get(partition) ?? highWatermark);
+    const isTooLarge =
+      bytes !== undefined && (each.sizeBytes > bytes || before.get(TIERING) === "true");
+    return scattered !== undefined || isTooLarge ? each.highWatermark : youngFrom(each);
   });
-  return reasons.length === 0 ? [] : [{ ...loss, which: reasons.join("; ") }];
+  if (reasons.length === 0) {
+    return [];
+  }
+  const which = reasons.join("; ");
+  if (loss.ranges.length === 0 || (ageMs ?? bytes) === undefined) {
+    return [{ ...loss, which }];
+  }
+  const tooOld = lossOf(topic, youngFrom).ranges;
+  const limits = { retentionMs: ageMs ?? -1, retentionBytes: bytes ?? -1 };
+  return [{ ...loss, which, space: await spaceText(planner, topic, limits, tooOld) }];
 }
 
 /** Returns the values of these keys now and after the change. @throws if one cannot be known */

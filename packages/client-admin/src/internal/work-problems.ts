@@ -3,6 +3,7 @@
 import { pasteable } from "@millrace/protocol/internal";
 import { counted } from "@millrace/runtime/internal";
 import type { TopicStats } from "../cluster/stats.js";
+import type { ClusterTraffic } from "../cluster-watch.js";
 import type { DeadLetterCount } from "./dead-letter-counts.js";
 import type { OffsetExpiry } from "./expiry-warnings.js";
 import { type GroupHealth, missingTopicsText } from "./group-health.js";
@@ -15,6 +16,7 @@ export interface WorkProblem {
     | "failing-queue"
     | "long-jobs"
     | "left-out"
+    | "exceeded-retention"
     | "expiring-history"
     | "expiring-jobs"
     | "expiring-offsets"
@@ -185,3 +187,13 @@ export const historyProblems = (topics: readonly TopicStats[]): WorkProblem[] =>
     const message = `Topic ${name} has key.index, and its inherited ${key} deletes the oldest records of its keys ${when}. Give it a limit of its own, or keep the histories: ${pasteable`millrace topics alter ${name} --set ${key}=-1`}`;
     return { kind: "expiring-history", name, message };
   });
+
+/** Names the older topics whose segments are too large for their retention. */
+export function retentionProblems({ nodes }: ClusterTraffic): WorkProblem[] {
+  const exceeded = nodes.flatMap((node) => node?.exceededRetention ?? []);
+  return Array.from(new Map(exceeded.map(({ key, topic }) => [topic, key])), ([name, key]) => {
+    const setting = key === "retention.ms" ? "segment.ms=1h" : "segment.bytes=16MiB";
+    const message = `Topic ${name} keeps far more than its ${key}, because only whole segments are deleted. Any change of its retention makes new segments fit it, and so does a limit of their own: ${pasteable`millrace topics alter ${name} --set ${setting}`}`;
+    return { kind: "exceeded-retention", name, message };
+  });
+}

@@ -98,6 +98,7 @@ function setUp(change = {}) {
         ledCount: 1,
         partitionCount: 1,
       })),
+      nodes: [],
     } as unknown as ClusterTraffic);
   const stall = async (memberCount: number) => (await read(memberCount)).groups[0]?.stall;
   return { state, read, stall, watch };
@@ -192,7 +193,11 @@ describe("a group", () => {
 
 test("groups beyond the first 200 get the coordinator's figure", async () => {
   const groups = Array.from({ length: 201 }, (_, lag) => ({ groupId: `g${lag}`, lag }));
-  const reading = await setUp().watch.read({ groups, topics: [] } as unknown as ClusterTraffic);
+  const reading = await setUp().watch.read({
+    groups,
+    nodes: [],
+    topics: [],
+  } as unknown as ClusterTraffic);
   expect(reading.groups.filter(({ isEstimate }) => isEstimate)).toMatchObject([{ groupId: "g0" }]);
 });
 
@@ -245,4 +250,11 @@ test("a second reading fetches records only where something changed", async () =
 test("a reading says that ACLs may hide groups and topics", async () => {
   const { problems } = await setUp({ committed: 10, seesAll: false }).read(1);
   expect(problems).toMatchObject([{ kind: "unchecked" }, { kind: "unchecked" }]);
+});
+
+it("a topic that exceeds its retention on several nodes is named once", async () => {
+  const node = { exceededRetention: [{ topic: "logs", key: "retention.bytes" }] };
+  const traffic = { groups: [], nodes: [node, undefined, node], topics: [] };
+  const { problems } = await setUp().watch.read(traffic as unknown as ClusterTraffic);
+  expect(problems).toMatchObject([{ kind: "exceeded-retention", name: "logs" }]);
 });

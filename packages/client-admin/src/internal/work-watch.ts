@@ -18,7 +18,13 @@ import {
 } from "./group-health.js";
 import { recordTimesOf } from "./record-times.js";
 import type { PartitionLag } from "./stuck-work.js";
-import { historyProblems, leftOutProblems, problemsOf, type WorkProblem } from "./work-problems.js";
+import {
+  historyProblems,
+  leftOutProblems,
+  problemsOf,
+  retentionProblems,
+  type WorkProblem,
+} from "./work-problems.js";
 import type { WorkSources } from "./work-sources.js";
 
 export interface WorkReading {
@@ -74,6 +80,7 @@ export class WorkWatch {
         deadLetters,
         problems: [
           ...historyProblems(traffic.topics),
+          ...retentionProblems(traffic),
           ...problemsOf(groups, deadLetters),
           ...hidden.flat(),
           ...leftOutProblems(groups),

@@ -25,6 +25,7 @@ import { RoundRefused, SyncFailed } from "../files/write-faults.js";
 import type { JournaledLog } from "../journal/commit-journal.js";
 import type { JournalExtent } from "../journal/commit-journal-format.js";
 import type { LogConfig } from "../log-config.js";
+import { ROLL_BYTES_MIN } from "../retention-rolls.js";
 import { OFFSET_INDEX_ENTRY_BYTES } from "../segment/offset-index.js";
 import { Segment } from "../segment/segment.js";
 import { TIME_INDEX_ENTRY_BYTES } from "../segment/time-index.js";
@@ -346,10 +347,11 @@ function isRollDue(segment: Segment, question: RollInput): boolean {
   const { offsets, times } = segment.activeIndexes;
   const offsetEntriesMax = Math.floor(config.segmentIndexBytes / OFFSET_INDEX_ENTRY_BYTES);
   const timeEntriesMax = Math.floor(config.segmentIndexBytes / TIME_INDEX_ENTRY_BYTES);
+  const spanMs = (sizeBytes >= ROLL_BYTES_MIN ? config.rollMs : undefined) ?? config.segmentMs;
   const isOld =
-    segment.firstTimestamp >= 0 && header.maxTimestamp - segment.firstTimestamp > config.segmentMs;
+    segment.firstTimestamp >= 0 && header.maxTimestamp - segment.firstTimestamp > spanMs;
   return (
-    sizeBytes + header.sizeBytes > config.segmentBytes ||
+    sizeBytes + header.sizeBytes > (config.rollBytes ?? config.segmentBytes) ||
     offsets.entryCount >= offsetEntriesMax ||
     times.entryCount >= timeEntriesMax - 1 ||
     header.lastOffset - segment.baseOffset > RELATIVE_OFFSET_MAX ||

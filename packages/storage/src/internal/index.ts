@@ -14,6 +14,7 @@ export { type NameIndex, PendingNames } from "../names/name-index.js";
 export type { NameIndexes } from "../names/name-indexes.js";
 export type { NameQuery } from "../names/name-types.js";
 export { visibleSlice } from "../read/visible-slice.js";
+export { retentionRolls } from "../retention-rolls.js";
 export { Hold } from "../state/hold.js";
 export { decodeProducerSnapshot, encodeProducerSnapshot } from "../state/producer-snapshot.js";
 export type { ProducerEntries } from "../state/producer-state.js";

@@ -46,6 +46,10 @@ export async function trimByRetention(
     nowMs,
   });
   if (count === 0) {
+    // Appends leave a small segment open. Deletions come first, because a roll needs space.
+    if (spansTooLong(log)) {
+      await roll(log);
+    }
     return 0;
   }
   // An evicted record has no other copy than its upload. Queued batches go to the next segment.
@@ -60,6 +64,11 @@ export async function trimByRetention(
   }
   const first = log.segments.all[count] as Segment;
   return await trimFront(log, Math.max(marks.start, first.baseOffset));
+}
+
+function spansTooLong({ config: { rollMs }, segments: { active } }: LogState): boolean {
+  const { firstTimestamp, maxTimestamp } = active;
+  return rollMs !== undefined && firstTimestamp >= 0 && maxTimestamp - firstTimestamp > rollMs;
 }
 
 /** Returns the end of the segments that the rules do not keep; 0 if they keep all. */

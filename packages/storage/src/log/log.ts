@@ -31,6 +31,7 @@ import type { LogDependent, LogState } from "../state/log-state.js";
 import type { ProducerEntries } from "../state/producer-state.js";
 import { CommittedMark } from "./committed-mark.js";
 import { expiredEnd, startAgainAt, trimBack, trimByRetention, trimFront } from "./log-trimming.js";
+import { forecastRetention, type RetentionForecast } from "./retention-forecast.js";
 import type { RetentionRules } from "./retention-plan.js";
 import { type ScrubPlace, type ScrubStep, scrubSlice } from "./segment-scrub.js";
 
@@ -169,6 +170,11 @@ export class Log {
   /** The timestamp by which retention judges the oldest segment; -1 when that has none. */
   get oldestSegmentTimestamp(): number {
     return this.#parts.segments.all[0]?.maxTimestamp ?? -1;
+  }
+
+  /** @internal The timestamp of the oldest segment's first batch; -1 when that has none. */
+  get firstTimestamp(): number {
+    return this.#parts.segments.all[0]?.firstTimestamp ?? -1;
   }
 
   /** The timestamp of its newest records, in milliseconds since 1970; -1 when it has none. */
@@ -448,6 +454,11 @@ export class Log {
     return this.#writer.exclusively(async () =>
       this.state === "online" ? await expiredEnd(this.#parts, rules) : 0,
     );
+  }
+
+  /** @internal Returns what the rules would free now, without reading a file. */
+  forecastRetention(rules: RetentionRules): RetentionForecast {
+    return forecastRetention(this.#parts.segments.all, rules);
   }
 
   async #trimmingFront(work: () => Promise<number>): Promise<number> {

@@ -14,6 +14,7 @@ import type { Access } from "../../security/access.js";
 import type { NativeOperation } from "../base/handler.js";
 import { shown } from "../groups/groups.js";
 import { historyExpiresBy } from "./history-retention.js";
+import { exceededLimits } from "./topic-retention.js";
 
 type Services = Needs<
   | "clients"
@@ -53,8 +54,10 @@ export const describeStats: NativeOperation<"describeStats", Services> = {
     const estimated = new Set<string>();
     const visible = topics.filter(({ name }) => call.access.shows("topic", name));
     const undelivered = visible.flatMap((topic) => describeUndelivered(broker, topic));
+    const exceededRetention: { topic: string; key: string }[] = [];
     for (const topic of visible) {
       const led = broker.partitions.ledOf(topic);
+      exceededRetention.push(...exceededLimits(broker, led));
       let records = 0;
       for (const partition of led) {
         const count = await countRecords(partition, budget);
@@ -80,6 +83,7 @@ export const describeStats: NativeOperation<"describeStats", Services> = {
         topics: [],
         ...(estimated.size > 0 && { estimatedTopics: [...estimated] }),
         ...(undelivered.length > 0 && { undelivered }),
+        ...(exceededRetention.length > 0 && { exceededRetention }),
       },
       items,
     };

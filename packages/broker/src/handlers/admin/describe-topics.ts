@@ -10,8 +10,11 @@ import { topicConfigValues } from "../../partitions/topic-config-values.js";
 import { topicResource } from "../../requests/authorization.js";
 import type { Access } from "../../security/access.js";
 import type { NativeOperation } from "../base/handler.js";
+import { forecastOf } from "./topic-retention.js";
 
-type Services = Needs<"config" | "controller" | "freshMetadata" | "nodeId" | "partitions">;
+type Services = Needs<
+  "config" | "controller" | "freshMetadata" | "nodeId" | "partitions" | "runtime"
+>;
 
 type Described = ResponseOf<"describeTopics">["topics"][number];
 
@@ -33,7 +36,12 @@ export const describeTopics: NativeOperation<"describeTopics", Services> = {
     const steps = call.caller.steps();
     for (const topic of wanted) {
       const described =
-        typeof topic === "string" ? unknown(topic) : found(broker, topic, call.access);
+        typeof topic === "string"
+          ? unknown(topic)
+          : {
+              ...found(broker, topic, call.access),
+              forecast: request.retention && forecastOf(broker, topic, request.retention),
+            };
       items.push(encodeCbor(described, topicDescription));
       await steps.next();
     }

@@ -86,6 +86,7 @@ type Findings = Pick<WorkReading, "groups" | "problems">;
 
 /** `--strict` does not fail for these. */
 const informational: readonly WorkProblem["kind"][] = [
+  "exceeded-retention",
   "expiring-history",
   "failing-queue",
   "left-out",

@@ -43,7 +43,7 @@ function linkOf({ kind, name }: ShownProblem, { groups }: WorkReading): string {
   if (name === null) {
     return link([kind === "abandoned-groups" || kind === "left-out" ? "groups" : "cluster"]);
   }
-  if (kind === "dead-letters" || kind === "expiring-history") {
+  if (kind === "dead-letters" || kind === "expiring-history" || kind === "exceeded-retention") {
     return link([kind === "dead-letters" ? kind : "topics", name]);
   }
   const group = groups.find(({ groupId }) => groupId === name);

@@ -90,6 +90,9 @@ export const topicStats = withOptional(
 /** `reason` is as in the metric `millrace_undelivered_records_total`. */
 const undeliveredRecords = tuple({ topic: text(249), reason: text(64), records: safeInteger });
 
+/** `key` is `retention.ms` or `retention.bytes`. */
+const exceededLimit = tuple({ topic: text(249), key: text(64) });
+
 export const describeStatsResponse = withOptional(
   map({
     nodeId: int32,
@@ -111,10 +114,16 @@ export const describeStatsResponse = withOptional(
       array(undeliveredRecords),
       undefined,
     ),
+    /** With `topics`: the older topics that keep far more than a limit, because their segments are too large. */
+    exceededRetention: sparse<readonly Infer<typeof exceededLimit>[] | undefined>(
+      array(exceededLimit),
+      undefined,
+    ),
     topics: array(topicStats),
   }),
   "estimatedTopics",
   "undelivered",
+  "exceededRetention",
 );
 
 export const reportExpiredRequest = map({

@@ -122,10 +122,22 @@ export const deleteTopicsRequest = map({
 
 export const deleteTopicsResponse = map({ topics: array(topicResult) });
 
-export const describeTopicsRequest = map({
-  /** null: all. */
-  topics: nullable(array(topicName)),
+const retentionLimits = map({
+  /** -1: no limit. */
+  retentionMs: integer(-1),
+  /** -1: no limit. */
+  retentionBytes: integer(-1),
 });
+
+export const describeTopicsRequest = withOptional(
+  map({
+    /** null: all. */
+    topics: nullable(array(topicName)),
+    /** Asks for each topic's `forecast` under these limits. */
+    retention: sparse<Infer<typeof retentionLimits> | undefined>(retentionLimits, undefined),
+  }),
+  "retention",
+);
 
 /** Where a configuration value comes from. */
 export const configSource = text(64);
@@ -181,6 +193,16 @@ const topicBackup = map({
   timeMs: integer(0),
 });
 
+const retentionForecast = tuple({
+  partition: count,
+  freedBytes: integer(0),
+  /** The first offset of the oldest segment that would stay. */
+  keptOffset: integer(0),
+  /** The size of that segment. */
+  keptSegmentBytes: integer(0),
+});
+type RetentionForecasts = readonly Infer<typeof retentionForecast>[] | undefined;
+
 const topicFields = {
   name: topicName,
   topicId: nullable(topicId),
@@ -200,8 +222,11 @@ export const topicDescription = map({
   backup: sparse<TopicBackup>(topicBackup, undefined),
   /** The reason why a mirror keeps clients from writing; absent if they can write. */
   readOnlyReason: sparse<string | undefined>(text(), undefined),
+  /** What the request's `retention` would free now, for each partition that this broker leads and that is not tiered. */
+  forecast: sparse<RetentionForecasts>(array(retentionForecast), undefined),
 }) as Schema<
   Infer<ReturnType<typeof map<typeof topicFields>>> & {
+    readonly forecast?: RetentionForecasts;
     readonly backup?: TopicBackup;
     readonly readOnlyReason?: string | undefined;
   }

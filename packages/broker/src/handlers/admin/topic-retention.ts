@@ -1,0 +1,69 @@
+// Compares what the partitions that this broker leads hold with a retention.
+
+import type { TopicImage } from "@millrace/controller";
+import { segmentsFollowRetention } from "@millrace/controller/internal";
+import type { RequestOf, ResponseOf } from "@millrace/protocol";
+import { retentionRolls } from "@millrace/storage/internal";
+import type { Needs } from "../../broker-services.js";
+import type { Partition } from "../../partitions/partition.js";
+
+type Services = Needs<"controller" | "nodeId" | "partitions" | "runtime">;
+
+/** A topic keeps far more than its limit when it exceeds this multiple, plus a margin. */
+const FAR_FACTOR = 3;
+const MARGIN_MS = 3_600_000;
+const MARGIN_BYTES = 16 * 1024 * 1024;
+
+/** Returns what the limits would free now. A tiered topic's records also lie elsewhere, so it has no forecast. */
+export function forecastOf(
+  { nodeId, partitions, runtime }: Services,
+  topic: TopicImage,
+  limits: NonNullable<RequestOf<"describeTopics">["retention"]>,
+): ResponseOf<"describeTopics">["topics"][number]["forecast"] {
+  const nowMs = runtime.clock.nowMs();
+  return topic.partitions.flatMap(({ leader, partition }) => {
+    const lookup = partitions.find(topic.topicId, partition);
+    if (!lookup.ok || leader !== nodeId || lookup.partition.log.config.localRetention) {
+      return [];
+    }
+    const { lastStableOffset: highWatermark, log } = lookup.partition;
+    const { logStartOffset } = log;
+    const rules = { ...limits, highWatermark, logStartOffset, nowMs };
+    return { partition, ...log.forecastRetention(rules) };
+  });
+}
+
+/**
+ * Returns the limit that a topic exceeds by far because its segments are too large, if it is from
+ * before segments followed the retention.
+ */
+export function exceededLimits(
+  { controller, partitions, runtime }: Services,
+  led: readonly Partition[],
+): { topic: string; key: string }[] {
+  const [first] = led;
+  if (
+    first === undefined ||
+    first.log.config.localRetention !== undefined ||
+    controller.image.topicsByName.get(first.topic)?.isInternal !== false ||
+    segmentsFollowRetention(controller.image, first.topic)
+  ) {
+    return [];
+  }
+  const { config } = first.log;
+  const { rollBytes, rollMs } = retentionRolls(config, partitions.configEntries(first.topic));
+  const bytesMax = FAR_FACTOR * config.retentionBytes + MARGIN_BYTES;
+  if (rollBytes !== undefined && led.some(({ log }) => log.sizeBytes > bytesMax)) {
+    return [{ topic: first.topic, key: "retention.bytes" }];
+  }
+  const nowMs = runtime.clock.nowMs();
+  const oldestMs = nowMs - FAR_FACTOR * config.retentionMs - MARGIN_MS;
+  const keepsOld = ({ log }: Partition): boolean =>
+    log.firstTimestamp >= 0 &&
+    log.firstTimestamp < oldestMs &&
+    // Otherwise the next check deletes that segment.
+    nowMs - log.oldestSegmentTimestamp <= config.retentionMs;
+  return rollMs !== undefined && led.some(keepsOld)
+    ? [{ topic: first.topic, key: "retention.ms" }]
+    : [];
+}
