@@ -252,7 +252,7 @@ test("a reading says that ACLs may hide groups and topics", async () => {
   expect(problems).toMatchObject([{ kind: "unchecked" }, { kind: "unchecked" }]);
 });
 
-it("a topic that exceeds its retention on several nodes is named once", async () => {
+test("a topic that exceeds its retention on several nodes is named once", async () => {
   const node = { exceededRetention: [{ topic: "logs", key: "retention.bytes" }] };
   const traffic = { groups: [], nodes: [node, undefined, node], topics: [] };
   const { problems } = await setUp().watch.read(traffic as unknown as ClusterTraffic);
