@@ -9,7 +9,8 @@ import type { RequestOf } from "@millrace/protocol";
 import { queueActions } from "@millrace/protocol/internal";
 import type { Partition } from "../../../partitions/partition.js";
 import type { QueueHolder } from "../jobs/queue-holder.js";
-import type { QueueWindow } from "../jobs/queue-window.js";
+import { one, type QueueWindow, type RangeState } from "../jobs/queue-window.js";
+import { changeJobs } from "../jobs/transitions.js";
 import type { QueuePartition } from "./queue-partition.js";
 
 export type AcknowledgedRecord =
@@ -47,20 +48,18 @@ function applyToWindow(
 ): boolean {
   const { action, attempt, delayMs, isComplete, offset } = record;
   const window = queue.openWindow();
-  const span = { first: offset, last: offset };
-  let range = window.find(offset);
+  let range: RangeState<QueueHolder> | undefined = window.find(offset);
   const isKnown = range?.holder !== holder && isInLog(queue.partition, record);
   if (isKnown && mayClaim(queue, holder, record, nowMs) && window.bringIn(offset)) {
     // The lock gets its end from the action below.
-    const state = {
+    range = changeJobs(window, one(offset), {
+      event: "claim",
       attempts: attempt,
       interruptions: record.interruptions ?? 0,
       holder,
       untilMs: nowMs,
       startedAt: range?.attempts === attempt ? range.startedAt : undefined,
-    };
-    window.set(span, state);
-    range = { ...span, ...state };
+    });
   }
   // A Kafka client that lost one record would have all its acknowledgements refused.
   const isLate =
@@ -70,7 +69,7 @@ function applyToWindow(
     (attempt < range.attempts || isKnown) &&
     range.holder?.isKafkaClient !== true;
   if (isLate || (range?.attempts === attempt && (range.holder ?? holder) === holder)) {
-    queue.settle(span, holder, action, delayMs);
+    queue.settle(one(offset), holder, action, delayMs);
     return true;
   }
   return isRepeated(window, record, nowMs);
@@ -95,7 +94,7 @@ function mayClaim(
 ): boolean {
   const { action, attempt, interruptions = 0, offset } = record;
   const window = queue.openWindow();
-  const range = window.find(offset) ?? window.parked.find(offset);
+  const range = window.findAnywhere(offset);
   if (range?.holder !== undefined) {
     return range.holder.memberId === memberId && range.attempts === attempt;
   }
@@ -122,7 +121,7 @@ function isRepeated(
   { action, attempt, offset }: AcknowledgedRecord,
   nowMs: number,
 ): boolean {
-  const range = window.find(offset) ?? window.parked.find(offset);
+  const range = window.findAnywhere(offset);
   if (range === undefined) {
     const finishes = action === queueActions.accept || action === queueActions.reject;
     return finishes && offset < window.next;

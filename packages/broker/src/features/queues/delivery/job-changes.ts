@@ -5,9 +5,17 @@ import { type DecodedRecord, MillraceError, type Offset } from "@millrace/protoc
 import { changeResults, jobChanges } from "@millrace/protocol/internal";
 import { Budget } from "@millrace/runtime/internal";
 import { BatchCursor } from "../../../partitions/batch-cursor.js";
+import { stateOf } from "../jobs/job-states.js";
 import type { QueueHolder } from "../jobs/queue-holder.js";
-import { lengthOf, type Span } from "../jobs/queue-window.js";
+import { lengthOf, one, type RangeState, type Span } from "../jobs/queue-window.js";
 import { PENDING_REMOVALS_MAX } from "../jobs/removed-jobs.js";
+import {
+  changeJobs,
+  changeReleased,
+  completeRemoval,
+  defersRemoval,
+  removeJob,
+} from "../jobs/transitions.js";
 import type { OpenQueue } from "../open-queue.js";
 import { UNCOMMITTED } from "../settings/queue-settings.js";
 import { countBacklogGaps } from "../storage/backlog-gaps.js";
@@ -40,8 +48,6 @@ const COUNT_TIME_LIMIT_MS = 1_000;
 const SWEPT_PAGES_MAX = new Budget("queue.sweep.pages", 16);
 
 const LETTER_CHECK_MS = 10;
-
-const one = (offset: Offset): Span => ({ first: offset, last: offset });
 
 export class JobChanges {
   readonly #queue: OpenQueue;
@@ -91,11 +97,11 @@ export class JobChanges {
     };
     const pendingBefore = window.pendingRemovals().length;
     const unread = removes && sweep.waiting ? unreadOffsets(window, this.#queue.nowMs()) : [];
-    const spans = this.#sweepDelivered(sweep, step);
+    const spans = this.#sweepDelivered(sweep, { first: from, last: step.end - 1 });
     const undelivered = { first: window.next, last: step.end - 1 };
     const takesUndelivered = removes && sweep.waiting && lengthOf(undelivered) > 0;
     if (takesUndelivered) {
-      window.set(undelivered, undefined);
+      changeJobs(window, undelivered, { event: "remove" });
       spans.push(undelivered);
     }
     let count = spans.reduce((sum, span) => sum + lengthOf(span), 0);
@@ -133,8 +139,7 @@ export class JobChanges {
       return removed.has(offset) && !window.isUnfinished(offset);
     }
     if (window.find(offset)?.holder?.memberId === memberId) {
-      window.set(one(offset), undefined);
-      removed.complete(offset);
+      completeRemoval(window, offset);
       notes.endAttempt(one(offset), true);
     }
     return true;
@@ -150,20 +155,10 @@ export class JobChanges {
     if (removed.isPendingFor(record)) {
       return changeResults.removedBefore;
     }
-    const range = window.find(offset);
-    if (offset > window.next || range?.holder !== undefined) {
+    if (defersRemoval(window, offset)) {
       this.#assertRoomForPending();
-      removed.addPending(record);
-    } else {
-      if (range === undefined && offset < window.next) {
-        window.parked.change({ from: offset, end: offset + 1 }, () => true, undefined);
-      } else {
-        window.set(one(offset), undefined);
-      }
-      // With its fingerprint, the removal also holds if the queue's position is shortened or lost.
-      removed.addPending(record);
-      removed.complete(offset);
     }
+    removeJob(window, record);
     this.#keepBound();
     notes.endAttempt(one(offset), true);
     counts.removed += 1;
@@ -172,33 +167,19 @@ export class JobChanges {
 
   #retry(record: DecodedRecord): number {
     const sweep = { change: jobChanges.retry, waiting: false, retrying: true };
-    const stretch = { from: record.offset, end: record.offset + 1 };
     const isChanged =
       !this.#queue.window.removed.isPendingFor(record) &&
-      this.#sweepDelivered(sweep, stretch).length > 0;
+      this.#sweepDelivered(sweep, one(record.offset)).length > 0;
     return isChanged ? changeResults.changed : changeResults.unchanged;
   }
 
-  /** Changes the released and the parked jobs of the stretch, and returns them. */
-  #sweepDelivered({ change, retrying, waiting }: Sweep, stretch: OffsetRange): Span[] {
-    const { window } = this.#queue;
+  /** Changes the span's released jobs, and returns them. */
+  #sweepDelivered({ change, retrying, waiting }: Sweep, span: Span): Span[] {
     const nowMs = this.#queue.nowMs();
-    const removes = change === jobChanges.remove;
-    const isChosen = ({ untilMs }: { readonly untilMs: number }): boolean =>
-      untilMs > nowMs ? retrying : waiting && removes;
-    const ranges = window.ranges
-      .filter(({ first, last }) => last >= stretch.from && first < stretch.end)
-      .filter((range) => range.holder === undefined && isChosen(range))
-      .map((range) => ({
-        ...range,
-        first: Math.max(range.first, stretch.from),
-        last: Math.min(range.last, stretch.end - 1),
-      }));
-    for (const range of ranges) {
-      window.set(range, removes ? undefined : { ...range, untilMs: nowMs });
-    }
-    const parked = window.parked.change(stretch, isChosen, removes ? undefined : nowMs);
-    return [...ranges, ...parked.map(one)];
+    const event = change === jobChanges.remove ? "remove" : "retryNow";
+    const isChosen = (job: RangeState<unknown>): boolean =>
+      stateOf(job, nowMs) === "retrying" ? retrying : waiting && event === "remove";
+    return changeReleased(this.#queue.window, span, isChosen, { event, untilMs: nowMs });
   }
 
   #assertRoomForPending(): void {

@@ -7,6 +7,8 @@
 
 import type { DecodedRecord, Offset } from "@millrace/protocol";
 import type { QueueHolder } from "../jobs/queue-holder.js";
+import { one } from "../jobs/queue-window.js";
+import { changeJobs } from "../jobs/transitions.js";
 import type { OpenQueue } from "../open-queue.js";
 
 /** A job whose dead letter takes longer can be removed again, because that topic may be broken. */
@@ -37,7 +39,7 @@ export class JobEndings {
     if (!window.isUnfinished(offset) || window.removed.isPendingFor(record)) {
       return;
     }
-    const { attempts = 0, holder } = window.find(offset) ?? window.parked.find(offset) ?? {};
+    const { attempts = 0, holder } = window.findAnywhere(offset) ?? {};
     const mayHaveRun =
       attempts > 0 ||
       (hasHadLeader && partition.wholeLog.epochAt(offset) !== partition.leaderEpoch);
@@ -45,9 +47,8 @@ export class JobEndings {
     if (!mayHaveRun || holder?.isKafkaClient === true || !window.bringIn(offset)) {
       return;
     }
-    const span = { first: offset, last: offset };
-    window.set(span, undefined);
-    notes.endAttempt(span, true);
+    changeJobs(window, one(offset), { event: "accept" });
+    notes.endAttempt(one(offset), true);
     counts.accepted += 1;
     this.#queue.attempts.succeeded(1);
     if (holder === undefined) {

@@ -1,13 +1,15 @@
-// Chooses the records of a queue's partition that a member gets next, reads them, and locks them.
+// Reads the records that the queue's order offers (next-job/), and locks them for a member.
 
-import type { DecodedRecord, Offset } from "@millrace/protocol";
+import type { Offset } from "@millrace/protocol";
 import { SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal";
 import { Budget, jobClock } from "@millrace/runtime/internal";
 import { BatchCursor, type OpenBatch } from "../../../partitions/batch-cursor.js";
 import type { Partition } from "../../../partitions/partition.js";
+import { stateOf } from "../jobs/job-states.js";
 import type { QueueHolder } from "../jobs/queue-holder.js";
 import { lengthOf, type Offer, type QueueWindow } from "../jobs/queue-window.js";
-import type { JobRanking, RankedOffer } from "../next-job/job-ranking.js";
+import { changeJobs, completeRemoval } from "../jobs/transitions.js";
+import { type JobOrder, plainOrder, type RecordAt } from "../next-job/job-order.js";
 import type { KeyLimit } from "../next-job/key-limit.js";
 import type { QueueParking } from "../next-job/queue-parking.js";
 import type { OpenQueue } from "../open-queue.js";
@@ -33,7 +35,7 @@ interface Parts {
   readonly locks: QueueLocks;
   readonly parking: QueueParking;
   readonly keyLimit: KeyLimit;
-  readonly ranking: JobRanking;
+  readonly ranking: JobOrder;
 }
 
 interface Taking {
@@ -59,7 +61,8 @@ export class QueueDelivery {
   readonly #locks: QueueLocks;
   readonly #parking: QueueParking;
   readonly #keyLimit: KeyLimit;
-  readonly #ranking: JobRanking;
+  readonly #plain: JobOrder;
+  readonly #ranked: JobOrder;
   /** Reads the records that were never delivered. */
   readonly #ahead: BatchCursor;
   /** Reads the records that are delivered again. */
@@ -75,7 +78,8 @@ export class QueueDelivery {
     this.#locks = locks;
     this.#parking = parking;
     this.#keyLimit = keyLimit;
-    this.#ranking = ranking;
+    this.#plain = plainOrder(window, keyLimit);
+    this.#ranked = ranking;
     this.#ahead = new BatchCursor(partition, runtime.compute, READ_AHEAD_BYTES.limit);
     this.#behind = new BatchCursor(partition, runtime.compute, READ_BEHIND_BYTES.limit);
   }
@@ -96,14 +100,13 @@ export class QueueDelivery {
     if (!this.hasWorkFor(holder)) {
       return 0;
     }
-    const { next, parked, ranges } = this.#window;
-    const ranked = this.#queue.gate.isPrioritized ? parked.count : 0;
+    const { next, ranges } = this.#window;
     const nowMs = this.#queue.nowMs();
     return ranges
-      .filter((range) => range.holder === undefined && range.untilMs <= nowMs)
+      .filter((range) => stateOf(range, nowMs) === "waiting")
       .reduce(
         (sum, range) => sum + lengthOf(range),
-        ranked + Math.max(0, this.#partition.highWatermark - next),
+        this.#order.parkedWork + Math.max(0, this.#partition.highWatermark - next),
       );
   }
 
@@ -119,14 +122,9 @@ export class QueueDelivery {
    * @throws MillraceError if the queue has closed, or the first record cannot be read
    */
   take(holder: QueueHolder, limits: PartitionLimits): Promise<TakenRecords> {
-    return this.#queue.gate.isPrioritized
-      ? this.#takeRanked(holder, limits)
-      : this.#take(holder, limits);
-  }
-
-  async #takeRanked(holder: QueueHolder, limits: PartitionLimits): Promise<TakenRecords> {
-    const isRanked = await this.#ranking.catchUp();
-    return isRanked ? await this.#take(holder, limits) : new TakenRecords(holder.isKafkaClient);
+    const take = (isReady: boolean): Promise<TakenRecords> | TakenRecords =>
+      isReady ? this.#take(holder, limits) : new TakenRecords(holder.isKafkaClient);
+    return this.#order.catchUp?.().then(take) ?? this.#take(holder, limits);
   }
 
   async #take(holder: QueueHolder, limits: PartitionLimits): Promise<TakenRecords> {
@@ -149,7 +147,7 @@ export class QueueDelivery {
           continue;
         }
         taking ??= { holder, limits, taken, ...this.#lockTimes() };
-        if (!this.#lockNext(batch, offer, taking)) {
+        if (!this.#serve(batch, offer, taking)) {
           break;
         }
       } catch (error) {
@@ -193,7 +191,11 @@ export class QueueDelivery {
     }
   }
 
-  #offer(holder?: QueueHolder): RankedOffer | undefined {
+  get #order(): JobOrder {
+    return this.#queue.gate.isPrioritized ? this.#ranked : this.#plain;
+  }
+
+  #offer(holder?: QueueHolder): Offer | undefined {
     this.remoteOffset = undefined;
     if (this.#queue.awaitsClaims()) {
       return undefined;
@@ -202,12 +204,8 @@ export class QueueDelivery {
     const nowMs = this.#queue.nowMs();
     this.#parking.moveJobs(nowMs);
     const end = this.#partition.readableEnd(this.#queue.isolation());
-    if (!gate.isPrioritized) {
-      this.#keyLimit.recall(nowMs, end);
-    }
     const locksMax = Math.min(settings.locksMax, gate.maxRunning);
-    const inOrder = this.#window.offer(nowMs, end, locksMax, holder?.skipsSuspects);
-    const offer = gate.isPrioritized ? this.#ranking.offer(inOrder, locksMax) : inOrder;
+    const offer = this.#order.offer(nowMs, end, locksMax, holder?.skipsSuspects);
     if (offer === undefined || this.#keyLimit.isStuckAt(offer.first)) {
       return undefined;
     }
@@ -260,27 +258,12 @@ export class QueueDelivery {
     return cursor.at(offset, this.#queue.isolation());
   }
 
-  /** Like `#lock`, and first brings a ranked job into the window. If it stays unlocked, it is ranked again. */
-  #lockNext(batch: OpenBatch, offer: RankedOffer, taking: Taking): boolean {
-    const { first, interruptions, lane } = offer;
-    if (lane === undefined) {
-      return this.#lock(batch, offer, taking);
-    }
-    const { lanes } = this.#ranking;
-    const recordAt = (offset: Offset): DecodedRecord | undefined =>
-      (offset === first || this.#behind.has(offset)
-        ? this.#loadedBatchAt(offset, batch)
-        : undefined
-      )?.record(offset);
-    // The keys of claimed locks may have been read since the offer.
-    if ((this.#keyLimit.isSet && lanes.next() !== lane) || !lanes.confirm(lane, recordAt)) {
-      return true;
-    }
-    this.#window.bringIn(first);
-    // The window offers a suspect only to a worker that can take one.
-    const goesOn = interruptions >= SUSPECT_INTERRUPTIONS || this.#lock(batch, offer, taking);
-    lanes.served(lane, first, recordAt);
-    return goesOn;
+  #serve(batch: OpenBatch, offer: Offer, taking: Taking): boolean {
+    const recordAt: RecordAt = (offset) =>
+      offset === offer.first || this.#behind.has(offset)
+        ? this.#loadedBatchAt(offset, batch)?.record(offset)
+        : undefined;
+    return this.#order.serve(offer, () => this.#lock(batch, offer, taking), recordAt);
   }
 
   /**
@@ -295,7 +278,7 @@ export class QueueDelivery {
     const present: Offset = offsets[from] ?? header.lastOffset + 1;
     if (present > first) {
       const gap = { first, last: Math.min(present - 1, last) };
-      this.#window.set(gap, undefined);
+      changeJobs(this.#window, gap, { event: "skip" });
       this.#passedGap(lengthOf(gap));
       return true;
     }
@@ -322,10 +305,10 @@ export class QueueDelivery {
     if (!isFirst && taken.responseBytesWith(batch, part) > limits.maxBytes) {
       return false;
     }
-    const state = { attempts: attempts + 1, interruptions, holder, untilMs, startedAt };
     this.#keyLimit.deliveredNew(first === this.#window.next ? count : 0);
-    this.#window.set({ first, last: first + count - 1 }, state);
-    taken.add(batch, part, { attempt: state.attempts, interruptions });
+    const span = { first, last: first + count - 1 };
+    changeJobs(this.#window, span, { event: "deliver", holder, untilMs, startedAt });
+    taken.add(batch, part, { attempt: attempts + 1, interruptions });
     holder.tookSuspect = isSuspect;
     if (isSuspect && holder.confirmsSuspects) {
       this.#locks.awaitStart(first);
@@ -362,8 +345,7 @@ export class QueueDelivery {
     if (record === undefined || !removed.isPendingFor(record)) {
       return false;
     }
-    this.#window.set({ first: offset, last: offset }, undefined);
-    removed.complete(offset);
+    completeRemoval(this.#window, offset);
     this.#passedGap(1);
     return true;
   }

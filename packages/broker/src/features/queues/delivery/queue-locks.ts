@@ -9,9 +9,9 @@ import {
   interrupted,
   lengthOf,
   type QueueRange,
-  type RangeState,
   type Span,
 } from "../jobs/queue-window.js";
+import { type Change, changeJobs, changeLocks, type JobEvent } from "../jobs/transitions.js";
 import type { OpenQueue } from "../open-queue.js";
 
 const INTERRUPTED =
@@ -34,46 +34,30 @@ export class QueueLocks {
   /** Applies one of `queueActions` to records within one range. */
   settle(span: Span, holder: QueueHolder, action: number, delayMs = 0): void {
     const { counts, notes, settings, window } = this.#queue;
-    const range = window.find(span.first) as QueueRange<QueueHolder>;
-    const { attempts, startedAt } = range;
+    const { attempts, startedAt } = window.find(span.first) as QueueRange<QueueHolder>;
     this.#unbegun.delete(span.first);
-    // A member that resumes its ended lock has not crashed.
-    const resumes = range.holder === undefined && action !== queueActions.release;
-    const interruptions = Math.max(0, range.interruptions - (resumes ? 1 : 0));
     const nowMs = this.#queue.nowMs();
-    let state: RangeState<QueueHolder> | undefined;
+    const count = lengthOf(span);
+    let change: Change<QueueHolder> = { event: "giveBack", untilMs: nowMs + delayMs };
     if (action === queueActions.renew) {
-      state = { attempts, interruptions, holder, untilMs: nowMs + settings.lockMs, startedAt };
-    } else if (action === queueActions.return || action === queueActions.postpone) {
-      if (action === queueActions.return) {
-        this.#queue.gate.giveBack(lengthOf(span));
-      } else {
-        counts.postponed += lengthOf(span);
-      }
-      state = {
-        attempts: Math.max(0, attempts - 1),
-        interruptions,
-        holder: undefined,
-        untilMs: nowMs + delayMs,
-      };
+      change = { event: "renew", holder, untilMs: nowMs + settings.lockMs, startedAt };
+    } else if (action === queueActions.return) {
+      this.#queue.gate.giveBack(count);
+    } else if (action === queueActions.postpone) {
+      counts.postponed += count;
     } else if (action === queueActions.release) {
-      counts.released += lengthOf(span);
-      state = this.#released({
-        ...span,
-        attempts,
-        interruptions,
-        holder,
-        untilMs: nowMs + delayMs,
-      });
+      counts.released += count;
+      change = { ...change, event: this.#failed({ ...span, attempts, holder }, "release") };
     } else if (action === queueActions.accept) {
-      counts.accepted += lengthOf(span);
-      this.#queue.attempts.succeeded(lengthOf(span));
+      counts.accepted += count;
+      this.#queue.attempts.succeeded(count);
+      change = { event: "accept" };
     } else {
-      counts.rejected += lengthOf(span);
-      this.#queue.attempts.failed(lengthOf(span));
-      window.outcomes.fail({ ...span, attempts });
+      counts.rejected += count;
+      this.#queue.attempts.failed(count);
+      change = { event: "reject" };
     }
-    window.set(span, state);
+    const state = changeJobs(window, span, change);
     if (window.ranges.length === 0 && window.parked.count === 0) {
       this.#queue.attempts.emptied();
     }
@@ -94,7 +78,9 @@ export class QueueLocks {
     const isRenewed = (range: QueueRange<QueueHolder>): boolean =>
       range.untilMs <= nowMs && endOf(range) > nowMs;
     if (window.ranges.some(isRenewed)) {
-      window.update((range) => (isRenewed(range) ? { ...range, untilMs: endOf(range) } : range));
+      changeLocks(window, (lock) =>
+        isRenewed(lock) ? { ...lock, event: "renew", untilMs: endOf(lock) } : undefined,
+      );
     }
   }
 
@@ -103,38 +89,40 @@ export class QueueLocks {
     const { notes, runtime, window } = this.#queue;
     const nowMs = this.#queue.nowMs();
     const before = window.lockedCount;
-    window.update((range) => {
-      if (range.holder === undefined || !test(range)) {
-        return range;
+    changeLocks(window, (range) => {
+      const { startedAt } = range;
+      if (!test(range)) {
+        return undefined;
       }
       if (this.#unbegun.delete(range.first)) {
-        return { ...range, attempts: range.attempts - 1, holder: undefined, untilMs: nowMs };
+        return { event: "giveBack", untilMs: nowMs, startedAt };
       }
       const failure = { error: INTERRUPTED, failedAt: Math.floor(jobClock(runtime.clock).nowMs()) };
       for (let offset = range.first; offset <= range.last; offset++) {
         notes.setFailure(offset, failure);
       }
-      const interruptions = interrupted(range);
-      const untilMs = nowMs + culpritDelayMs(interruptions);
+      const untilMs = nowMs + culpritDelayMs(interrupted(range));
       if (untilMs > nowMs) {
         this.#queue.wakeAt(untilMs);
       }
-      return this.#released({ ...range, interruptions, untilMs });
+      return { event: this.#failed(range, "interrupt"), untilMs, startedAt };
     });
     this.#queue.wake();
     return before - window.lockedCount;
   }
 
-  /** Returns the range without its lock; undefined if it is dropped at the delivery limit. */
-  #released(range: QueueRange<QueueHolder>): QueueRange<QueueHolder> | undefined {
-    const { attempts, counts, settings, window } = this.#queue;
+  /** Counts a failed attempt. Returns the event, or the rejection of records at the delivery limit. */
+  #failed(
+    range: Omit<QueueRange<QueueHolder>, "interruptions" | "untilMs">,
+    event: JobEvent,
+  ): JobEvent {
+    const { attempts, counts, settings } = this.#queue;
     attempts.failed(lengthOf(range));
     if (range.holder?.isKafkaClient === true && range.attempts >= settings.deliveryLimit) {
       counts.dropped += lengthOf(range);
-      window.outcomes.fail(range);
       this.#queue.warn("records reached share.delivery.count.limit and are dropped", range.first);
-      return undefined;
+      return "reject";
     }
-    return { ...range, holder: undefined };
+    return event;
   }
 }

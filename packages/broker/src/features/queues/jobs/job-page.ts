@@ -8,6 +8,7 @@
 
 import { murmur2, type Offset } from "@millrace/protocol";
 import { JOB_PRIORITY_MAX, type QueuePage } from "@millrace/protocol/internal";
+import { assertInvariant } from "@millrace/runtime/internal";
 
 export const PAGE_OFFSETS = 256;
 export const PARKED_ATTEMPTS_MAX = 2 ** 14 - 1;
@@ -116,6 +117,7 @@ export function pageWith(number: number, jobs: readonly ParkedJob[]): JobPage {
   const bytes = new Uint8Array(jobs.length * JOB_BYTES);
   const view = viewOf(bytes);
   for (const [index, { attempts, dueMs, interruptions, keyHash, offset }] of jobs.entries()) {
+    assertInvariant(offset > (jobs[index - 1]?.offset ?? -1), "a job is parked once", offset);
     const at = index * JOB_BYTES;
     const due = keyHash === undefined ? dueMs : keyHash * INTERRUPTION_VALUES + interruptions;
     view.setUint8(at, offset % PAGE_OFFSETS);

@@ -275,19 +275,19 @@ export class ParkedJobs {
   }
 
   /**
-   * Changes the jobs from `from` up to `end` that pass the test, and returns their offsets.
+   * Changes the jobs from `first` to `last` that pass the test, and returns their offsets.
    * @param dueMs their new due time; undefined removes them
    */
   change(
-    { end, from }: { readonly from: Offset; readonly end: Offset },
+    { first, last }: Pick<ParkedRange, "first" | "last">,
     test: (range: ParkedRange) => boolean,
     dueMs: number | undefined,
   ): Offset[] {
     const changed: Offset[] = [];
-    for (const page of this.#pages.slice(this.#indexOf(from), this.#indexOf(end) + 1)) {
+    for (const page of this.#pages.slice(this.#indexOf(first), this.#indexOf(last) + 1)) {
       const countBefore = changed.length;
       const jobs = jobsOf(page).flatMap((job) => {
-        if (job.offset < from || job.offset >= end || !test(this.#rangeOf(job))) {
+        if (job.offset < first || job.offset > last || !test(this.#rangeOf(job))) {
           return job;
         }
         changed.push(job.offset);

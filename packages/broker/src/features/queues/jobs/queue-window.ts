@@ -3,17 +3,16 @@
 //
 // A consumer group needs only one offset, because it finishes its records in order. A queue finishes
 // them in any order, so it must remember each job that it has delivered and that is not finished.
-// Those jobs form the window. Each offset of the partition is in one of five states:
+// Those jobs form the window. Each offset of the partition is in one of four states, between which
+// transitions.ts moves it:
 //
 //   undelivered  It is at or after `next`.
 //   locked       A worker is running it. It is in a range with a `holder`, until `untilMs`.
-//   released     It waits for another delivery. It is in a range without a holder, and is due at
-//                `untilMs`.
-//   parked       It was released with a long delay, and was moved out of a full window to make room
-//                (parked-jobs.ts). It returns as a released job when it is due. A job whose key is at
-//                its limit is parked too, and returns when the key is below it (key-limit.ts).
-//                So are the waiting jobs of a prioritized queue (job-ranking.ts).
+//   released     It waits for a delivery, and is due at `untilMs`. It is in a range without a holder.
 //   finished     It is before `next`, and is neither in a range nor parked.
+//
+// A released job can be *parked* in a page instead, to make room in the window (parked-jobs.ts). It
+// returns when its delay is over, when its key is below the limit, or when its priority has its turn.
 //
 // A job in any unfinished state can also have a pending removal (removed-jobs.ts). It is then finished
 // instead of being delivered.
@@ -82,12 +81,16 @@ export interface Offer extends Span {
   readonly interruptions: number;
   /** The most records of it that may be locked. */
   readonly room: number;
+  /** In a prioritized queue: the offer is the oldest job of this lane, and is still parked. */
+  readonly lane?: number;
 }
+
+export const one = (offset: Offset): Span => ({ first: offset, last: offset });
 
 export const lengthOf = ({ first, last }: Span): number => last - first + 1;
 
 /** Returns the range's interruptions after one more. */
-export const interrupted = ({ interruptions }: QueueRange<unknown>): number =>
+export const interrupted = ({ interruptions }: RangeState<unknown>): number =>
   Math.min(interruptions + 1, INTERRUPTIONS_MAX);
 
 /**
@@ -128,7 +131,7 @@ export class QueueWindow<Holder> {
     this.parked = parked;
     this.outcomes = outcomes;
     this.#next = next;
-    this.#replaceAll(ranges);
+    this.replaceAll(ranges);
   }
 
   get ranges(): readonly QueueRange<Holder>[] {
@@ -174,7 +177,7 @@ export class QueueWindow<Holder> {
     if (this.isFull || this.parked.count > 0) {
       const delayed = this.#ranges.filter((range) => mayBeParked(range, nowMs));
       const parked = this.parked.add(delayed, nowMs);
-      this.#replaceAll(this.#ranges.filter((range) => !parked.has(range)));
+      this.replaceAll(this.#ranges.filter((range) => !parked.has(range)));
     }
   }
 
@@ -198,7 +201,7 @@ export class QueueWindow<Holder> {
   bringBack(jobs: readonly QueueRange<Holder>[]): void {
     if (jobs.length > 0) {
       const ranges = jobs.map((job) => rangeOf(job.first, job.last, job));
-      this.#replaceAll([...this.#ranges, ...ranges].sort((one, other) => one.first - other.first));
+      this.replaceAll([...this.#ranges, ...ranges].sort((one, other) => one.first - other.first));
     }
   }
 
@@ -242,8 +245,13 @@ export class QueueWindow<Holder> {
     return range !== undefined && range.first <= offset ? range : undefined;
   }
 
+  /** Like `find`, and also finds a parked job. */
+  findAnywhere(offset: Offset): (QueueRange<Holder> & { isHeldBack?: boolean }) | undefined {
+    return this.find(offset) ?? this.parked.find(offset);
+  }
+
   isUnfinished(offset: Offset): boolean {
-    return offset >= this.#next || (this.find(offset) ?? this.parked.find(offset)) !== undefined;
+    return offset >= this.#next || this.findAnywhere(offset) !== undefined;
   }
 
   /** Returns the first unfinished offset from `from` on. */
@@ -264,7 +272,7 @@ export class QueueWindow<Holder> {
 
   /**
    * Gives the span a new state, or finishes it if `state` is undefined. The span lies within one
-   * range, or begins at `next`.
+   * range, or begins at `next`. Only transitions.ts calls this and `replaceAll`.
    */
   set({ first, last }: Span, state: RangeState<Holder> | undefined): void {
     if (first > last || first > this.#next) {
@@ -317,11 +325,6 @@ export class QueueWindow<Holder> {
     return range !== undefined;
   }
 
-  /** Replaces each range by what `change` returns for it; undefined finishes the range. */
-  update(change: (range: QueueRange<Holder>) => QueueRange<Holder> | undefined): void {
-    this.#replaceAll(this.#ranges.flatMap((range) => change(range) ?? []));
-  }
-
   /** Finishes the unlocked records that the log has deleted. Returns the number of those not removed. */
   dropBefore(logStart: Offset): number {
     this.outcomes.forgetBefore(logStart);
@@ -335,10 +338,13 @@ export class QueueWindow<Holder> {
       this.parked.keepWithin(logStart, Number.POSITIVE_INFINITY);
     }
     this.#next = Math.max(this.#next, logStart);
-    this.update((range) => {
-      const rest = range.holder ? range : { ...range, first: Math.max(range.first, logStart) };
-      return lengthOf(rest) > 0 ? rest : undefined;
-    });
+    this.replaceAll(
+      this.#ranges
+        .map((range) =>
+          range.holder ? range : { ...range, first: Math.max(range.first, logStart) },
+        )
+        .filter((range) => lengthOf(range) > 0),
+    );
     const removedCount = removedBefore - this.pendingRemovals().length;
     return before - this.#unfinished - this.parked.count - removedCount;
   }
@@ -349,12 +355,11 @@ export class QueueWindow<Holder> {
     this.parked.keepWithin(0, logEnd);
     this.removed.truncateTo(logEnd);
     this.#next = Math.min(this.#next, logEnd);
-    this.update((range) =>
-      range.first < logEnd ? { ...range, last: Math.min(range.last, logEnd - 1) } : undefined,
-    );
+    const kept = this.#ranges.filter(({ first }) => first < logEnd);
+    this.replaceAll(kept.map((range) => ({ ...range, last: Math.min(range.last, logEnd - 1) })));
   }
 
-  #replaceAll(ranges: readonly QueueRange<Holder>[]): void {
+  replaceAll(ranges: readonly QueueRange<Holder>[]): void {
     this.#revision += 1;
     this.#ranges = [];
     this.#unfinished = 0;

@@ -7,12 +7,14 @@
 
 import { type DecodedRecord, type Offset, RecordWalker, reasonOf } from "@millrace/protocol";
 import { readJobPriority, SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal";
-import { Budget } from "@millrace/runtime/internal";
+import { assertInvariant, Budget } from "@millrace/runtime/internal";
 import { BatchCursor, type OpenBatch } from "../../../partitions/batch-cursor.js";
 import { PAGE_OFFSETS, type ParkedJob } from "../jobs/job-page.js";
 import type { ParkedRange } from "../jobs/parked-jobs.js";
 import type { Offer } from "../jobs/queue-window.js";
+import { holdBack } from "../jobs/transitions.js";
 import type { OpenQueue } from "../open-queue.js";
+import type { JobOrder, RecordAt } from "./job-order.js";
 import type { PriorityLanes } from "./priority-lanes.js";
 import type { QueueParking } from "./queue-parking.js";
 
@@ -31,12 +33,7 @@ const RETRY_MS = 1_000;
 
 type Unranked = Omit<Offer, "room">;
 
-/** With `lane`, the offer is the oldest job of that lane, which is still parked. */
-export interface RankedOffer extends Offer {
-  readonly lane?: number;
-}
-
-export class JobRanking {
+export class JobRanking implements JobOrder {
   readonly lanes: PriorityLanes;
   readonly #queue: OpenQueue;
   readonly #parking: QueueParking;
@@ -64,6 +61,10 @@ export class JobRanking {
     this.#work = { operation: "ordering a queue's jobs by priority", subject: groupId };
     this.#newJobs = new BatchCursor(partition, runtime.compute, NEW_JOBS_BYTES.limit);
     this.#dueJobs = new BatchCursor(partition, runtime.compute, DUE_JOBS_BYTES.limit);
+  }
+
+  get parkedWork(): number {
+    return this.#queue.window.parked.count;
   }
 
   /** Begins to rank the jobs that need it, and wakes the queue afterwards. */
@@ -113,14 +114,11 @@ export class JobRanking {
     return true;
   }
 
-  /**
-   * Returns the job that starts next. If there is none yet, a write or the ranking wakes the queue.
-   * @param inOrder the offer of a queue without priorities
-   */
-  offer(inOrder: Offer | undefined, locksMax: number): RankedOffer | undefined {
+  /** If there is no job yet, a write or the ranking wakes the queue. */
+  offer(nowMs: number, end: Offset, locksMax: number, skipsSuspects?: boolean): Offer | undefined {
     const { partition, window } = this.#queue;
     const { next, parked } = window;
-    const end = this.#end;
+    const inOrder = window.offer(nowMs, end, locksMax, skipsSuspects);
     this.start();
     const isDue = inOrder !== undefined && inOrder.first < next;
     if (isDue && (inOrder.interruptions >= SUSPECT_INTERRUPTIONS || !this.#mayRank)) {
@@ -146,6 +144,23 @@ export class JobRanking {
     }
     const { attempts, interruptions } = parked.find(first) as ParkedRange;
     return first < end ? { first, last: first, attempts, interruptions, room: 1, lane } : undefined;
+  }
+
+  /** A job that stays unlocked is ranked again. */
+  serve({ first, interruptions, lane }: Offer, lock: () => boolean, recordAt: RecordAt): boolean {
+    const { window } = this.#queue;
+    if (lane === undefined) {
+      return lock();
+    }
+    if (!this.lanes.hasTurn(lane) || !this.lanes.confirm(lane, recordAt)) {
+      return true;
+    }
+    assertInvariant(!window.parked.holdsBackBefore(lane, first), "no job overtakes", first);
+    window.bringIn(first);
+    // The window offers a suspect only to a worker that can take one.
+    const goesOn = interruptions >= SUSPECT_INTERRUPTIONS || lock();
+    this.lanes.served(lane, first, recordAt);
+    return goesOn;
   }
 
   close(): void {
@@ -220,8 +235,7 @@ export class JobRanking {
       return undefined;
     } finally {
       if (offset > first) {
-        window.set({ first, last: offset - 1 }, undefined);
-        window.parked.holdBack(jobs, this.#queue.nowMs());
+        holdBack(window, { first, last: offset - 1 }, jobs, this.#queue.nowMs());
       }
     }
   }

@@ -5,21 +5,24 @@
 // backlog of one key, and a new leader need not read that backlog again. When the key is below its
 // limit, its oldest jobs return to the window as released ones.
 //
-// Invariants:
+// Invariants, of which `locked` asserts the first two:
 //   1. The running jobs of each key are counted from the window's locks, again after each change of
 //      the window. No count is kept apart from them, so no slot can leak.
 //   2. No job is locked while the key of another lock is unknown, as after a worker's claim.
-//   3. A new job never overtakes a job of its key that is held back.
+//   3. A new job never overtakes a job of its key that is held back. `mustWait` decides that for the
+//      plain and the ranked order.
 //
 // Jobs that return and new jobs take turns, so that busy keys starve no other key.
 //
 // Keys are compared by a hash of 35 bits. Two keys with the same hash share one limit.
 
 import { murmur2, type Offset } from "@millrace/protocol";
+import { assertInvariant } from "@millrace/runtime/internal";
 import type { OpenBatch } from "../../../partitions/batch-cursor.js";
 import { PAGE_OFFSETS } from "../jobs/job-page.js";
 import type { ParkedRange } from "../jobs/parked-jobs.js";
 import type { Offer, Span } from "../jobs/queue-window.js";
+import { holdBack } from "../jobs/transitions.js";
 import type { OpenQueue } from "../open-queue.js";
 
 /** Null stands for a job without a key, which has no limit. */
@@ -84,7 +87,7 @@ export class KeyLimit {
     for (let offset = first; offset <= last; offset++) {
       const keyHash = keyHashOf(batch.record(offset)?.key);
       const before = more.get(keyHash) ?? 0;
-      if (this.#mustWait(offset, keyHash, before)) {
+      if (this.#isBlocked(offset, keyHash, before)) {
         break;
       }
       more.set(keyHash, before + 1);
@@ -99,6 +102,8 @@ export class KeyLimit {
       this.#note(first + index, keyHash);
     }
     this.#skipOwnChange();
+    const isCounted = this.#keys.size === this.#queue.window.lockedCount;
+    assertInvariant(isCounted, "the limit per key knows the key of each lock", first);
   }
 
   /** Notes that new jobs have had their turn. */
@@ -118,7 +123,7 @@ export class KeyLimit {
     const jobs = [];
     for (let offset = first; offset <= last && !window.removed.pending.has(offset); offset++) {
       const keyHash = keyHashOf(batchAt(offset)?.record(offset)?.key);
-      if (keyHash === null || !this.#mustWait(offset, keyHash)) {
+      if (keyHash === null || !this.#isBlocked(offset, keyHash)) {
         break;
       }
       if (!this.#hasRoom) {
@@ -130,8 +135,7 @@ export class KeyLimit {
     }
     if (jobs.length > 0) {
       this.#owed -= first === window.next ? jobs.length / HELD_BACK_PER_TURN : 0;
-      window.set({ first, last: first + jobs.length - 1 }, undefined);
-      window.parked.holdBack(jobs, this.#queue.nowMs());
+      holdBack(window, { first, last: first + jobs.length - 1 }, jobs, this.#queue.nowMs());
       this.#skipOwnChange();
     }
     return jobs.length;
@@ -140,7 +144,7 @@ export class KeyLimit {
   /** Whether the job can neither run nor be held back. A write or the end of a lock changes that. */
   isStuckAt(offset: Offset): boolean {
     const stuck = this.#stuck;
-    return stuck?.offset === offset && !this.#hasRoom && this.#mustWait(offset, stuck.keyHash);
+    return stuck?.offset === offset && !this.#hasRoom && this.#isBlocked(offset, stuck.keyHash);
   }
 
   /**
@@ -176,8 +180,14 @@ export class KeyLimit {
     }
   }
 
-  isAtLimit(keyHash: number): boolean {
-    return this.isSet && this.#runningOf(keyHash) >= this.#limit;
+  /** @param more the jobs of the key that are about to be locked */
+  isAtLimit(keyHash: number, more = 0): boolean {
+    return this.isSet && this.#runningOf(keyHash) + more >= this.#limit;
+  }
+
+  /** Whether a job must join its key's lane: the key is at its limit, or an older job waits there. */
+  mustWait(offset: Offset, keyHash: number, lane: number, more = 0): boolean {
+    return this.isAtLimit(keyHash, more) || this.#queue.window.parked.holdsBackBefore(lane, offset);
   }
 
   /**
@@ -207,29 +217,19 @@ export class KeyLimit {
     return this.#queue.window.parked.hasRoom && !this.#queue.store.arePagesFull;
   }
 
-  /** @param more the jobs of the key that are about to be locked */
-  #mustWait(offset: Offset, keyHash: KeyHash, more = 0): boolean {
+  #isBlocked(offset: Offset, keyHash: KeyHash, more = 0): boolean {
     if (keyHash === null || !this.isSet) {
       return false;
     }
-    return this.#runningOf(keyHash) + more >= this.#limit || this.#wouldOvertake(offset, keyHash);
-  }
-
-  #wouldOvertake(offset: Offset, keyHash: number): boolean {
-    const { window } = this.#queue;
-    const { next, parked } = window;
-    if (parked.heldBackKeys.countOf(keyHash) === 0) {
-      return false;
-    }
-    // A claim puts new jobs into the window too. There they keep the older ones from returning, so
-    // they may wait only if they can be held back. A prioritized queue keeps that order in its lanes.
-    return (
-      offset >= next ||
-      (!this.#queue.gate.isPrioritized &&
-        window.find(offset)?.attempts === 0 &&
-        this.#hasRoom &&
-        parked.holdsBackBefore(keyHash, offset))
-    );
+    const { gate, window } = this.#queue;
+    // A job in the window has had its turn, unless a claim has put it there undelivered. Such a job
+    // keeps the older ones from returning, so it may wait only if it can be held back.
+    const hasHadTurn =
+      offset < window.next &&
+      (gate.isPrioritized || window.find(offset)?.attempts !== 0 || !this.#hasRoom);
+    return hasHadTurn
+      ? this.isAtLimit(keyHash, more)
+      : this.mustWait(offset, keyHash, keyHash, more);
   }
 
   #runningOf(keyHash: number): number {

@@ -15,7 +15,7 @@ const recordAt = (offset) => {
 
 it("writes the vector of a page with ranked jobs", () => {
   const parked = new ParkedJobs();
-  const lanes = new PriorityLanes(parked, { isSet: true, isAtLimit: () => true });
+  const lanes = new PriorityLanes(parked, { isSet: true, mustWait: () => true });
   for (const offset of vector.records.keys()) {
     const keyHash = lanes.laneOfRetry(recordAt(offset));
     parked.holdBack([{ offset, attempts: 0, interruptions: 0, keyHash }], 0);
@@ -26,7 +26,8 @@ it("writes the vector of a page with ranked jobs", () => {
 
 it("reads that vector in the order of its priorities", () => {
   const parked = new ParkedJobs([{ number: 0, jobs: Buffer.from(vector.page, "hex") }]);
-  const lanes = new PriorityLanes(parked, { isSet: true, isAtLimit: () => false });
+  const mustWait = (offset, _, lane) => parked.holdsBackBefore(lane, offset);
+  const lanes = new PriorityLanes(parked, { isSet: true, isAtLimit: () => false, mustWait });
   const started = [];
   for (let lane = lanes.next(); lane !== undefined; lane = lanes.next()) {
     if (lanes.confirm(lane, recordAt)) {

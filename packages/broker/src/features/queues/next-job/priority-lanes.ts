@@ -12,16 +12,15 @@
 // Invariants:
 //   1. A stored hash is only a hint. Each job's record is compared with its lane before the job is
 //      locked, so the setting may change at any time, and pages may come from an earlier release.
-//   2. A job never overtakes an older one with its key and its priority.
+//   2. A job never overtakes an older one with its key and its priority. `KeyLimit.mustWait`
+//      decides that, as in a plain queue.
 
 import type { DecodedRecord, Offset } from "@millrace/protocol";
 import { JOB_PRIORITY_MAX, priorityIn } from "@millrace/protocol/internal";
 import { standsForKey } from "../jobs/job-page.js";
 import type { ParkedJobs } from "../jobs/parked-jobs.js";
+import type { RecordAt } from "./job-order.js";
 import { type KeyLimit, keyHashOf } from "./key-limit.js";
-
-/** Returns the record at an offset, if that is in memory. */
-type RecordAt = (offset: Offset) => DecodedRecord | undefined;
 
 interface KeyLane {
   readonly keyHash: number;
@@ -61,6 +60,11 @@ export class PriorityLanes {
       }
     }
     return best;
+  }
+
+  /** Whether `next` still returns the lane. The keys of claimed locks may have been read since. */
+  hasTurn(lane: number): boolean {
+    return !this.#keyLimit.isSet || this.next() === lane;
   }
 
   /** Returns the lane that a released job enters. It goes before the later jobs in its key's lane. */
@@ -135,9 +139,7 @@ export class PriorityLanes {
       return priority;
     }
     const own = hashOf({ keyHash, priority });
-    const waitsForKey =
-      lane === priority &&
-      (this.#keyLimit.isAtLimit(keyHash) || this.#parked.holdsBackBefore(own, offset));
+    const waitsForKey = lane === priority && this.#keyLimit.mustWait(offset, keyHash, own);
     if (lane !== own && !waitsForKey) {
       return priority;
     }

@@ -6,6 +6,7 @@ import type { Compute } from "@millrace/runtime";
 import { Budget } from "@millrace/runtime/internal";
 import { BatchCursor } from "../../../partitions/batch-cursor.js";
 import type { Isolation, Partition } from "../../../partitions/partition.js";
+import { stateOf } from "../jobs/job-states.js";
 import type { QueueWindow } from "../jobs/queue-window.js";
 import type { GapCount } from "./backlog-gaps.js";
 
@@ -16,7 +17,7 @@ const READS_MAX = 16;
 /** Returns the waiting offsets that no attempt has confirmed as jobs, in their order. */
 export function unreadOffsets(window: QueueWindow<unknown>, nowMs: number): Offset[] {
   return window.ranges
-    .filter(({ attempts, holder, untilMs }) => attempts === 0 && !holder && untilMs <= nowMs)
+    .filter((range) => range.attempts === 0 && stateOf(range, nowMs) === "waiting")
     .flatMap(({ first, last }) => Array.from({ length: last - first + 1 }, (_, at) => first + at))
     .filter((offset) => !window.removed.pending.has(offset));
 }

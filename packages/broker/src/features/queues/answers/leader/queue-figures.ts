@@ -18,8 +18,9 @@ import { allSliced } from "../../../../requests/slices.js";
 import type { PartitionName } from "../../../../util/partition-map.js";
 import { itemError } from "../../../../util/wire-error.js";
 import { within } from "../../../../util/within.js";
+import { countByState, stateOf } from "../../jobs/job-states.js";
 import type { QueueHolder } from "../../jobs/queue-holder.js";
-import { lengthOf, QueueWindow } from "../../jobs/queue-window.js";
+import { QueueWindow } from "../../jobs/queue-window.js";
 import type { QueueBroker } from "../../services.js";
 import { coveredTopics, definedTopicOf } from "../../settings/queue-object.js";
 import { type QueueDefaults, QueueSettings } from "../../settings/queue-settings.js";
@@ -137,14 +138,10 @@ async function describe(
   if (window === undefined) {
     return { ...nameOf(broker, partitionName), ...nothing };
   }
-  const { isFull, lockedCount, next, parked, ranges, start } = window;
-  const releasedCount = window.releasedCount + parked.count;
+  const { isFull, next, parked, start } = window;
   const isolation = new QueueSettings(groupId, broker).isolation(defaults);
   const nowMs = jobClock(broker.runtime.clock).monotonicMs();
-  const delayed = ranges
-    .filter(({ holder, untilMs }) => holder === undefined && untilMs > nowMs)
-    .reduce((sum, range) => sum + lengthOf(range), parked.count - parked.countDue(nowMs));
-  const removed = countRemoved(window, nowMs);
+  const { retrying, running, waiting } = countByState(window, nowMs);
   const oldest = firstNotRemoved(window);
   const unread = unreadOffsets(window, nowMs);
   const undelivered = await countUndelivered(broker, partition, next, isolation);
@@ -154,13 +151,10 @@ async function describe(
     ...nameOf(broker, partitionName),
     ...nothing,
     startOffset: Math.max(start, partition.logStartOffset),
-    waiting: Math.max(
-      0,
-      undelivered.count + releasedCount - inWindow.gaps - delayed - removed.waiting,
-    ),
+    waiting: Math.max(0, undelivered.count + waiting - inWindow.gaps),
     unreadWaiting: inWindow.unread + undelivered.unread || undefined,
-    running: lockedCount - removed.running,
-    delayed: delayed - removed.delayed,
+    running,
+    delayed: retrying,
     isFull: isFull || (arePagesFull && parked.heldBackKeys.size > 0),
     oldestTimestamp: await oldestTimestamp(broker, partition, oldest),
     activity: withActivity ? activityOf(broker, groupId, partition, window) : undefined,
@@ -181,7 +175,7 @@ function activityOf(
   const [monotonicMs, nowMs] = [clock.monotonicMs(), Math.floor(clock.nowMs())];
   // A postponed job gets its attempt back. Parked jobs are too many to look at each.
   const isRetrying =
-    ranges.some((it) => it.holder === undefined && it.attempts > 0 && it.untilMs > monotonicMs) ||
+    ranges.some((it) => it.attempts > 0 && stateOf(it, monotonicMs) === "retrying") ||
     (history.isFailing && parked.count > parked.countDue(monotonicMs));
   const firstStart = ranges.reduce(
     (first, { holder, startedAt = nowMs }) => (holder ? Math.min(first, startedAt) : first),
@@ -193,20 +187,6 @@ function activityOf(
     longestRunMs: nowMs - firstStart,
     minutes: history.minutes,
   };
-}
-
-/** Counts the jobs with a pending removal, by the figure in which the window has them. */
-function countRemoved(window: QueueWindow<QueueHolder>, nowMs: number) {
-  const counts = { waiting: 0, running: 0, delayed: 0 };
-  for (const offset of window.pendingRemovals()) {
-    const range = window.find(offset) ?? window.parked.find(offset);
-    if (range?.holder !== undefined) {
-      counts.running += 1;
-    } else {
-      counts[range !== undefined && range.untilMs > nowMs ? "delayed" : "waiting"] += 1;
-    }
-  }
-  return counts;
 }
 
 function firstNotRemoved(window: QueueWindow<QueueHolder>): number {

@@ -25,8 +25,9 @@ import { Budget, jobClock } from "@millrace/runtime/internal";
 import { BatchCursor, type OpenBatch } from "../../../../partitions/batch-cursor.js";
 import type { Isolation, Partition } from "../../../../partitions/partition.js";
 import type { JobNote, QueueNotes } from "../../jobs/job-notes.js";
+import { endOf, firstIn, stateOf } from "../../jobs/job-states.js";
 import type { QueueHolder } from "../../jobs/queue-holder.js";
-import type { QueueRange, QueueWindow } from "../../jobs/queue-window.js";
+import type { QueueWindow } from "../../jobs/queue-window.js";
 import type { QueueBroker } from "../../services.js";
 import { QueueSettings, UNCOMMITTED } from "../../settings/queue-settings.js";
 import { definedState } from "./defined-state.js";
@@ -48,11 +49,10 @@ type Status = Pick<
   | "worker"
   | keyof JobNote
 >;
-type Window = QueueWindow<QueueHolder>;
 
 /** The leader's view of a queue's jobs. */
 export interface QueueView {
-  readonly window: Window;
+  readonly window: QueueWindow<QueueHolder>;
   readonly notes: QueueNotes;
   readonly clock: Clock;
 }
@@ -61,8 +61,6 @@ const READ_BYTES = new Budget("queue.list.read.bytes", 32 * 1024);
 /** One request opens at most this many batches, which keeps its work short. */
 const BATCHES_MAX = new Budget("queue.list.batches", 100);
 const DONE = jobStates.indexOf("done");
-const WAITING = jobStates.indexOf("waiting");
-const RETRYING = jobStates.indexOf("retrying");
 const NEVER = Number.POSITIVE_INFINITY;
 
 const decoder = createTextDecoder();
@@ -77,61 +75,29 @@ export const inState = (name: (typeof jobStates)[number], attempts: number | nul
 /** Clients up to 0.5.0 know no state for it, and read `failed`. */
 const REMOVED: Status = { ...inState("failed", null), isRemoved: true };
 
-function statusIn(range: QueueRange<QueueHolder>, clock: Clock): Status {
-  const { attempts, holder, startedAt, untilMs } = range;
-  if (holder !== undefined) {
-    const { memberId, worker } = holder;
-    return { ...inState("running", attempts), memberId, worker, startedAt };
-  }
-  const delayMs = untilMs - clock.monotonicMs();
-  return delayMs > 0
-    ? { ...inState("retrying", attempts), retryAt: Math.round(clock.nowMs() + delayMs) }
-    : inState("waiting", attempts);
-}
-
 /** Returns undefined for a finished record whose outcome is unknown. */
 export function statusOf(
   record: DecodedRecord,
   { clock, notes, window }: QueueView,
 ): Status | undefined {
-  const { offset } = record;
-  if (window.removed.isPendingFor(record)) {
-    return REMOVED;
+  const end = endOf(window, record);
+  if (typeof end === "string") {
+    return { removed: REMOVED, done: inState("done", null), unknown: undefined }[end];
   }
-  if (offset >= window.next) {
-    return inState("waiting", 0);
+  const job = window.findAnywhere(record.offset);
+  if (job === undefined) {
+    return inState(end ? "failed" : "waiting", end?.attempts ?? 0);
   }
-  const parked = window.parked.find(offset);
-  const range = window.find(offset) ?? parked;
-  if (range !== undefined) {
-    const isHeldBack = parked?.isHeldBack === true || undefined;
-    return { ...statusIn(range, clock), ...notes.get(offset), isHeldBack };
-  }
-  if (window.removed.has(offset)) {
-    return REMOVED;
-  }
-  const outcome = window.outcomes.of(offset);
-  if (outcome === "unknown") {
-    return undefined;
-  }
-  return outcome === "done" ? inState("done", null) : inState("failed", outcome.attempts);
-}
-
-/** Returns the first offset from `from` on that is in the state; infinity for none. */
-function firstIn(window: Window, state: number, from: Offset, clock: Clock): Offset {
-  const range = window.ranges.find(
-    (each) => each.last >= from && statusIn(each, clock).state === state,
-  );
-  const undelivered = state === WAITING ? window.next : NEVER;
-  const parked = firstParkedIn(window, state, from, clock.monotonicMs());
-  return Math.max(from, Math.min(range?.first ?? undelivered, parked));
-}
-
-function firstParkedIn({ parked }: Window, state: number, from: Offset, nowMs: number): Offset {
-  if (state === WAITING) {
-    return parked.firstDueWithin(from, -NEVER, nowMs);
-  }
-  return state === RETRYING ? parked.firstDueWithin(from, nowMs, NEVER) : NEVER;
+  const { attempts, holder, startedAt, untilMs } = job;
+  const nowMs = clock.monotonicMs();
+  const state = stateOf(job, nowMs);
+  return {
+    ...inState(state, attempts),
+    ...(holder && { memberId: holder.memberId, worker: holder.worker, startedAt }),
+    ...(state === "retrying" && { retryAt: Math.round(clock.nowMs() + (untilMs - nowMs)) }),
+    ...notes.get(record.offset),
+    isHeldBack: job.isHeldBack || undefined,
+  };
 }
 
 export function jobOf(
@@ -239,7 +205,7 @@ export async function listJobs(
   // A job behind an open transaction is found by its offset, although no list has it yet.
   const end = state === null ? Math.min(request.offset + 1, partition.highWatermark) : readableEnd;
   const seek = (from: Offset): Offset =>
-    state === null ? from : firstIn(window, state, from, clock);
+    state === null ? from : firstIn(window, jobStates[state] ?? "", from, clock.monotonicMs());
   const cursor = new BatchCursor(partition, compute, READ_BYTES.limit);
   const page = new PageBuilder(request, partition.topic);
   let offset = seek(Math.max(request.offset, partition.logStartOffset));

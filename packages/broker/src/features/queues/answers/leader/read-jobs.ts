@@ -22,6 +22,7 @@ import type { NativeOperation } from "../../../../handlers/base/handler.js";
 import { BatchCursor, type OpenBatch } from "../../../../partitions/batch-cursor.js";
 import type { Isolation, Partition } from "../../../../partitions/partition.js";
 import { within } from "../../../../util/within.js";
+import { hasEnded } from "../../jobs/job-states.js";
 import type { QueueBroker } from "../../services.js";
 import { QueueSettings, UNCOMMITTED } from "../../settings/queue-settings.js";
 import { withAdoptingQueue } from "./adopting-queue.js";
@@ -121,12 +122,11 @@ async function readLed(
   if (reportsEnd && queue?.window === window) {
     await within(broker.runtime.clock, STORE_WAIT_MS, queue.whenWritten());
   }
-  const hasEnded = (offset: Offset): boolean =>
-    !window.isUnfinished(offset) ||
-    window.removed.pending.has(offset) ||
+  const isOver = (offset: Offset): boolean =>
+    hasEnded(window, offset) ||
     offset < partition.logStartOffset ||
     offset >= partition.highWatermark;
-  return { named, placed, ended: watched.filter(hasEnded) };
+  return { named, placed, ended: watched.filter(isOver) };
 }
 
 /** An id that no record has is unknown, whether the queue exists or not. */
@@ -204,7 +204,7 @@ export class Reading {
     let finishedLeft = FINISHED_MAX;
     for (let at = offsets.length - 1; at >= 0 && jobs.length < LISTED_JOBS_MAX; at--) {
       const offset = offsets[at] as Offset;
-      const isFinished = !window.isUnfinished(offset) || window.removed.pending.has(offset);
+      const isFinished = hasEnded(window, offset);
       const isWanted = !isFinished || finishedLeft > 0 || (isThorough && at === 0);
       const job = isWanted ? await this.#namedAt(offset, name, isThorough) : undefined;
       if (job !== undefined) {

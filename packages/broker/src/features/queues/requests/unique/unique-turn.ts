@@ -9,7 +9,7 @@
 
 import { MillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
 import { scheduleIdOf } from "@millrace/protocol/internal";
-import { groupBy } from "@millrace/runtime/internal";
+import { assertInvariant, groupBy } from "@millrace/runtime/internal";
 import { Sender } from "../../../../partitions/appending/sender.js";
 import type { Partition } from "../../../../partitions/partition.js";
 import { InternalProducer } from "../../../../partitions/producers/internal-producer.js";
@@ -205,7 +205,9 @@ export class UniqueTurn {
   }
 
   async #schedule(partition: number, { bytes, jobs }: JobBatch): Promise<void> {
-    const { leaderId, request } = this.#permits.get(partition) as Permit;
+    const permit = this.#permits.get(partition);
+    assertInvariant(permit !== undefined, "a write to the schedule follows its search", partition);
+    const { leaderId, request } = permit;
     const { stored } = await askNode(this.#broker, leaderId, "storeDelayedJobs", request, bytes);
     for (const [index, job] of jobs.entries()) {
       const own = stored[index];
