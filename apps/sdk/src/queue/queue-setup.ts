@@ -1,6 +1,6 @@
 // Creates what a queue lacks in the cluster.
 
-import type { Admin } from "@millrace/client-admin";
+import type { Admin, QueueSettings } from "@millrace/client-admin";
 import { readableConfigs } from "@millrace/client-admin/internal";
 import { createQueueGroup } from "@millrace/client-consumer/internal";
 import type { ClusterClient } from "@millrace/client-core";
@@ -10,12 +10,9 @@ import { claimQueueTopic } from "../claim-queue-topic.js";
 import type { TopicClient } from "../typed/topic.js";
 import type { QueueDefinition } from "./queue-definition.js";
 
-const runningLimits = ["maxRunning", "maxRunningPerKey"] as const;
-
-type Definition = Pick<
-  QueueDefinition,
-  "limit" | "name" | "partitions" | "prioritized" | "retentionMs" | (typeof runningLimits)[number]
->;
+/** The settings that a definition has under their own names. The rate limit is its `limit`. */
+type Setting = Exclude<keyof QueueSettings, "paused" | "rateLimit">;
+type Definition = Pick<QueueDefinition, "limit" | "name" | "partitions" | "retentionMs" | Setting>;
 
 interface NewTopic {
   readonly queue: string;
@@ -130,12 +127,12 @@ export async function applyLimits(
   definition: Definition,
   onForbidden?: (inForce: string) => void,
 ): Promise<void> {
-  const { limit, name, prioritized } = definition;
-  if (
-    limit === undefined &&
-    prioritized === undefined &&
-    runningLimits.every((key) => definition[key] === undefined)
-  ) {
+  const { limit, maxRunning, maxRunningPerKey, name, prioritized } = definition;
+  const limits = { maxRunning, maxRunningPerKey } satisfies Record<
+    Exclude<Setting, "prioritized">,
+    unknown
+  >;
+  if ([limit, prioritized, ...Object.values(limits)].every((value) => value === undefined)) {
     return;
   }
   const settings = await admin.queues.settings(name);
@@ -159,11 +156,11 @@ export async function applyLimits(
     const inForce = prioritized ? undefined : "order by priority";
     await apply(admin.queues.setPrioritized(name, prioritized), inForce);
   }
-  for (const key of runningLimits) {
-    const [wanted, actual = null] = [definition[key], settings[key]];
-    if (wanted !== undefined && wanted !== actual) {
+  for (const key of Object.keys(limits) as (keyof typeof limits)[]) {
+    const [value, actual = null] = [limits[key], settings[key]];
+    if (value !== undefined && value !== actual) {
       const inForce = actual === null ? undefined : `${key} of ${actual}`;
-      await apply(admin.queues.setLimits(name, { [key]: wanted }), inForce);
+      await apply(admin.queues.setLimits(name, { [key]: value }), inForce);
     }
   }
 }

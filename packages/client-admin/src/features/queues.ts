@@ -120,6 +120,8 @@ const runningLimits = objectOf<Omit<RequestOf<"limitQueue">, "groupId" | "priori
   maxRunningPerKey: runningLimit,
 });
 
+type Declared<Wire> = Record<Exclude<keyof Wire, keyof QueueSettings>, never>;
+
 const retryAllOptions = { ...callOptions, topic: optional(topicName) };
 
 const clearOptions = {
@@ -256,7 +258,8 @@ export class QueueAdmin {
       request,
       given,
     );
-    return withoutUndefined(settings);
+    // The compiler thus demands a field of `QueueSettings` for each one of the response.
+    return withoutUndefined(settings satisfies Declared<typeof settings>);
   }
 
   /**

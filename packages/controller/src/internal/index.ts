@@ -68,23 +68,15 @@ export {
 } from "../image/feature-marks.js";
 export {
   configuredGroups,
-  type GroupConfigKeyName,
   groupConfig,
   groupConfigKeys,
-  isLimitKey,
+  isKafkaGroupKey,
+  type KafkaGroupKey,
   LIMITED_TOPIC_KEY,
   limitedTopicOf,
-  limitsRunningJobs,
-  MAX_RUNNING_KEY,
-  MAX_RUNNING_PER_KEY_KEY,
-  PAUSED_KEY,
-  PRIORITIZED_KEY,
-  parseRateLimit,
-  RATE_LIMIT_KEY,
-  type RateLimit,
-  rateLimitText,
+  partitionNeedOf,
+  queueSettingOf,
   resetDurationMs,
-  unprioritizeCommand,
 } from "../image/group-config.js";
 export { configResourceKey, emptyImage, storedSettings } from "../image/metadata-image.js";
 export { MIRROR_CUTS_TOPIC, SCHEMAS_TOPIC } from "../image/metadata-topic.js";
@@ -95,6 +87,12 @@ export {
   supports,
   versionOf,
 } from "../image/metadata-version.js";
+export {
+  type QueueSettingName,
+  type QueueSettingValues,
+  queueSettings,
+  rateLimitText,
+} from "../image/queue-settings.js";
 export {
   departuresOf,
   reportedValues,

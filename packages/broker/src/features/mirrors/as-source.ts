@@ -6,8 +6,9 @@ import {
   groupConfig,
   type Mirror,
   mirrorsOf,
-  PRIORITIZED_KEY,
+  type QueueSettingName,
   queueObjects,
+  queueSettings,
   SCHEMAS_TOPIC,
 } from "@millrace/controller/internal";
 import { MillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
@@ -73,20 +74,29 @@ function checkLeaders(broker: MirrorBroker, pattern: string): Promise<LeaderVerd
   return broker.leaderCheck.confirm(topics.flatMap((topic) => topic?.partitions ?? []));
 }
 
+type LaterSetting = Exclude<
+  QueueSettingName,
+  "paused" | "rateLimit" | "maxRunning" | "maxRunningPerKey"
+>;
+
 /** A mirror of 0.8.0 would refuse all settings of a group for one key that it does not know. */
-const groupConfigs = (
+function groupConfigs(
   image: MetadataImage,
   access: Access,
   knowsPriorities: boolean,
-): Description["groupConfigs"] =>
-  configuredGroups(image)
+): Description["groupConfigs"] {
+  const hidden = Object.values({
+    prioritized: knowsPriorities || queueSettings.prioritized.key,
+  } satisfies Record<LaterSetting, true | string>);
+  return configuredGroups(image)
     .filter((groupId) => access.shows("group", groupId))
     .map((groupId) => {
       const known = [...(groupConfig(image, groupId) ?? [])].filter(
-        ([key]) => knowsPriorities || key !== PRIORITIZED_KEY,
+        ([key]) => !hidden.includes(key),
       );
       return { groupId, config: Object.fromEntries(known) };
     });
+}
 
 const queuesOf = (image: MetadataImage, access: Access): Description["queues"] =>
   [...queueObjects.all(image)]

@@ -1,7 +1,9 @@
 // Queues (share groups): their operations, their metrics and their shutdown.
 
+import type { QueueSettingName } from "@millrace/controller/internal";
 import { failingMsOf } from "@millrace/protocol/internal";
 import { groupBy } from "@millrace/runtime/internal";
+import type { MetricName } from "../../monitoring/metrics-catalogue.js";
 import type { MetricsText } from "../../monitoring/metrics-text.js";
 import { inParallel } from "../../partitions/in-parallel.js";
 import { within } from "../../util/within.js";
@@ -104,21 +106,19 @@ const coordinatedQueues = ({ groups }: QueueBroker): string[] =>
 
 function addSettings(text: MetricsText, broker: QueueBroker): void {
   for (const group of coordinatedQueues(broker)) {
-    const {
-      isPaused,
-      maxRunning,
-      maxRunningPerKey,
-      rateLimit: limit,
-    } = new QueueSettings(group, broker);
-    text.add("millrace_queue_paused", Number(isPaused), { group });
-    if (limit !== null) {
-      text.add("millrace_queue_rate_limit", (limit.max * 1000) / limit.perMs, { group });
-    }
-    if (maxRunning !== undefined) {
-      text.add("millrace_queue_max_running", maxRunning, { group });
-    }
-    if (maxRunningPerKey !== undefined) {
-      text.add("millrace_queue_max_running_per_key", maxRunningPerKey, { group });
+    const { values } = new QueueSettings(group, broker);
+    const { rateLimit: rate } = values;
+    const gauges: Record<QueueSettingName, [MetricName, number | undefined] | []> = {
+      paused: ["millrace_queue_paused", Number(values.paused)],
+      rateLimit: ["millrace_queue_rate_limit", rate ? (rate.max * 1000) / rate.perMs : undefined],
+      maxRunning: ["millrace_queue_max_running", values.maxRunning],
+      maxRunningPerKey: ["millrace_queue_max_running_per_key", values.maxRunningPerKey],
+      prioritized: [],
+    };
+    for (const [name, value] of Object.values(gauges)) {
+      if (name !== undefined && value !== undefined) {
+        text.add(name, value, { group });
+      }
     }
   }
 }

@@ -5,14 +5,10 @@ import {
   type ClusterSettingName,
   clusterSettingKeys,
   clusterTopicDefaults,
-  type GroupConfigKeyName,
   givenSetting,
   groupConfig,
   groupConfigKeys,
-  isLimitKey,
-  PAUSED_KEY,
-  PRIORITIZED_KEY,
-  RATE_LIMIT_KEY,
+  isKafkaGroupKey,
 } from "@millrace/controller/internal";
 import { topicConfigKeys } from "@millrace/storage";
 import type { Needs } from "../../broker-services.js";
@@ -263,28 +259,20 @@ const shareDefaultKeys = {
 
 export function groupConfigEntries(broker: Services, groupId: string): ConfigEntry[] {
   const own = groupConfig(broker.controller.image, groupId);
-  const inherited = (name: GroupConfigKeyName): Synonym[] => {
+  const inherited = (name: string): Synonym[] => {
+    if (!isKafkaGroupKey(name)) {
+      return [];
+    }
     if (name === "share.auto.offset.reset" || name === "share.isolation.level") {
       const standard = name === "share.isolation.level" ? "read_uncommitted" : "latest";
       return [synonym(name, standard, sources.default)];
-    }
-    if (
-      name === PAUSED_KEY ||
-      name === PRIORITIZED_KEY ||
-      name === RATE_LIMIT_KEY ||
-      isLimitKey(name)
-    ) {
-      return [];
     }
     const key = shareDefaultKeys[name];
     return brokerSynonyms(key, givenValue(broker, key), String(brokerConfigKeys[key].default));
   };
   // The keys that Kafka lacks inherit nothing, and appear once they are set.
-  const names = (Object.keys(groupConfigKeys) as GroupConfigKeyName[]).filter(
-    (name) => own?.has(name) === true || inherited(name).length > 0,
-  );
-  const shareEntries = names.map((name) => {
-    const { documentation, isNumber } = groupConfigKeys[name];
+  const keys = [...groupConfigKeys].filter(([name]) => own?.has(name) || isKafkaGroupKey(name));
+  const shareEntries = keys.map(([name, { documentation, isNumber }]) => {
     const value = own?.get(name);
     return entryOf(
       { name, readOnly: false, configType: isNumber ? types.int : types.string, documentation },

@@ -1,7 +1,7 @@
 // `millrace queues delete NAME`: deletes a defined queue, which is a group and a topic of one name,
 // with its results, its dead letters and its settings. Deleting only the group would make a later worker run all finished jobs again.
 
-import type { Admin } from "@millrace/client-admin";
+import type { Admin, QueueSettings } from "@millrace/client-admin";
 import { pasteable } from "@millrace/protocol/internal";
 import { counted } from "@millrace/runtime/internal";
 import { CliError } from "../../cli-error.js";
@@ -22,23 +22,19 @@ interface DeleteOptions extends ClientOptions {
 
 /** Only the settings that are set are changed, so that other queues need no permission for that. */
 async function resetSettings({ queues }: Admin, name: string, signal: AbortSignal): Promise<void> {
-  const { maxRunning, maxRunningPerKey, paused, prioritized, rateLimit } = await queues.settings(
-    name,
-    {
-      signal,
-    },
-  );
-  if (maxRunning !== undefined || maxRunningPerKey !== undefined) {
-    await queues.setLimits(name, { maxRunning: null, maxRunningPerKey: null }, { signal });
-  }
-  if (prioritized) {
-    await queues.setPrioritized(name, false, { signal });
-  }
-  if (rateLimit !== null) {
-    await queues.setRateLimit(name, null, { signal });
-  }
-  if (paused) {
-    await queues.resume(name, { signal });
+  const settings = await queues.settings(name, { signal });
+  const unlimit = () =>
+    queues.setLimits(name, { maxRunning: null, maxRunningPerKey: null }, { signal });
+  const resets: Record<keyof QueueSettings, () => Promise<void>> = {
+    maxRunning: unlimit,
+    maxRunningPerKey: unlimit,
+    prioritized: () => queues.setPrioritized(name, false, { signal }),
+    rateLimit: () => queues.setRateLimit(name, null, { signal }),
+    paused: () => queues.resume(name, { signal }),
+  };
+  const needed = Object.entries(resets).filter(([key]) => settings[key as keyof QueueSettings]);
+  for (const reset of new Set(needed.map(([, each]) => each))) {
+    await reset();
   }
 }
 

@@ -34,9 +34,12 @@ type DelayedCounts = ReadonlyMap<string, number> | null;
 const COUNT_TIMEOUT_MS = 5_000;
 
 function limitsOf(row: Row): string {
-  const rate = row.rateLimit === null ? [] : [formatRateLimit(row.rateLimit)];
-  const order = row.prioritized ? ["by priority"] : [];
-  return [...rate, ...runningLimitTexts(row), ...order].join(", ") || "-";
+  const texts: Record<Exclude<keyof QueueSettings, "paused">, unknown> = {
+    rateLimit: row.rateLimit && formatRateLimit(row.rateLimit),
+    ...runningLimitTexts(row),
+    prioritized: row.prioritized && "by priority",
+  };
+  return Object.values(texts).filter(Boolean).join(", ") || "-";
 }
 
 function countText(row: Row, name: "failed" | "waiting"): string {

@@ -20,13 +20,7 @@ async function requireKnown(
   admin: Admin,
   queue: string,
 ): Promise<void> {
-  const settings = await admin.queues.settings(queue, { signal });
-  if (
-    settings.paused ||
-    settings.prioritized ||
-    settings.rateLimit !== null ||
-    runningLimitTexts(settings).length > 0
-  ) {
+  if (Object.values(await admin.queues.settings(queue, { signal })).some(Boolean)) {
     return;
   }
   try {
@@ -63,7 +57,7 @@ async function alter(
     return await admin.queues.settings(queue, { signal });
   });
   const { paused, rateLimit } = settings;
-  const running = runningLimitTexts(settings).join(", and ");
+  const running = Object.values(runningLimitTexts(settings)).filter(Boolean).join(", and ");
   const limit =
     rateLimit === null ? "no rate limit" : `a rate limit of ${formatRateLimit(rateLimit)}`;
   terminal.out(

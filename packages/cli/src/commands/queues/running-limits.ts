@@ -17,7 +17,7 @@ export function parseRunningLimit(text: string): number | "none" {
 }
 
 /** Returns a phrase for each limit that is set. */
-export const runningLimitTexts = ({ maxRunning, maxRunningPerKey }: QueueSettings): string[] => [
-  ...(maxRunning === undefined ? [] : [`${maxRunning} at once`]),
-  ...(maxRunningPerKey === undefined ? [] : [`${maxRunningPerKey} per key`]),
-];
+export const runningLimitTexts = ({ maxRunning, maxRunningPerKey }: QueueSettings) => ({
+  maxRunning: maxRunning && `${maxRunning} at once`,
+  maxRunningPerKey: maxRunningPerKey && `${maxRunningPerKey} per key`,
+});

@@ -1,26 +1,22 @@
 // The configurations of share groups.
 
-import { GROUP_ID_LENGTH_MAX, pasteable } from "@millrace/protocol/internal";
+import { GROUP_ID_LENGTH_MAX } from "@millrace/protocol/internal";
 import {
   configuredGroups,
-  type GroupConfigKey,
   groupConfig,
   groupConfigKeys,
   groupConfigs,
-  isLimitKey,
   limitedTopicOf,
-  limitsRunningJobs,
-  PRIORITIZED_KEY,
-  unprioritizeCommand,
+  partitionNeedOf,
+  queueSettingOf,
 } from "../../image/group-config.js";
 import type { MetadataImage } from "../../image/metadata-image.js";
 import type { MetadataRecord } from "../../image/metadata-record.js";
+import { queueSettings } from "../../image/queue-settings.js";
 import { type CommandOutcome, failure, type ItemResult, refusal } from "../command.js";
 
 /** Every node keeps all configurations in memory. */
 const RESOURCES_MAX = 200_000;
-
-const keys: ReadonlyMap<string, GroupConfigKey> = new Map(Object.entries(groupConfigKeys));
 
 export interface AlterGroupConfigRequest {
   readonly groupId: string;
@@ -43,9 +39,9 @@ export function alterGroupConfig(
   }
   const records: MetadataRecord[] = [];
   for (const { key, value } of changes) {
-    const known = keys.get(key);
+    const known = groupConfigKeys.get(key);
     if (value !== null && known === undefined) {
-      const names = [...keys.keys()].join(", ");
+      const names = [...groupConfigKeys.keys()].join(", ");
       return refusal("INVALID_CONFIG", `unknown group configuration ${key}; there are ${names}`);
     }
     if (value !== null && known?.accepts(value) === false) {
@@ -67,11 +63,12 @@ function limitProblem(
   groupId: string,
   changes: AlterGroupConfigRequest["changes"],
 ): string | undefined {
-  const prioritizes = changes.some(({ key, value }) => key === PRIORITIZED_KEY && value === "true");
-  if (
-    !prioritizes &&
-    !changes.some(({ key, value }) => isLimitKey(key) && value !== null && value !== "0")
-  ) {
+  const needs = changes.flatMap(({ key, value }) => {
+    const { off, onePartition } = queueSettingOf(key) ?? {};
+    return onePartition && value !== null && value !== off ? onePartition : [];
+  });
+  const first = needs.find((it) => it === queueSettings.prioritized.onePartition) ?? needs[0];
+  if (first === undefined) {
     return undefined;
   }
   const after = new Map(groupConfig(image, groupId));
@@ -84,11 +81,8 @@ function limitProblem(
   }
   const topic = limitedTopicOf(groupId, after);
   const count = topic === undefined ? 0 : (image.topicsByName.get(topic)?.partitions.length ?? 0);
-  if (count > 1 && prioritizes) {
-    return `priorities need a queue of one partition, but topic ${topic} has ${count}; use a topic with one partition`;
-  }
   return count > 1
-    ? `a limit of running jobs needs a queue of one partition, but topic ${topic} has ${count}; use a topic with one partition, or a rate limit`
+    ? `${first.need} a queue of one partition, but topic ${topic} has ${count}; ${first.remedy}`
     : undefined;
 }
 
@@ -108,9 +102,7 @@ export function limitedTopics(
     if (groupId === undefined || isMirror === true) {
       return undefined;
     }
-    const reason = limitsRunningJobs(groupConfig(image, groupId))
-      ? `limits its running jobs. Remove the limits first: ${pasteable`millrace queues limit ${groupId} --max-running none --max-running-per-key none`}`
-      : `is prioritized. Turn that off first: ${unprioritizeCommand(groupId)}`;
+    const reason = partitionNeedOf(groupConfig(image, groupId))?.obstacle(groupId);
     return failure(
       "POLICY_VIOLATION",
       `topic ${topic} must keep one partition, because queue ${groupId} ${reason}`,

@@ -1,6 +1,6 @@
 // One queue: its jobs by state, and its pause.
 
-import type { QueueJob } from "millrace";
+import type { QueueJob, QueueSettings } from "millrace";
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { admin, reason } from "../data/cluster.js";
@@ -131,6 +131,13 @@ function Head(props: {
   const { groupId, onChange } = props;
   const { maxRunning, maxRunningPerKey, paused, prioritized, rateLimit, topics, workers } =
     props.queue;
+  const facts: Record<Exclude<keyof QueueSettings, "paused">, unknown> = {
+    prioritized: prioritized && "by priority",
+    rateLimit:
+      rateLimit && `at most ${plural(rateLimit.max, "job")} in ${duration(rateLimit.perMs)}`,
+    maxRunning: maxRunning && `at most ${count(maxRunning)} running`,
+    maxRunningPerKey: maxRunningPerKey && `at most ${count(maxRunningPerKey)} running per key`,
+  };
   const action = paused ? "resume" : "pause";
   const toggle = (): void => {
     admin.queues[action](groupId).then(onChange, (error: unknown) =>
@@ -146,10 +153,7 @@ function Head(props: {
       <span class="fill facts">
         <a href={link(["groups", groupId])}>{plural(workers, "worker")}</a> on{" "}
         {topics.join(", ") || "no topic"}
-        {prioritized && ", by priority"}
-        {rateLimit && `, at most ${plural(rateLimit.max, "job")} in ${duration(rateLimit.perMs)}`}
-        {maxRunning !== undefined && `, at most ${count(maxRunning)} running`}
-        {maxRunningPerKey !== undefined && `, at most ${count(maxRunningPerKey)} running per key`}
+        {Object.values(facts).map((fact) => (fact ? `, ${fact}` : ""))}
       </span>
 
       <Button onClick={toggle}>{paused ? "Resume" : "Pause"}</Button>

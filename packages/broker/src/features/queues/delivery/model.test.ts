@@ -114,7 +114,7 @@ function openLeader(world) {
 class Model {
   nowMs = 0;
   clock = { monotonicMs: () => this.nowMs, nowMs: () => this.nowMs };
-  gate = { isPaused: false, maxRunning: 12, maxRunningPerKey: 2, giveBack() {} };
+  gate = { values: { paused: false, maxRunning: 12, maxRunningPerKey: 2 }, giveBack() {} };
   counts = { removed: 0 };
   stored = { position: { offset: 0, progress: null }, pages: new Map(), ended: new Map() };
   /** "done" or "removed", by offset. */
@@ -126,7 +126,7 @@ class Model {
 
   constructor(seed, { isPrioritized = false, rankedMax = JOBS, switches = false } = {}) {
     Object.assign(this, { rankedMax, switches });
-    this.gate.isPrioritized = isPrioritized;
+    this.gate.values.prioritized = isPrioritized;
     let state = seed;
     this.random = (below) => {
       state = (state * 48_271) % 2_147_483_647;
@@ -142,9 +142,9 @@ class Model {
 
   mayRun(offset) {
     const key = this.keys[offset];
-    const hasPlace = key === null || this.runningOf(key) < this.gate.maxRunningPerKey;
+    const hasPlace = key === null || this.runningOf(key) < this.gate.values.maxRunningPerKey;
     const isFree = !this.ended.has(offset) && !this.running.has(offset);
-    return isFree && hasPlace && this.running.size < this.gate.maxRunning;
+    return isFree && hasPlace && this.running.size < this.gate.values.maxRunning;
   }
 
   isDue(offset) {
@@ -175,7 +175,7 @@ class Model {
           throw new Error(`offset ${offset} has ended, is running, or exceeds a limit`);
         }
         if (
-          this.gate.isPrioritized &&
+          this.gate.values.prioritized &&
           this.rankedMax === JOBS &&
           interruptions < 2 &&
           offset % 8 === 0
@@ -275,10 +275,12 @@ class Model {
         this.random(8) === 0 &&
         this.sweep({ change: jobChanges.remove, waiting: true, retrying: true }),
       () =>
-        Object.assign(this.gate, {
+        Object.assign(this.gate.values, {
           maxRunningPerKey: [1, 2, 5, Number.POSITIVE_INFINITY][this.random(4)],
         }),
-      () => this.switches && Object.assign(this.gate, { isPrioritized: !this.gate.isPrioritized }),
+      () =>
+        this.switches &&
+        Object.assign(this.gate.values, { prioritized: !this.gate.values.prioritized }),
     ];
     this.nowMs += this.random(50);
     await this.fetch();

@@ -134,7 +134,7 @@ export class QueueDelivery {
     while (taken.recordCount < limits.maxRecords && taken.sizeBytes < limits.maxBytes) {
       this.#queue.assertOpen();
       this.dropDeleted();
-      const offer = this.#queue.gate.isPaused ? undefined : this.#offer(holder);
+      const offer = this.#queue.gate.values.paused ? undefined : this.#offer(holder);
       // A response lists its offsets in order, so one that was released meanwhile waits. So does an
       // older job of the next priority, and every worker thus starts its jobs in the right order.
       if (offer === undefined || offer.first <= taken.lastOffset || holder.isClosed) {
@@ -192,7 +192,7 @@ export class QueueDelivery {
   }
 
   get #order(): JobOrder {
-    return this.#queue.gate.isPrioritized ? this.#ranked : this.#plain;
+    return this.#queue.gate.values.prioritized ? this.#ranked : this.#plain;
   }
 
   #offer(holder?: QueueHolder): Offer | undefined {
@@ -204,7 +204,10 @@ export class QueueDelivery {
     const nowMs = this.#queue.nowMs();
     this.#parking.moveJobs(nowMs);
     const end = this.#partition.readableEnd(this.#queue.isolation());
-    const locksMax = Math.min(settings.locksMax, gate.maxRunning);
+    const locksMax = Math.min(
+      settings.locksMax,
+      gate.values.maxRunning ?? Number.POSITIVE_INFINITY,
+    );
     const offer = this.#order.offer(nowMs, end, locksMax, holder?.skipsSuspects);
     if (offer === undefined || this.#keyLimit.isStuckAt(offer.first)) {
       return undefined;

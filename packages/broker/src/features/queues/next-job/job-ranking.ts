@@ -69,7 +69,7 @@ export class JobRanking implements JobOrder {
 
   /** Begins to rank the jobs that need it, and wakes the queue afterwards. */
   start(): void {
-    if (!this.#queue.gate.isPrioritized) {
+    if (!this.#queue.gate.values.prioritized) {
       this.#report(undefined);
       return;
     }
@@ -182,7 +182,12 @@ export class JobRanking implements JobOrder {
 
   #nextToRank(end: Offset): Unranked | undefined {
     const { gate, window } = this.#queue;
-    if (this.#isClosed || !gate.isPrioritized || this.#queue.awaitsClaims() || !this.#mayRank) {
+    if (
+      this.#isClosed ||
+      !gate.values.prioritized ||
+      this.#queue.awaitsClaims() ||
+      !this.#mayRank
+    ) {
       return undefined;
     }
     const nowMs = this.#queue.nowMs();

@@ -210,7 +210,7 @@ export class KeyLimit {
   }
 
   get #limit(): number {
-    return this.#queue.gate.maxRunningPerKey;
+    return this.#queue.gate.values.maxRunningPerKey ?? Number.POSITIVE_INFINITY;
   }
 
   get #hasRoom(): boolean {
@@ -226,7 +226,7 @@ export class KeyLimit {
     // keeps the older ones from returning, so it may wait only if it can be held back.
     const hasHadTurn =
       offset < window.next &&
-      (gate.isPrioritized || window.find(offset)?.attempts !== 0 || !this.#hasRoom);
+      (gate.values.prioritized || window.find(offset)?.attempts !== 0 || !this.#hasRoom);
     return hasHadTurn
       ? this.isAtLimit(keyHash, more)
       : this.mustWait(offset, keyHash, keyHash, more);

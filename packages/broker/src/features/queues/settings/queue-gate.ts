@@ -1,8 +1,8 @@
 // Applies a group's pause and rate limit to all its queues on this node. Under a limit, one fetch at
-// a time gets permits from the coordinator, and uses them at once. The gate also keeps the limits of
-// running jobs and `isPrioritized` at hand, and wakes the queues when those change.
+// a time gets permits from the coordinator, and uses them at once. The gate also keeps the queue's
+// other settings at hand, and wakes the queues when one changes.
 
-import { rateLimitText } from "@millrace/controller/internal";
+import { type QueueSettingValues, rateLimitText } from "@millrace/controller/internal";
 import type { ResponseOf } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
 import { jobClock } from "@millrace/runtime/internal";
@@ -21,18 +21,13 @@ const REQUEST_TIMEOUT_MS = 1_000;
 const RETRY_MS = 100;
 
 export class QueueGate {
-  /** The limits of running jobs; infinite for none. */
-  maxRunning: number = Number.POSITIVE_INFINITY;
-  maxRunningPerKey: number = Number.POSITIVE_INFINITY;
-  isPrioritized: boolean;
+  values: QueueSettingValues;
   readonly #services: QueueStoreServices;
   readonly #groupId: string;
   readonly #settings: QueueSettings;
   readonly #work: { readonly operation: string; readonly subject: string };
   /** The open queues. The one that was served last comes last. */
   readonly #queues = new Set<GatedQueue>();
-  #isPaused: boolean;
-  #limit: QueueSettings["rateLimit"];
   #isBusy = false;
   /** Runs until the coordinator has permits again. */
   #rest: Timer | undefined;
@@ -43,23 +38,16 @@ export class QueueGate {
     this.#groupId = groupId;
     this.#settings = settings;
     this.#work = { operation: "getting permits of a queue's rate limit", subject: groupId };
-    this.#isPaused = settings.isPaused;
-    this.isPrioritized = settings.isPrioritized;
-    this.#limit = settings.rateLimit;
-    this.#refreshRunningLimits();
-  }
-
-  get isPaused(): boolean {
-    return this.#isPaused;
+    this.values = settings.values;
   }
 
   get isLimited(): boolean {
-    return this.#limit !== null;
+    return this.values.rateLimit !== null;
   }
 
   /** Whether a fetch may try to take records. The gate wakes the queues when it opens. */
   get isOpen(): boolean {
-    return !this.#isPaused && (!this.isLimited || (!this.#isBusy && this.#rest === undefined));
+    return !this.values.paused && (!this.isLimited || (!this.#isBusy && this.#rest === undefined));
   }
 
   get isUnused(): boolean {
@@ -79,19 +67,17 @@ export class QueueGate {
 
   /** Reads the settings again. */
   refresh(): void {
-    this.#refreshRunningLimits();
-    const { isPaused, isPrioritized, rateLimit } = this.#settings;
-    if (isPrioritized !== this.isPrioritized) {
-      this.isPrioritized = isPrioritized;
+    const [before, values] = [this.values, this.#settings.values];
+    this.values = values;
+    if (
+      values.paused !== before.paused ||
+      rateLimitText(values.rateLimit) !== rateLimitText(before.rateLimit)
+    ) {
+      this.#services.runtime.stalls?.resolved(this.#work);
+      this.#endRest();
+    } else if (values !== before) {
       this.#wake();
     }
-    if (isPaused === this.#isPaused && rateLimitText(rateLimit) === rateLimitText(this.#limit)) {
-      return;
-    }
-    this.#isPaused = isPaused;
-    this.#limit = rateLimit;
-    this.#services.runtime.stalls?.resolved(this.#work);
-    this.#endRest();
   }
 
   /** Moves the queue behind the others. */
@@ -139,16 +125,6 @@ export class QueueGate {
     this.#unreturned += count;
   }
 
-  #refreshRunningLimits(): void {
-    const { maxRunning = Number.POSITIVE_INFINITY, maxRunningPerKey = Number.POSITIVE_INFINITY } =
-      this.#settings;
-    if (maxRunning !== this.maxRunning || maxRunningPerKey !== this.maxRunningPerKey) {
-      this.maxRunning = maxRunning;
-      this.maxRunningPerKey = maxRunningPerKey;
-      this.#wake();
-    }
-  }
-
   #endRest(): void {
     this.#rest?.cancel();
     this.#rest = undefined;
@@ -181,7 +157,7 @@ export class QueueGate {
   async #request(wanted: number, returned: number): Promise<Permits> {
     const { controller, groups, nodes } = this.#services;
     const groupId = this.#groupId;
-    const rateLimit = this.#limit;
+    const { rateLimit } = this.values;
     if (rateLimit === null) {
       return { granted: wanted, waitMs: 0 };
     }

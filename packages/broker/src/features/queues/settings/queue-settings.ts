@@ -3,15 +3,10 @@
 
 import type { ClusterMetadata } from "@millrace/controller";
 import {
-  type GroupConfigKeyName,
   groupConfig,
-  MAX_RUNNING_KEY,
-  MAX_RUNNING_PER_KEY_KEY,
-  PAUSED_KEY,
-  PRIORITIZED_KEY,
-  parseRateLimit,
-  RATE_LIMIT_KEY,
-  type RateLimit,
+  type KafkaGroupKey,
+  type QueueSettingValues,
+  queueSettings,
   resetDurationMs,
 } from "@millrace/controller/internal";
 import {
@@ -46,6 +41,7 @@ export class QueueSettings {
   readonly #groupId: string;
   readonly #config: BrokerConfig;
   readonly #controller: Pick<ClusterMetadata, "image">;
+  #parsed: { readonly config: unknown; readonly values: QueueSettingValues } | undefined;
 
   constructor(
     groupId: string,
@@ -56,26 +52,17 @@ export class QueueSettings {
     this.#controller = broker.controller;
   }
 
-  get isPaused(): boolean {
-    return this.#own(PAUSED_KEY) === "true";
-  }
-
-  get isPrioritized(): boolean {
-    return this.#own(PRIORITIZED_KEY) === "true";
-  }
-
-  get rateLimit(): RateLimit | null {
-    return parseRateLimit(this.#own(RATE_LIMIT_KEY) ?? "");
-  }
-
-  /** The most jobs that run at once; undefined for no limit. */
-  get maxRunning(): number | undefined {
-    return Number(this.#own(MAX_RUNNING_KEY) ?? 0) || undefined;
-  }
-
-  /** The most jobs with one key that run at once; undefined for no limit. */
-  get maxRunningPerKey(): number | undefined {
-    return Number(this.#own(MAX_RUNNING_PER_KEY_KEY) ?? 0) || undefined;
+  /** The settings that Kafka lacks, as another object after each change of the group's configuration. */
+  get values(): QueueSettingValues {
+    const config = groupConfig(this.#controller.image, this.#groupId);
+    if (this.#parsed === undefined || this.#parsed.config !== config) {
+      const entries = Object.entries(queueSettings).map(([name, it]) => [
+        name,
+        it.parse(config?.get(it.key) ?? it.off),
+      ]);
+      this.#parsed = { config, values: Object.fromEntries(entries) };
+    }
+    return this.#parsed.values;
   }
 
   get lockMs(): number {
@@ -152,7 +139,7 @@ export class QueueSettings {
     return own === "earliest" ? EARLIEST_TIMESTAMP : LATEST_TIMESTAMP;
   }
 
-  #own(key: GroupConfigKeyName): string | undefined {
+  #own(key: KafkaGroupKey): string | undefined {
     return groupConfig(this.#controller.image, this.#groupId)?.get(key);
   }
 }

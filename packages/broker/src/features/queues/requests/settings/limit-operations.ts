@@ -5,75 +5,54 @@ import {
   brokerWithout,
   groupConfig,
   LIMITED_TOPIC_KEY,
-  MAX_RUNNING_KEY,
-  MAX_RUNNING_PER_KEY_KEY,
-  PRIORITIZED_KEY,
+  queueSettingOf,
+  queueSettings,
 } from "@millrace/controller/internal";
-import { MillraceError, type RequestOf } from "@millrace/protocol";
+import { MillraceError } from "@millrace/protocol";
 import { JOB_PREVIEW_BYTES } from "@millrace/protocol/internal";
 import { Budget } from "@millrace/runtime/internal";
 import type { NativeOperation } from "../../../../handlers/base/handler.js";
 import { BatchCursor } from "../../../../partitions/batch-cursor.js";
-import { groupText } from "../../../../requests/audit-texts.js";
 import { ofGroup } from "../../../../requests/authorization.js";
 import type { QueueBroker } from "../../services.js";
 import { UNCOMMITTED } from "../../settings/queue-settings.js";
 import { readerRights } from "../rights.js";
-import { assertQueue, whenApplied } from "./operations.js";
+import { assertQueue, auditTexts, changesOf, whenApplied } from "./operations.js";
 import { partitionsText, topicsOfQueue } from "./single-partition.js";
 
 const LISTED_KEYS_MAX = 100;
 const READ_BYTES = new Budget("queue.limits.read.bytes", 32 * 1024);
 
-const needs = {
-  limits: {
-    feature: "jobControl",
-    subject: "a limit of running jobs",
-    remedy: "use a topic with one partition, or a rate limit",
-  },
-  priorities: {
-    feature: "jobPriorities",
-    subject: "the order by priority",
-    remedy: "use a topic with one partition",
-  },
-} as const;
-
-/** A removed limit is stored as 0, so that a mirror copies it even after its own restart. */
-const changesOf = ({ maxRunning, maxRunningPerKey, prioritized }: RequestOf<"limitQueue">) =>
-  [
-    { key: MAX_RUNNING_KEY, limit: maxRunning },
-    { key: MAX_RUNNING_PER_KEY_KEY, limit: maxRunningPerKey },
-    { key: PRIORITIZED_KEY, limit: prioritized ?? null },
-  ].flatMap(({ key, limit }) => (limit === null ? [] : { key, value: String(limit) }));
-
 export const limitQueue: NativeOperation<"limitQueue", QueueBroker> = {
   authorize: { group: "alterConfigs", whole: ofGroup },
-  audit: (request) =>
-    changesOf(request).map(({ key, value }) => `${groupText(request.groupId)} ${key}=${value}`),
+  audit: auditTexts,
   quota: "time",
   async handle(broker, request) {
-    const { groupId, maxRunning, maxRunningPerKey, prioritized } = request;
+    const { groupId, prioritized } = request;
     await assertQueue(broker, groupId);
     await broker.freshMetadata.whenCurrent();
     // Removing a limit that is not set must not raise `metadata.version`.
     const config = groupConfig(broker.controller.image, groupId);
-    const changes = changesOf(request).filter(
-      ({ key, value }) => (value !== "0" && value !== "false") || config?.has(key),
-    );
+    const isOn = ({ key, value }: { key: string; value: string }): boolean =>
+      value !== queueSettingOf(key)?.off;
+    const changes = changesOf(request).filter((change) => isOn(change) || config?.has(change.key));
     if (changes.length === 0) {
       return { body: { prioritized } };
     }
-    const { feature, remedy, subject } = prioritized === true ? needs.priorities : needs.limits;
-    const older = brokerWithout(broker.controller.image, feature);
+    const turnedOn = changes.filter(isOn).flatMap(({ key }) => queueSettingOf(key) ?? []);
+    // The table has the settings in the order of their releases.
+    const newest = turnedOn.at(-1) ?? queueSettings.maxRunning;
+    const older = brokerWithout(broker.controller.image, newest.needs);
     if (older !== undefined) {
-      const message = `broker ${older.nodeId} runs a release that would ignore ${subject}; upgrade all brokers first`;
+      const message = `broker ${older.nodeId} runs a release that would ignore ${(newest.onePartition ?? newest).subject}; upgrade all brokers first`;
       throw new MillraceError("UNSUPPORTED_VERSION", message);
     }
-    if (prioritized === true || (maxRunning ?? 0) > 0 || (maxRunningPerKey ?? 0) > 0) {
+    const need = turnedOn.findLast((it) => it.onePartition)?.onePartition;
+    if (need !== undefined) {
       const topics = await topicsOfQueue(broker, groupId);
       const several = partitionsText(topics);
       if (several !== undefined) {
-        const message = `${subject} needs a queue of one partition, but ${groupId} reads ${several}; ${remedy}`;
+        const message = `${need.subject} needs a queue of one partition, but ${groupId} reads ${several}; ${need.remedy}`;
         throw new MillraceError("INVALID_CONFIG", message);
       }
       // The controller does not know which topic a group reads.

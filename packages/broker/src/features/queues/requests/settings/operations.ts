@@ -2,8 +2,8 @@
 
 import {
   brokersInService,
-  PAUSED_KEY,
-  RATE_LIMIT_KEY,
+  type QueueSettingName,
+  queueSettings,
   rateLimitText,
 } from "@millrace/controller/internal";
 import { MillraceError, type RequestOf } from "@millrace/protocol";
@@ -17,17 +17,28 @@ import { QueueSettings } from "../../settings/queue-settings.js";
 /** A broker that does not confirm a change within this time applies it when it has caught up. */
 const CONFIRM_TIMEOUT_MS = 2_000;
 
-/** A default is stored and not deleted, so that a mirror copies it even after its own restart. */
-function changesOf({ paused, rateLimit, removesRateLimit }: RequestOf<"alterQueueSettings">) {
-  const changes: { key: string; value: string }[] = [];
-  if (paused !== null) {
-    changes.push({ key: PAUSED_KEY, value: String(paused) });
-  }
-  if (rateLimit !== null || removesRateLimit) {
-    changes.push({ key: RATE_LIMIT_KEY, value: rateLimitText(rateLimit) });
-  }
-  return changes;
-}
+type Given = { readonly groupId: string } & {
+  readonly [Name in QueueSettingName]?: boolean | number | string | null | undefined;
+};
+
+/** Returns the entries for a request's fields that are named as settings. Null changes nothing. */
+export const changesOf = (given: Given): { key: string; value: string }[] =>
+  Object.entries(queueSettings).flatMap(([name, { key }]) => {
+    const value = given[name as QueueSettingName] ?? null;
+    return value === null ? [] : { key, value: String(value) };
+  });
+
+export const auditTexts = (given: Given): string[] =>
+  changesOf(given).map(({ key, value }) => `${groupText(given.groupId)} ${key}=${value}`);
+
+const givenIn = ({
+  rateLimit,
+  removesRateLimit,
+  ...rest
+}: RequestOf<"alterQueueSettings">): Given => ({
+  ...rest,
+  rateLimit: rateLimit !== null || removesRateLimit ? rateLimitText(rateLimit) : null,
+});
 
 /** Resolves when every broker that can be reached applies the group's current settings. */
 export async function whenApplied(
@@ -54,21 +65,20 @@ export async function assertQueue(broker: QueueBroker, groupId: string): Promise
 
 export const alterQueueSettings: NativeOperation<"alterQueueSettings", QueueBroker> = {
   authorize: { group: "alterConfigs", whole: ofGroup },
-  audit: (request) =>
-    changesOf(request).map(({ key, value }) => `${groupText(request.groupId)} ${key}=${value}`),
+  audit: (request) => auditTexts(givenIn(request)),
   quota: "time",
   async handle(broker, request) {
     const { groupId } = request;
     await assertQueue(broker, groupId);
     const settings = new QueueSettings(groupId, broker);
-    if (settings.rateLimit === null && request.rateLimit !== null) {
+    if (settings.values.rateLimit === null && request.rateLimit !== null) {
       await broker.rateLimits.begin(groupId, request.rateLimit);
     }
     try {
-      const changes = changesOf(request);
+      const changes = changesOf(givenIn(request));
       await broker.controller.submit("alterGroupConfig", { groupId, changes, validateOnly: false });
     } finally {
-      if (settings.rateLimit === null) {
+      if (settings.values.rateLimit === null) {
         await broker.rateLimits.forget(groupId);
       }
     }
@@ -85,25 +95,12 @@ export const describeQueueSettings: NativeOperation<"describeQueueSettings", Que
     if (catchesUp) {
       await broker.freshMetadata.whenCurrent();
     }
-    const {
-      isPaused: paused,
-      isPrioritized,
-      maxRunning,
-      maxRunningPerKey,
-      rateLimit,
-    } = new QueueSettings(groupId, broker);
+    const { values } = new QueueSettings(groupId, broker);
     const createdTopics = createdTopicsOf(broker.controller.image, groupId).filter((name) =>
       access.shows("topic", name),
     );
     return {
-      body: {
-        paused,
-        rateLimit,
-        maxRunning,
-        maxRunningPerKey,
-        prioritized: isPrioritized || undefined,
-        createdTopics: createdTopics.length > 0 ? createdTopics : undefined,
-      },
+      body: { ...values, createdTopics: createdTopics.length > 0 ? createdTopics : undefined },
     };
   },
 };

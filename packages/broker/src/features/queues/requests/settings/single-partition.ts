@@ -8,11 +8,9 @@ import {
   configuredGroups,
   groupConfig,
   limitedTopicOf,
-  limitsRunningJobs,
-  unprioritizeCommand,
+  partitionNeedOf,
 } from "@millrace/controller/internal";
 import { isMillraceError } from "@millrace/protocol";
-import { pasteable } from "@millrace/protocol/internal";
 import type { QueueBroker } from "../../services.js";
 import { coveredTopics } from "../../settings/queue-object.js";
 
@@ -85,9 +83,7 @@ export function limitCheck(
         broken.push(groupId);
         runtime.stalls?.retrying(
           workOf(groupId),
-          limitsRunningJobs(groupConfig(image, groupId))
-            ? `queue ${groupId} reads ${several}, and its limit holds in each partition alone. Move it to a topic with one partition, or remove the limits: ${pasteable`millrace queues limit ${groupId} --max-running none --max-running-per-key none`}`
-            : `queue ${groupId} reads ${several}, and its priorities hold in each partition alone. Move it to a topic with one partition, or turn them off: ${unprioritizeCommand(groupId)}`,
+          `queue ${groupId} reads ${several}, and ${partitionNeedOf(groupConfig(image, groupId))?.warning(groupId)}`,
         );
       }
     }

@@ -27,7 +27,7 @@ export class PartitionRanks {
 
   /** Returns the lowest rank of the sorted queues with records for the holder; -1 for none. */
   waitingFor(holder: QueueHolder): number {
-    const queue = this.#sorted.find((each) => !each.gate.isPaused && each.hasWorkFor(holder));
+    const queue = this.#sorted.find((each) => !each.gate.values.paused && each.hasWorkFor(holder));
     return queue === undefined ? -1 : this.#of(queue);
   }
 
