@@ -74,10 +74,7 @@ function checkLeaders(broker: MirrorBroker, pattern: string): Promise<LeaderVerd
   return broker.leaderCheck.confirm(topics.flatMap((topic) => topic?.partitions ?? []));
 }
 
-type LaterSetting = Exclude<
-  QueueSettingName,
-  "paused" | "rateLimit" | "maxRunning" | "maxRunningPerKey"
->;
+type EarlySetting = "paused" | "rateLimit" | "maxRunning" | "maxRunningPerKey";
 
 /** A mirror of 0.8.0 would refuse all settings of a group for one key that it does not know. */
 function groupConfigs(
@@ -87,7 +84,7 @@ function groupConfigs(
 ): Description["groupConfigs"] {
   const hidden = Object.values({
     prioritized: knowsPriorities || queueSettings.prioritized.key,
-  } satisfies Record<LaterSetting, true | string>);
+  } satisfies Record<Exclude<QueueSettingName, EarlySetting>, true | string>);
   return configuredGroups(image)
     .filter((groupId) => access.shows("group", groupId))
     .map((groupId) => {

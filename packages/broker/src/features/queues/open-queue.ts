@@ -12,20 +12,20 @@ import type { QueueSettings } from "./settings/queue-settings.js";
 import type { QueueStore } from "./storage/queue-store.js";
 
 /** The outcomes of records, as the broker's metrics count them. */
-export type QueueCounts = Record<
-  | "delivered"
-  | "accepted"
-  | "released"
-  | "postponed"
-  | "rejected"
-  | "lockExpired"
-  | "dropped"
-  | "deleted"
-  | "removed",
-  number
->;
+export const noCounts = {
+  delivered: 0,
+  accepted: 0,
+  released: 0,
+  postponed: 0,
+  rejected: 0,
+  lockExpired: 0,
+  dropped: 0,
+  deleted: 0,
+  removed: 0,
+};
+export type QueueCounts = typeof noCounts;
 
-export interface OpenQueue {
+export interface QueueResources {
   readonly runtime: ServerRuntime;
   readonly partition: Partition;
   readonly settings: QueueSettings;
@@ -34,6 +34,9 @@ export interface OpenQueue {
   readonly counts: QueueCounts;
   readonly attempts: AttemptHistory;
   readonly notes: QueueNotes;
+}
+
+export interface OpenQueue extends QueueResources {
   readonly window: QueueWindow<QueueHolder>;
   isolation(): Isolation;
   /** Whether the workers of the former leader may still claim their running jobs. */

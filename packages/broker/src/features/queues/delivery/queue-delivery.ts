@@ -53,8 +53,8 @@ const READ_BEHIND_BYTES = new Budget("queue.behind.bytes", 32 * 1024);
 const UNSTORED_GAPS_MAX = 500;
 
 export class QueueDelivery {
-  /** The offset of the next job at the last look, if only the object store has it. */
-  remoteOffset: number | undefined;
+  /** The position of the next job at the last look, if only the object store has it. */
+  remotePosition: { readonly partition: Partition; readonly offset: Offset } | undefined;
   readonly #queue: OpenQueue;
   readonly #partition: Partition;
   readonly #window: QueueWindow<QueueHolder>;
@@ -196,7 +196,7 @@ export class QueueDelivery {
   }
 
   #offer(holder?: QueueHolder): Offer | undefined {
-    this.remoteOffset = undefined;
+    this.remotePosition = undefined;
     if (this.#queue.awaitsClaims()) {
       return undefined;
     }
@@ -212,10 +212,10 @@ export class QueueDelivery {
     if (offer === undefined || this.#keyLimit.isStuckAt(offer.first)) {
       return undefined;
     }
-    const { wholeLog } = this.#partition;
-    this.remoteOffset = wholeLog.isRemote(offer.first) ? offer.first : undefined;
+    const [partition, offset] = [this.#partition, offer.first];
+    this.remotePosition = partition.wholeLog.isRemote(offset) ? { partition, offset } : undefined;
     // The end of the download wakes the queue.
-    return wholeLog.needsDownload(offer.first) ? undefined : offer;
+    return partition.wholeLog.needsDownload(offset) ? undefined : offer;
   }
 
   /**

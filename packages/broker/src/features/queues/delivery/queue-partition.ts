@@ -22,9 +22,8 @@ import {
   MillraceError,
   type Offset,
 } from "@millrace/protocol";
-import type { ServerRuntime, Timer } from "@millrace/runtime";
+import type { Timer } from "@millrace/runtime";
 import { jobClock } from "@millrace/runtime/internal";
-import type { ReadPosition } from "../../../partitions/ensure-download.js";
 import type { Partition } from "../../../partitions/partition.js";
 import type { AttemptHistory } from "../jobs/attempt-history.js";
 import type { QueueNotes } from "../jobs/job-notes.js";
@@ -34,34 +33,25 @@ import { JobRanking } from "../next-job/job-ranking.js";
 import { KeyLimit } from "../next-job/key-limit.js";
 import { PriorityLanes } from "../next-job/priority-lanes.js";
 import { QueueParking } from "../next-job/queue-parking.js";
-import type { OpenQueue, QueueCounts } from "../open-queue.js";
+import type { OpenQueue, QueueResources } from "../open-queue.js";
 import type { QueueGate } from "../settings/queue-gate.js";
-import type { QueueDefaults, QueueSettings } from "../settings/queue-settings.js";
+import type { QueueDefaults } from "../settings/queue-settings.js";
 import type { PagePermits } from "../storage/page-permit.js";
 import { windowOf } from "../storage/queue-progress.js";
-import { LEASE_MS, type QueueStore } from "../storage/queue-store.js";
+import { LEASE_MS } from "../storage/queue-store.js";
 import { ClaimPeriod, FIND_LEADER_MS } from "./claim-period.js";
 import { JobChanges } from "./job-changes.js";
 import { JobEndings } from "./job-endings.js";
-import { type PartitionLimits, QueueDelivery } from "./queue-delivery.js";
+import { QueueDelivery } from "./queue-delivery.js";
 import { QueueLocks } from "./queue-locks.js";
-import type { TakenRecords } from "./taken-records.js";
 
-export interface QueuePartitionOptions {
-  readonly runtime: ServerRuntime;
+export interface QueuePartitionOptions extends QueueResources {
   readonly groupId: string;
-  readonly partition: Partition;
-  readonly settings: QueueSettings;
-  readonly gate: QueueGate;
   readonly permits: PagePermits;
   /** The most jobs that the window holds, running or waiting for a retry. */
   readonly capacity: number;
   /** The most jobs that a prioritized queue orders. */
   readonly rankedMax: number;
-  readonly store: QueueStore;
-  readonly counts: QueueCounts;
-  readonly attempts: AttemptHistory;
-  readonly notes: QueueNotes;
   onClosed(): void;
 }
 
@@ -128,6 +118,11 @@ export class QueuePartition implements HeldQueue {
   /** The state in memory; undefined while it loads. */
   get window(): QueueWindow<QueueHolder> | undefined {
     return this.#parts?.window;
+  }
+
+  /** Hands out its jobs; undefined unless it is open. */
+  get delivery(): QueueDelivery | undefined {
+    return this.#parts?.delivery;
   }
 
   /** Why the queue has closed; undefined until then. */
@@ -217,7 +212,7 @@ export class QueuePartition implements HeldQueue {
 
   /** A paused queue hands out nothing, so it would not notice a trim before it is described. */
   dropDeleted(): void {
-    this.#parts?.delivery.dropDeleted();
+    this.delivery?.dropDeleted();
   }
 
   /** Wakes the fetches after a user's changes, and tells the workers of removed running jobs. */
@@ -247,26 +242,7 @@ export class QueuePartition implements HeldQueue {
   }
 
   hasWorkFor(holder: QueueHolder): boolean {
-    return this.#parts?.delivery.hasWorkFor(holder) === true;
-  }
-
-  /** The position of the next job, if only the object store has it. */
-  get remotePosition(): ReadPosition | undefined {
-    const offset = this.#parts?.delivery.remoteOffset;
-    return offset === undefined ? undefined : { partition: this.partition, offset };
-  }
-
-  workFor(holder: QueueHolder): number {
-    return this.#parts?.delivery.workFor(holder) ?? 0;
-  }
-
-  hasSuspectFor(holder: QueueHolder): boolean {
-    return this.#parts?.delivery.hasSuspectFor(holder) === true;
-  }
-
-  /** Locks the oldest available records for the holder. */
-  take(holder: QueueHolder, limits: PartitionLimits): Promise<TakenRecords> {
-    return this.#openParts().delivery.take(holder, limits);
+    return this.delivery?.hasWorkFor(holder) === true;
   }
 
   /** Applies one of `queueActions` to records within one range. Call `store` and `wake` afterwards. */
@@ -288,7 +264,7 @@ export class QueuePartition implements HeldQueue {
   wake(): boolean {
     this.#parts?.ranking.start();
     const isAwaited = this.waiters.size > 0 && this.gate.isOpen;
-    if (!isAwaited || this.#parts?.delivery.hasWork !== true) {
+    if (!isAwaited || this.delivery?.hasWork !== true) {
       return false;
     }
     for (const [wake, holder] of this.waiters) {
@@ -371,16 +347,9 @@ export class QueuePartition implements HeldQueue {
   }
 
   #partsOf(window: QueueWindow<QueueHolder>, defaults: QueueDefaults): Parts {
-    const { counts, gate, permits, partition, runtime, settings, store } = this.#options;
+    const { permits, settings } = this.#options;
     const queue: OpenQueue = {
-      runtime,
-      partition,
-      settings,
-      gate,
-      store,
-      counts,
-      attempts: this.attempts,
-      notes: this.notes,
+      ...this.#options,
       window,
       isolation: () => settings.isolation(defaults),
       awaitsClaims: () => this.awaitsClaims,

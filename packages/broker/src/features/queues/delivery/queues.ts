@@ -11,7 +11,7 @@ import { JobNotes } from "../jobs/job-notes.js";
 import { QueueHolder } from "../jobs/queue-holder.js";
 import { UNFINISHED_MAX } from "../jobs/queue-window.js";
 import { RANKED_MAX } from "../next-job/job-ranking.js";
-import type { QueueCounts } from "../open-queue.js";
+import { noCounts, type QueueCounts } from "../open-queue.js";
 import { QueueGate } from "../settings/queue-gate.js";
 import { QueueSettings } from "../settings/queue-settings.js";
 import { PagePermit, type PagePermits } from "../storage/page-permit.js";
@@ -56,17 +56,7 @@ function workerOf({ clientId, remoteAddress }: MemberConnection): string | undef
 }
 
 export class Queues {
-  readonly counts: QueueCounts = {
-    delivered: 0,
-    accepted: 0,
-    released: 0,
-    postponed: 0,
-    rejected: 0,
-    lockExpired: 0,
-    dropped: 0,
-    deleted: 0,
-    removed: 0,
-  };
+  readonly counts: QueueCounts = { ...noCounts };
   readonly notes: JobNotes = new JobNotes();
   readonly attempts: AttemptHistories;
   /** The fetches that are not waiting. Each wakes the next one if it leaves jobs. */
@@ -172,6 +162,16 @@ export class Queues {
           throw error;
         })
       : attached;
+  }
+
+  /** Keeps the queues that `work` opens with its holder open, although they may have no worker. */
+  async withHolder<T>(groupId: string, work: (holder: QueueHolder) => Promise<T>): Promise<T> {
+    const holder = new QueueHolder({ groupId, memberId: "" }, false);
+    try {
+      return await work(holder);
+    } finally {
+      holder.close();
+    }
   }
 
   /** Returns the queue if a member is using it. */

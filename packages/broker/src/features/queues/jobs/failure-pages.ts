@@ -7,6 +7,7 @@
 
 import type { Offset } from "@millrace/protocol";
 import { FIRST_FAILURE_PAGE, type QueuePage } from "@millrace/protocol/internal";
+import { ChangedPages } from "./changed-pages.js";
 import { checksumOf } from "./job-page.js";
 
 /** Neighbouring records that failed after the same number of deliveries. */
@@ -61,14 +62,12 @@ function pageOf(number: number, runs: readonly FailedRun[]): QueuePage {
   return { number, jobs };
 }
 
-export class FailurePages {
+export class FailurePages extends ChangedPages {
   /** The pages have every failure from this offset on; undefined while they are not in use. */
   #from: Offset | undefined;
   readonly #pages = new Map<number, QueuePage>();
   /** The runs that are not encoded yet, by page. */
   readonly #added = new Map<number, FailedRun[]>();
-  /** The pages whose change is not known to be stored. A deleted page is empty. */
-  readonly #changes = new Map<number, QueuePage>();
   #checksum = 0;
   #bytes = 0;
   /** No page has a lower number. */
@@ -76,10 +75,11 @@ export class FailurePages {
 
   /** Pages that are not those of `summary` say nothing, and the next write deletes them. */
   constructor(pages: readonly QueuePage[] = [], summary: FailurePages["summary"] = null) {
+    super();
     for (const page of pages) {
       this.#set(page);
     }
-    this.#changes.clear();
+    this.unstored.clear();
     if (summary?.checksum === this.#checksum) {
       this.#from = summary.from;
     } else {
@@ -102,18 +102,9 @@ export class FailurePages {
     return [...this.#pages.values()];
   }
 
-  get changes(): QueuePage[] {
+  override get changes(): QueuePage[] {
     this.#encode();
-    return [...this.#changes.values()];
-  }
-
-  /** Forgets those of the changes that are still the newest. */
-  stored(changes: readonly QueuePage[]): void {
-    for (const page of changes) {
-      if (this.#changes.get(page.number) === page) {
-        this.#changes.delete(page.number);
-      }
-    }
+    return super.changes;
   }
 
   /** Takes over a list that has all failures from `from` on, in order. */
@@ -217,7 +208,7 @@ export class FailurePages {
       this.#pages.set(page.number, page);
       this.#lowest = Math.min(this.#lowest, page.number);
     }
-    this.#changes.set(page.number, page);
+    this.unstored.set(page.number, page);
   }
 
   #count(page: QueuePage, sign: 1 | -1): void {

@@ -8,6 +8,7 @@
 import type { Offset } from "@millrace/protocol";
 import type { QueuePage } from "@millrace/protocol/internal";
 import { firstIndexWhere, groupBy } from "@millrace/runtime/internal";
+import { ChangedPages } from "./changed-pages.js";
 import { HeldBackKeys } from "./held-back-keys.js";
 import {
   ALWAYS_DUE_MS,
@@ -46,12 +47,10 @@ const NO_JOBS = new Uint8Array(0);
 
 const pageNumberOf = (offset: Offset): number => Math.floor(offset / PAGE_OFFSETS);
 
-export class ParkedJobs {
+export class ParkedJobs extends ChangedPages {
   readonly heldBackKeys: HeldBackKeys = new HeldBackKeys();
   /** In the order of their numbers. */
   #pages: JobPage[];
-  /** The pages whose change is not known to be stored. A deleted page is empty. */
-  readonly #changes = new Map<number, QueuePage>();
   /** The time at which the clock of the pages showed 0. */
   #originMs: number;
   #count = 0;
@@ -60,6 +59,7 @@ export class ParkedJobs {
   #earliestMs: number | undefined;
 
   constructor(pages: readonly QueuePage[] = [], originMs = 0) {
+    super();
     this.#pages = pages.map(openPage).sort((one, other) => one.number - other.number);
     this.#originMs = originMs;
     for (const page of this.#pages) {
@@ -94,18 +94,14 @@ export class ParkedJobs {
     return this.#pages;
   }
 
-  get changes(): QueuePage[] {
-    return [...this.#changes.values()];
-  }
-
   /** Whether due jobs stay parked until the changes are stored. */
   get needsWrite(): boolean {
-    return this.#changes.size >= CHANGES_FOR_DUE_MAX;
+    return this.unstored.size >= CHANGES_FOR_DUE_MAX;
   }
 
   /** Whether the next write has room for one more page. */
   get hasRoom(): boolean {
-    return this.#changes.size < CHANGES_MAX;
+    return this.unstored.size < CHANGES_MAX;
   }
 
   /** Returns the time by the clock of the pages. */
@@ -113,19 +109,10 @@ export class ParkedJobs {
     return nowMs - this.#originMs;
   }
 
-  /** Forgets those of the changes that are still the newest. */
-  stored(changes: readonly QueuePage[]): void {
-    for (const page of changes) {
-      if (this.#changes.get(page.number) === page) {
-        this.#changes.delete(page.number);
-      }
-    }
-  }
-
   /** Lets the next write delete stored pages that do not belong to the progress. */
   discard(pages: readonly QueuePage[]): void {
     for (const { number } of pages) {
-      this.#changes.set(number, { number, jobs: NO_JOBS });
+      this.unstored.set(number, { number, jobs: NO_JOBS });
     }
   }
 
@@ -178,7 +165,7 @@ export class ParkedJobs {
     if (this.#count === 0) {
       this.#originMs = nowMs;
     }
-    const changed = new Set(this.#changes.keys());
+    const changed = new Set(this.unstored.keys());
     const added = new Set<Range>();
     const jobs: ParkedJob[] = [];
     for (const range of ranges) {
@@ -215,21 +202,13 @@ export class ParkedJobs {
 
   /** Removes and returns up to `most` of the key's oldest jobs, all from one page. */
   takeHeldBack(keyHash: number, most: number): ParkedRange[] {
-    const start = this.#indexOf(this.heldBackKeys.startOf(keyHash));
-    for (let index = start; index < this.#pages.length; index++) {
-      const page = this.#pages[index] as JobPage;
-      if (page.heldBackCount > 0 && firstHeldBack(page, keyHash) !== undefined) {
-        const taken: ParkedJob[] = [];
-        const kept: ParkedJob[] = [];
-        for (const job of jobsOf(page)) {
-          (taken.length < most && job.keyHash === keyHash ? taken : kept).push(job);
-        }
-        this.#set(page.number, kept);
-        this.heldBackKeys.served(keyHash, page.first);
-        return taken.map((job) => this.#rangeOf(job));
-      }
+    const page = this.#pages[this.#indexOf(this.oldestHeldBack(keyHash))];
+    if (page === undefined) {
+      return [];
     }
-    return [];
+    const taken = this.#takeFrom(page, most, (job) => job.keyHash === keyHash);
+    this.heldBackKeys.served(keyHash, page.first);
+    return taken;
   }
 
   /** Returns the offset of the key's oldest job that is held back; infinity for none. */
@@ -304,7 +283,8 @@ export class ParkedJobs {
 
   /** Removes and returns up to `most` due jobs, as far as the next write has room for their pages. */
   takeDue(nowMs: number, most: number): ParkedRange[] {
-    const taken: ParkedJob[] = [];
+    const taken: ParkedRange[] = [];
+    const isDue = (job: ParkedJob) => job.keyHash === undefined && this.#isDue(job.dueMs, nowMs);
     const mayTake = (): boolean => taken.length < most && !this.needsWrite;
     const duePages = mayTake()
       ? this.#pages.filter(({ nextDueMs }) => this.#isDue(nextDueMs, nowMs))
@@ -313,14 +293,9 @@ export class ParkedJobs {
       if (!mayTake()) {
         break;
       }
-      const kept: ParkedJob[] = [];
-      for (const job of jobsOf(page)) {
-        const isDue = job.keyHash === undefined && this.#isDue(job.dueMs, nowMs);
-        (taken.length < most && isDue ? taken : kept).push(job);
-      }
-      this.#set(page.number, kept);
+      taken.push(...this.#takeFrom(page, most - taken.length, isDue));
     }
-    return taken.map((job) => this.#rangeOf(job));
+    return taken;
   }
 
   /** Removes and returns one job, if it is parked and the next write has room for its page. */
@@ -356,6 +331,15 @@ export class ParkedJobs {
     }
   }
 
+  #takeFrom(page: JobPage, most: number, test: (job: ParkedJob) => boolean): ParkedRange[] {
+    const [taken, kept]: [ParkedJob[], ParkedJob[]] = [[], []];
+    for (const job of jobsOf(page)) {
+      (taken.length < most && test(job) ? taken : kept).push(job);
+    }
+    this.#set(page.number, kept);
+    return taken.map((job) => this.#rangeOf(job));
+  }
+
   #insert(jobs: readonly ParkedJob[]): void {
     for (const [number, more] of groupBy(jobs, ({ offset }) => pageNumberOf(offset))) {
       const page = this.#pages[this.#indexOf(number * PAGE_OFFSETS)];
@@ -383,7 +367,7 @@ export class ParkedJobs {
     const index = this.#indexOf(number * PAGE_OFFSETS);
     const old = this.#pages[index]?.number === number ? this.#pages[index] : undefined;
     this.#pages.splice(index, old === undefined ? 0 : 1, ...(page === undefined ? [] : [page]));
-    this.#changes.set(number, page ?? { number, jobs: NO_JOBS });
+    this.unstored.set(number, page ?? { number, jobs: NO_JOBS });
     if (page !== undefined) {
       this.#tally(page, 1);
     }

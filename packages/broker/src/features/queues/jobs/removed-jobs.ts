@@ -19,6 +19,7 @@
 import { type DecodedRecord, murmur2, type Offset } from "@millrace/protocol";
 import type { QueuePage } from "@millrace/protocol/internal";
 import { firstIndexWhere } from "@millrace/runtime/internal";
+import { ChangedPages } from "./changed-pages.js";
 import { checksumOf } from "./job-page.js";
 
 /** No page of parked jobs has this number, because offsets end at 2^53. */
@@ -101,11 +102,9 @@ function joined(runs: readonly Run[]): Run[] {
   return result;
 }
 
-export class RemovedJobs {
+export class RemovedJobs extends ChangedPages {
   /** By number, oldest first. None is empty. */
   readonly #pages = new Map<number, RemovalPage>();
-  /** The pages whose change is not known to be stored. A deleted page is empty. */
-  readonly #changes = new Map<number, QueuePage>();
   /** The fingerprints by offset. */
   readonly #pending = new Map<Offset, number>();
   /** All listed offsets, joined; undefined until `has` needs them after a deletion. */
@@ -115,6 +114,7 @@ export class RemovedJobs {
 
   /** @param isUnfinished tells the removals that are still pending from the others */
   constructor(pages: readonly QueuePage[] = [], isUnfinished = (_: Offset): boolean => false) {
+    super();
     for (const page of pages.toSorted((one, other) => one.number - other.number)) {
       const entries = entriesOf(page);
       this.#set(page.number, entries);
@@ -125,7 +125,7 @@ export class RemovedJobs {
         }
       }
     }
-    this.#changes.clear();
+    this.unstored.clear();
   }
 
   get isEmpty(): boolean {
@@ -140,27 +140,14 @@ export class RemovedJobs {
     return [...this.#pages.values()];
   }
 
-  get changes(): QueuePage[] {
-    return [...this.#changes.values()];
-  }
-
   /** Whether the changes should be stored before more jobs are removed, so that one write holds them. */
   get needsWrite(): boolean {
-    return this.#changes.size >= CHANGES_MAX;
+    return this.unstored.size >= CHANGES_MAX;
   }
 
   /** The fingerprints of the pending removals by offset. Some of these jobs may have finished. */
   get pending(): ReadonlyMap<Offset, number> {
     return this.#pending;
-  }
-
-  /** Forgets those of the changes that are still the newest. */
-  stored(changes: readonly QueuePage[]): void {
-    for (const page of changes) {
-      if (this.#changes.get(page.number) === page) {
-        this.#changes.delete(page.number);
-      }
-    }
   }
 
   /** Whether the offset is listed, pending or not. */
@@ -307,7 +294,7 @@ export class RemovedJobs {
     const old = this.#pages.get(number);
     const page = pageWith(number, entries);
     this.#checksum = (this.#checksum - (old === undefined ? 0 : checksumOf(old))) >>> 0;
-    this.#changes.set(number, page);
+    this.unstored.set(number, page);
     if (entries.length === 0) {
       this.#pages.delete(number);
     } else {

@@ -9,9 +9,10 @@ import {
   queueObjects,
 } from "@millrace/controller/internal";
 import { matchesTopicPattern } from "@millrace/groups/internal";
-import { isMillraceError, type TopicId } from "@millrace/protocol";
+import type { TopicId } from "@millrace/protocol";
 import type { Needs } from "../../../broker-services.js";
 import { within } from "../../../util/within.js";
+import { isMissingGroup } from "../storage/refusals.js";
 
 const CONTROLLER_TIMEOUT_MS = 1_000;
 
@@ -89,7 +90,7 @@ export async function forgetDeletedQueues(
     try {
       await broker.groups.of(groupId).queuePartitions(groupId);
     } catch (error) {
-      if (isMillraceError(error) && error.code === "GROUP_ID_NOT_FOUND") {
+      if (isMissingGroup(error)) {
         await recordQueue(broker, { groupId, isDeleted: true });
       }
     }

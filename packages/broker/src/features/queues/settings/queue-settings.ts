@@ -12,12 +12,12 @@ import {
 import {
   EARLIEST_TIMESTAMP,
   LATEST_TIMESTAMP,
-  MillraceError,
   type Offset,
   type ResponseOf,
 } from "@millrace/protocol";
 import type { BrokerConfig } from "../../../config/broker-config.js";
 import { COMMITTED, type Isolation, type Partition } from "../../../partitions/partition.js";
+import { caughtUp } from "../storage/refusals.js";
 
 export type QueueDefaults = ResponseOf<"queueState">["defaults"];
 
@@ -116,10 +116,7 @@ export class QueueSettings {
     if (timestamp === EARLIEST_TIMESTAMP) {
       return partition.logStartOffset;
     }
-    if (partition.leader?.isCaughtUp === false) {
-      throw new MillraceError("OFFSET_NOT_AVAILABLE", "the new leader does not know the end yet");
-    }
-    const end = partition.readableEnd(this.isolation(defaults));
+    const end = caughtUp(partition).readableEnd(this.isolation(defaults));
     const found =
       timestamp === LATEST_TIMESTAMP
         ? undefined

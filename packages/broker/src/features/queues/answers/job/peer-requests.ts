@@ -3,7 +3,7 @@
 
 import { errorFromItem } from "@millrace/client-core";
 import type { TopicImage } from "@millrace/controller";
-import { brokerWithout, visibleTopic } from "@millrace/controller/internal";
+import { visibleTopic } from "@millrace/controller/internal";
 import {
   type ApiName,
   isMillraceError,
@@ -16,6 +16,7 @@ import {
 } from "@millrace/protocol";
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import type { QueueBroker } from "../../services.js";
+import { demandSupport } from "../../storage/refusals.js";
 
 const options = { channel: "clients", timeoutMs: 8_000 } as const;
 
@@ -72,11 +73,7 @@ export function scheduleTopic({ controller }: QueueBroker): TopicImage | undefin
 
 /** @throws MillraceError `UNSUPPORTED_VERSION`, after which a client asks each broker itself */
 export function requireJobAnswerSupport({ controller }: QueueBroker): void {
-  const older = brokerWithout(controller.image, "jobAnswers");
-  if (older !== undefined) {
-    const message = `broker ${older.nodeId} runs a release that cannot answer for its jobs; upgrade all brokers first`;
-    throw new MillraceError("UNSUPPORTED_VERSION", message);
-  }
+  demandSupport(controller.image, "jobAnswers", "cannot answer for its jobs");
 }
 
 /** Resolves when this node knows every partition to which the client may have added a job. */

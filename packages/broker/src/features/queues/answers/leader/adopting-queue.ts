@@ -1,7 +1,6 @@
 // Opens a queue without workers, so that it can adopt the result of a worker that has died.
 
 import type { Partition } from "../../../../partitions/partition.js";
-import { QueueHolder } from "../../jobs/queue-holder.js";
 import type { QueueBroker } from "../../services.js";
 import { QueueStore } from "../../storage/queue-store.js";
 
@@ -16,11 +15,8 @@ export async function withAdoptingQueue<Result>(
   if (isOpen || (await new QueueStore(broker, groupId, partition).read()).formerLeaderEpoch < 0) {
     return await work();
   }
-  const holder = new QueueHolder({ groupId, memberId: "" }, false);
-  try {
+  return await broker.queues.withHolder(groupId, async (holder) => {
     await broker.queues.attach(holder, partition);
     return await work();
-  } finally {
-    holder.close();
-  }
+  });
 }

@@ -1,16 +1,13 @@
 // The state of a queue of `defineQueue`. Its jobs can precede its group, which a sender may lack the
 // right to create.
 
-import { isMillraceError } from "@millrace/protocol";
 import type { Partition } from "../../../../partitions/partition.js";
 import type { QueueHolder } from "../../jobs/queue-holder.js";
 import { QueueWindow } from "../../jobs/queue-window.js";
 import type { QueueBroker } from "../../services.js";
 import { type QueueDefaults, workerDefaults } from "../../settings/queue-settings.js";
+import { isMissingGroup } from "../../storage/refusals.js";
 import { currentState } from "./queue-figures.js";
-
-export const isMissingGroup = (error: unknown): boolean =>
-  isMillraceError(error) && error.code === "GROUP_ID_NOT_FOUND";
 
 /** Like `currentState`. Before the queue's group has started, all jobs wait. */
 export async function definedState(

@@ -132,16 +132,17 @@ export const mayHaveName = (
   names.index.mayHave(hashesOf(broker, name), { from: logStartOffset, sinceMs: 0, limit: 1 });
 
 /**
- * Resolves to the rising offsets from `from` on whose records may have the name.
+ * Resolves to the rising offsets from `from` on whose records may have one of the names.
  * @throws MillraceError `OFFSET_NOT_AVAILABLE` while the index is being built
  */
-export async function offsetsOfName(
+export async function offsetsOfAny(
   broker: Broker,
   partition: Partition,
-  name: RecordName,
+  names: readonly RecordName[],
   from: Offset,
 ): Promise<Offset[]> {
-  const matches = await findHashes(broker, partition, hashesOf(broker, name), { from });
+  const hashes = names.flatMap((name) => hashesOf(broker, name));
+  const matches = await findHashes(broker, partition, hashes, { from });
   return [...new Set([...matches.values()].flat())].sort((one, other) => one - other);
 }
 
@@ -171,18 +172,6 @@ export async function offsetsOfNames(
   return hashes.map((own) => own.flatMap(() => matches.get(place++) ?? []));
 }
 
-/** Resolves to those offsets for all of these record ids together. It reads no record. */
-export async function offsetsOfIds(
-  broker: Broker,
-  partition: Partition,
-  ids: readonly string[],
-  from: Offset,
-): Promise<Offset[]> {
-  const hashes = ids.flatMap((id) => hashesOf(broker, jobName(id)));
-  const matches = await findHashes(broker, partition, hashes, { from });
-  return [...new Set([...matches.values()].flat())].sort((one, other) => one - other);
-}
-
 async function findHashes(
   broker: Broker,
   { logStartOffset, names, partition, topic }: Partition,
@@ -190,12 +179,11 @@ async function findHashes(
   { from, limit = Number.MAX_SAFE_INTEGER }: { readonly from: Offset; readonly limit?: number },
 ): Promise<ReadonlyMap<number, readonly Offset[]>> {
   names.expectLookUps();
-  const query = {
+  const found = names.index.find(hashes, {
     from: Math.max(from, logStartOffset),
     sinceMs: 0,
     limit,
-  };
-  const found = names.index.find(hashes, query);
+  });
   return await within(broker.runtime.clock, BUILD_WAIT_MS, found).catch((error: unknown) => {
     throw isMillraceError(error) && error.code === "REQUEST_TIMED_OUT"
       ? new MillraceError(

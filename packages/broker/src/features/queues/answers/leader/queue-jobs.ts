@@ -1,13 +1,7 @@
 // The jobs of a queue in a partition that this node leads: their states from the window, and their
 // contents from the log.
 
-import {
-  type DecodedRecord,
-  MillraceError,
-  type Offset,
-  type RequestOf,
-  type ResponseOf,
-} from "@millrace/protocol";
+import type { DecodedRecord, Offset, RequestOf, ResponseOf } from "@millrace/protocol";
 import {
   asJobToken,
   countsFor,
@@ -30,6 +24,7 @@ import type { QueueHolder } from "../../jobs/queue-holder.js";
 import type { QueueWindow } from "../../jobs/queue-window.js";
 import type { QueueBroker } from "../../services.js";
 import { QueueSettings, UNCOMMITTED } from "../../settings/queue-settings.js";
+import { caughtUp } from "../../storage/refusals.js";
 import { definedState } from "./defined-state.js";
 import { bytesOf, type JobContent, LIST_BYTES, listedContentOf } from "./job-content.js";
 import { jobName, visitNamed } from "./named-records.js";
@@ -188,10 +183,7 @@ export async function listJobs(
   const { groupId, state } = request;
   const { compute } = broker.runtime;
   const clock = jobClock(broker.runtime.clock);
-  const partition = broker.partitions.led(request.topicId, request.partition);
-  if (partition.leader?.isCaughtUp === false) {
-    throw new MillraceError("OFFSET_NOT_AVAILABLE", "the new leader does not know the end yet");
-  }
+  const partition = caughtUp(broker.partitions.led(request.topicId, request.partition));
   const { defaults, window } = await stateToList(broker, request, partition);
   if (window === undefined) {
     return { jobs: [], nextOffset: null };

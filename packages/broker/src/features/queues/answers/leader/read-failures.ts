@@ -2,7 +2,7 @@
 // of other groups, and two letters of one failure. Its result is kept, so an open letter is read once.
 
 import { textBytes } from "@millrace/client-core";
-import { type DecodedRecord, MillraceError, murmur2, type Offset } from "@millrace/protocol";
+import { type DecodedRecord, murmur2, type Offset } from "@millrace/protocol";
 import { deadLetterHeaders, type LetterSpan } from "@millrace/protocol/internal";
 import { createTextDecoder } from "@millrace/runtime";
 import type { NativeOperation } from "../../../../handlers/base/handler.js";
@@ -10,6 +10,7 @@ import { BatchCursor } from "../../../../partitions/batch-cursor.js";
 import { COMMITTED, type Partition } from "../../../../partitions/partition.js";
 import type { Fingerprints } from "../../../../partitions/partition-reads.js";
 import type { QueueBroker } from "../../services.js";
+import { caughtUp } from "../../storage/refusals.js";
 
 /** A partition reads and remembers this many of its open offsets. */
 const OFFSETS_MAX = 10_000;
@@ -74,10 +75,7 @@ export const readFailures: NativeOperation<"readFailures", QueueBroker> = {
   audit: "none",
   quota: "exempt",
   async handle({ figureReads, partitions, runtime: { clock, compute } }, request) {
-    const partition = partitions.led(request.topicId, request.partition);
-    if (partition.leader?.isCaughtUp === false) {
-      throw new MillraceError("OFFSET_NOT_AVAILABLE", "the new leader does not know the end yet");
-    }
+    const partition = caughtUp(partitions.led(request.topicId, request.partition));
     const { count, readable } = openOffsets(partition, request.finished);
     const known = cacheOf(partition, readable);
     const missing = [...readable].filter((offset) => !known.has(offset));

@@ -1,12 +1,6 @@
 // A leader's part of an answer about jobs: the jobs of its partition, by name or by offset.
 
-import {
-  type DecodedRecord,
-  MillraceError,
-  type Offset,
-  type RequestOf,
-  type ResponseOf,
-} from "@millrace/protocol";
+import type { DecodedRecord, Offset, RequestOf, ResponseOf } from "@millrace/protocol";
 import {
   contentChecksum,
   countsFor,
@@ -25,10 +19,11 @@ import { within } from "../../../../util/within.js";
 import { hasEnded } from "../../jobs/job-states.js";
 import type { QueueBroker } from "../../services.js";
 import { QueueSettings, UNCOMMITTED } from "../../settings/queue-settings.js";
+import { caughtUp, isMissingGroup } from "../../storage/refusals.js";
 import { withAdoptingQueue } from "./adopting-queue.js";
-import { definedState, isMissingGroup } from "./defined-state.js";
+import { definedState } from "./defined-state.js";
 import { contentOf } from "./job-content.js";
-import { hasHeader, jobName, offsetsOfIds, offsetsOfName } from "./named-records.js";
+import { hasHeader, jobName, offsetsOfAny } from "./named-records.js";
 import { currentState } from "./queue-figures.js";
 import { inState, jobOf, type QueueView, startOfWindow, statusOf } from "./queue-jobs.js";
 
@@ -46,10 +41,7 @@ export const readJobs: NativeOperation<"readJobs", QueueBroker> = {
   audit: "none",
   quota: "exempt",
   async handle(broker, request) {
-    const partition = broker.partitions.led(request.topicId, request.partition);
-    if (partition.leader?.isCaughtUp === false) {
-      throw new MillraceError("OFFSET_NOT_AVAILABLE", "the new leader does not know the end yet");
-    }
+    const partition = caughtUp(broker.partitions.led(request.topicId, request.partition));
     const read = (): Promise<Response> => readLed(broker, partition, request);
     const adopts = request.places.some(({ hasResult }) => hasResult);
     return {
@@ -199,7 +191,7 @@ export class Reading {
     const from = isThorough
       ? Math.min(this.#recentFrom, partition.log.logStartOffset)
       : this.#recentFrom;
-    const offsets = await offsetsOfName(this.#broker, partition, jobName(name), from);
+    const offsets = await offsetsOfAny(this.#broker, partition, [jobName(name)], from);
     const jobs: LeaderJob[] = [];
     let finishedLeft = FINISHED_MAX;
     for (let at = offsets.length - 1; at >= 0 && jobs.length < LISTED_JOBS_MAX; at--) {
@@ -222,7 +214,8 @@ export class Reading {
     visit: (job: LeaderJob, record: DecodedRecord) => void,
   ): Promise<void> {
     const { groupId, isolation, partition, window } = this.#view;
-    for (const offset of await offsetsOfIds(this.#broker, partition, [...ids], window.start)) {
+    const names = Array.from(ids, jobName);
+    for (const offset of await offsetsOfAny(this.#broker, partition, names, window.start)) {
       const isStable = offset < partition.readableEnd(isolation);
       const batch = window.isUnfinished(offset) ? await this.#batchAt(offset) : undefined;
       const record = batch?.record(offset);

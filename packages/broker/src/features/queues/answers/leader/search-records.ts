@@ -2,13 +2,14 @@
 // letter this way.
 
 import { textBytes } from "@millrace/client-core";
-import { type DecodedRecord, MillraceError, type ResponseOf } from "@millrace/protocol";
+import type { DecodedRecord, ResponseOf } from "@millrace/protocol";
 import { cutBatch, LETTER_OFFSET_HEADER } from "@millrace/protocol/internal";
 import { type Compute, createTextDecoder } from "@millrace/runtime";
 import type { NativeOperation } from "../../../../handlers/base/handler.js";
 import type { OpenBatch } from "../../../../partitions/batch-cursor.js";
 import { COMMITTED } from "../../../../partitions/partition.js";
 import type { QueueBroker } from "../../services.js";
+import { caughtUp } from "../../storage/refusals.js";
 import { CONTENT_BYTES_MAX } from "./job-content.js";
 import { hasHeader, jobName, lastOffsetsOfJobs, letterName, visitNamed } from "./named-records.js";
 
@@ -57,10 +58,7 @@ export const searchRecords: NativeOperation<"searchRecords", QueueBroker> = {
   quota: "time",
   async handle(broker, request) {
     const { header, maxBytes, sinceMs, wantsLast } = request;
-    const partition = broker.partitions.led(request.topicId, request.partition);
-    if (partition.leader?.isCaughtUp === false) {
-      throw new MillraceError("OFFSET_NOT_AVAILABLE", "the new leader does not know the end yet");
-    }
+    const partition = caughtUp(broker.partitions.led(request.topicId, request.partition));
     const start = sinceMs < 0 ? 0 : await partition.wholeLog.searchStart(sinceMs);
     const offset = Math.max(start, request.offset);
     if (request.names !== undefined) {

@@ -2,13 +2,14 @@
 // job's answer then decide each one's id, and whether its result counts.
 
 import type { TopicImage } from "@millrace/controller";
-import { brokerWithout, visibleTopic } from "@millrace/controller/internal";
+import { visibleTopic } from "@millrace/controller/internal";
 import { MillraceError, type Offset, type RequestOf, type ResponseOf } from "@millrace/protocol";
 import { deadLetterTopicOf, JOB_PREVIEW_BYTES, resultsTopicOf } from "@millrace/protocol/internal";
 import { groupBy } from "@millrace/runtime/internal";
 import type { NativeOperation } from "../../../../handlers/base/handler.js";
 import { topicResource } from "../../../../requests/authorization.js";
 import type { QueueBroker } from "../../services.js";
+import { demandSupport } from "../../storage/refusals.js";
 import { adoptResult, verifiedId } from "../job/job-answer.js";
 import { DONE, type RecordPlace } from "../job/job-rules.js";
 import { marksOf } from "../job/open-letters.js";
@@ -28,11 +29,7 @@ export const listEndedJobs: NativeOperation<"listEndedJobs", QueueBroker> = {
   audit: "none",
   quota: "time",
   async handle(broker, request, { access }) {
-    const older = brokerWithout(broker.controller.image, "jobLists");
-    if (older !== undefined) {
-      const message = `broker ${older.nodeId} runs a release that cannot list ended jobs; upgrade all brokers first`;
-      throw new MillraceError("UNSUPPORTED_VERSION", message);
-    }
+    demandSupport(broker.controller.image, "jobLists", "cannot list ended jobs");
     await catchUp(broker);
     const reader = new QueueReader(broker, request, access);
     const source = sourceOf(reader, request);

@@ -1,11 +1,12 @@
 // A leader's part of a list of ended jobs: it reads its partition backwards, for a bounded while.
 
-import { MillraceError, type Offset, type RequestOf } from "@millrace/protocol";
+import type { Offset, RequestOf } from "@millrace/protocol";
 import { Budget } from "@millrace/runtime/internal";
 import type { NativeOperation } from "../../../../handlers/base/handler.js";
 import { BatchCursor } from "../../../../partitions/batch-cursor.js";
 import type { Partition } from "../../../../partitions/partition.js";
 import type { QueueBroker } from "../../services.js";
+import { caughtUp } from "../../storage/refusals.js";
 import { bytesOf, LIST_BYTES } from "../leader/job-content.js";
 import { jobName, letterName, offsetsOfNames } from "../leader/named-records.js";
 import { type EndedJob, type EndedSource, endedSources } from "./ended-sources.js";
@@ -30,10 +31,7 @@ export const readEndedJobs: NativeOperation<"readEndedJobs", QueueBroker> = {
   audit: "none",
   quota: "exempt",
   async handle(broker, request) {
-    const partition = broker.partitions.led(request.topicId, request.partition);
-    if (partition.leader?.isCaughtUp === false) {
-      throw new MillraceError("OFFSET_NOT_AVAILABLE", "the new leader does not know the end yet");
-    }
+    const partition = caughtUp(broker.partitions.led(request.topicId, request.partition));
     const source = await endedSources[request.source](request, broker, partition);
     const cursor = new BatchCursor(partition, broker.runtime.compute, "one batch");
     const scan = { broker, partition, source, cursor };

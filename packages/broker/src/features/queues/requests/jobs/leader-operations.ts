@@ -1,20 +1,15 @@
 // The requests that retry and remove jobs. They go to the leader of the jobs' partition.
 
-import {
-  brokerWithout,
-  hasMark,
-  readOnlyReason,
-  removedJobsMark,
-} from "@millrace/controller/internal";
+import { hasMark, readOnlyReason, removedJobsMark } from "@millrace/controller/internal";
 import { MillraceError, type RequestOf } from "@millrace/protocol";
 import { changeResults, jobChanges } from "@millrace/protocol/internal";
 import type { NativeOperation } from "../../../../handlers/base/handler.js";
 import { groupText } from "../../../../requests/audit-texts.js";
 import type { QueuePartition } from "../../delivery/queue-partition.js";
-import { QueueHolder } from "../../jobs/queue-holder.js";
 import type { QueueBroker } from "../../services.js";
 import { definedTopicOf } from "../../settings/queue-object.js";
 import { QueueStore } from "../../storage/queue-store.js";
+import { caughtUp, demandSupport } from "../../storage/refusals.js";
 import { workerRights } from "../rights.js";
 import { whenStored } from "../workers/member-requests.js";
 
@@ -32,11 +27,7 @@ async function enableRemovals({ controller }: QueueBroker): Promise<void> {
   if (hasMark(controller.image, removedJobsMark)) {
     return;
   }
-  const older = brokerWithout(controller.image, "jobControl");
-  if (older !== undefined) {
-    const message = `broker ${older.nodeId} runs a release that would run a removed job; upgrade all brokers first`;
-    throw new MillraceError("UNSUPPORTED_VERSION", message);
-  }
+  demandSupport(controller.image, "jobControl", "would run a removed job");
   await controller.submit("enableRemovedJobs", {});
 }
 
@@ -58,10 +49,7 @@ async function withQueue<Result>(
   work: (queue: QueuePartition) => Promise<Result>,
 ): Promise<Result | undefined> {
   const { groupId } = target;
-  const partition = broker.partitions.led(target.topicId, target.partition);
-  if (partition.leader?.isCaughtUp === false) {
-    throw new MillraceError("OFFSET_NOT_AVAILABLE", "the new leader does not know the end yet");
-  }
+  const partition = caughtUp(broker.partitions.led(target.topicId, target.partition));
   demandOwn(broker, target);
   // Opening a queue would fix its start in a topic that it does not read.
   const { position, readsTopic } = await new QueueStore(broker, groupId, partition).read();
@@ -75,8 +63,7 @@ async function withQueue<Result>(
   if (target.change === jobChanges.remove) {
     await enableRemovals(broker);
   }
-  const holder = new QueueHolder({ groupId, memberId: "" }, false);
-  try {
+  return await broker.queues.withHolder(groupId, async (holder) => {
     const queue = await broker.queues.attach(holder, target);
     queue.dropDeleted();
     const result = await work(queue);
@@ -85,9 +72,7 @@ async function withQueue<Result>(
     // A switch-over that began meanwhile may have copied the queue without this change.
     demandOwn(broker, target);
     return result;
-  } finally {
-    holder.close();
-  }
+  });
 }
 
 export const changeQueueJobs: NativeOperation<"changeQueueJobs", QueueBroker> = {

@@ -1,7 +1,7 @@
 // Describing, resetting and deleting the start offsets of share groups, at their coordinators.
 
 import { NO_UUID, type RequestOf, type ResponseInput } from "@millrace/kafka-protocol";
-import { errorCode, errorName, isMillraceError, MillraceError } from "@millrace/protocol";
+import { errorCode, errorName, MillraceError } from "@millrace/protocol";
 import { kafkaCode, problemOf } from "../../../../kafka/translation/errors.js";
 import type { KafkaCall, KafkaOperation } from "../../../../kafka/translation/handler.js";
 import { validate } from "../../../../kafka/translation/native.js";
@@ -12,6 +12,7 @@ import { groupResource, topicResource } from "../../../../requests/authorization
 import { describeGroupQueues, type QueueFigures } from "../../answers/leader/queue-figures.js";
 import type { QueueBroker } from "../../services.js";
 import { kafkaDefaults } from "../../settings/queue-settings.js";
+import { isMissingGroup } from "../../storage/refusals.js";
 
 type Wanted = RequestOf<"describeShareGroupOffsets">["groups"][number];
 type Described = ResponseInput<"describeShareGroupOffsets">["groups"][number];
@@ -24,7 +25,7 @@ async function figuresOf(broker: QueueBroker, groupId: string): Promise<QueueFig
   try {
     return await describeGroupQueues(broker, groupId, { onlyStarted: true });
   } catch (error) {
-    if (isMillraceError(error) && error.code === "GROUP_ID_NOT_FOUND") {
+    if (isMissingGroup(error)) {
       return [];
     }
     throw error;

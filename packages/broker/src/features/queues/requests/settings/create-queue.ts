@@ -11,7 +11,6 @@ import { enableQueuesAndStreams } from "../../../../nodes/enable-queues-and-stre
 import { inParallel } from "../../../../partitions/in-parallel.js";
 import type { Caller } from "../../../../requests/caller.js";
 import { mapSliced } from "../../../../requests/slices.js";
-import { QueueHolder } from "../../jobs/queue-holder.js";
 import type { QueueBroker } from "../../services.js";
 import { recordQueue, recordSubscriptions } from "../../settings/queue-object.js";
 import { workerDefaults } from "../../settings/queue-settings.js";
@@ -72,17 +71,14 @@ async function startPartitions(
 ): Promise<void> {
   // The first partition that this broker does not lead ends the request, however long its list is.
   await mapSliced(partitions, caller, (partition) => replicas.led(topicId, partition));
-  const holder = new QueueHolder({ groupId, memberId: "" }, false);
-  try {
+  await queues.withHolder(groupId, async (holder) => {
     const steps = caller.steps();
     const start = async (partition: number): Promise<void> => {
       await steps.next();
       await queues.attach(holder, { topicId, partition });
     };
     await inParallel([...new Set(partitions)], start, PARTITIONS_AT_ONCE);
-  } finally {
-    holder.close();
-  }
+  });
 }
 
 export const claimQueueTopic: NativeOperation<"claimQueueTopic", QueueBroker> = {

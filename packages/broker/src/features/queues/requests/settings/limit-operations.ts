@@ -2,7 +2,6 @@
 // the keys at their limit.
 
 import {
-  brokerWithout,
   groupConfig,
   LIMITED_TOPIC_KEY,
   queueSettingOf,
@@ -16,6 +15,7 @@ import { BatchCursor } from "../../../../partitions/batch-cursor.js";
 import { ofGroup } from "../../../../requests/authorization.js";
 import type { QueueBroker } from "../../services.js";
 import { UNCOMMITTED } from "../../settings/queue-settings.js";
+import { demandSupport } from "../../storage/refusals.js";
 import { readerRights } from "../rights.js";
 import { assertQueue, auditTexts, changesOf, whenApplied } from "./operations.js";
 import { partitionsText, topicsOfQueue } from "./single-partition.js";
@@ -42,11 +42,11 @@ export const limitQueue: NativeOperation<"limitQueue", QueueBroker> = {
     const turnedOn = changes.filter(isOn).flatMap(({ key }) => queueSettingOf(key) ?? []);
     // The table has the settings in the order of their releases.
     const newest = turnedOn.at(-1) ?? queueSettings.maxRunning;
-    const older = brokerWithout(broker.controller.image, newest.needs);
-    if (older !== undefined) {
-      const message = `broker ${older.nodeId} runs a release that would ignore ${(newest.onePartition ?? newest).subject}; upgrade all brokers first`;
-      throw new MillraceError("UNSUPPORTED_VERSION", message);
-    }
+    demandSupport(
+      broker.controller.image,
+      newest.needs,
+      `would ignore ${(newest.onePartition ?? newest).subject}`,
+    );
     const need = turnedOn.findLast((it) => it.onePartition)?.onePartition;
     if (need !== undefined) {
       const topics = await topicsOfQueue(broker, groupId);

@@ -10,9 +10,9 @@ import {
   limitedTopicOf,
   partitionNeedOf,
 } from "@millrace/controller/internal";
-import { isMillraceError } from "@millrace/protocol";
 import type { QueueBroker } from "../../services.js";
 import { coveredTopics } from "../../settings/queue-object.js";
+import { isMissingGroup } from "../../storage/refusals.js";
 
 /** Returns the queue's topics. Runs on its coordinator. */
 export async function topicsOfQueue(
@@ -25,7 +25,7 @@ export async function topicsOfQueue(
     return topicIds.flatMap((topicId) => controller.image.topicsById.get(topicId) ?? []);
   } catch (error) {
     // A setting may precede the queue's first worker.
-    if (isMillraceError(error) && error.code === "GROUP_ID_NOT_FOUND") {
+    if (isMissingGroup(error)) {
       return [];
     }
     throw error;

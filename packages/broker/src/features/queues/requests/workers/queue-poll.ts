@@ -90,7 +90,7 @@ async function takeOrWait(
     const rotated = inTurn(queues, fetchCount);
     const ordered = poll.ranks?.sort(rotated) ?? rotated;
     // A suspect comes alone, so it would starve behind the records of other partitions.
-    const withSuspect = ordered.find((queue) => queue.hasSuspectFor(holder));
+    const withSuspect = ordered.find((queue) => queue.delivery?.hasSuspectFor(holder));
     const chosen = withSuspect === undefined ? ordered : [withSuspect];
     const taken = await call.caller.inTurn(() => takeAllowed(broker, chosen, holder, limits));
     for (const queue of queues) {
@@ -99,7 +99,7 @@ async function takeOrWait(
     if (withSuspect !== undefined || queues.some(hasTieredJobs)) {
       deadlineMs = Math.min(deadlineMs, clock.monotonicMs() + SHORT_WAIT_MS);
     }
-    ensureDownload(ordered.flatMap((queue) => queue.remotePosition ?? []));
+    ensureDownload(ordered.flatMap((queue) => queue.delivery?.remotePosition ?? []));
     const waitMs = Math.ceil(deadlineMs - clock.monotonicMs());
     const isOver = waitMs <= 0 || maxRecords === 0 || holder.fetchCount !== fetchCount;
     if (taken.length > 0 || failed.length > 0 || isOver) {
@@ -198,7 +198,7 @@ async function takeAllowed(
   if (!gate.isLimited) {
     return await takeAll(broker, queues, holder, limits);
   }
-  const work = queues.reduce((sum, queue) => sum + queue.workFor(holder), 0);
+  const work = queues.reduce((sum, queue) => sum + (queue.delivery?.workFor(holder) ?? 0), 0);
   const wanted = Math.min(work, limits.maxRecords);
   let polled: PolledPartition[] = [];
   if (wanted > 0) {
@@ -220,11 +220,16 @@ async function takeAll(
   const polled: PolledPartition[] = [];
   let { maxBytes, maxRecords } = limits;
   for (const queue of queues) {
-    if (maxRecords > 0 && maxBytes > 0 && queue.hasWorkFor(holder)) {
+    if (maxRecords > 0 && maxBytes > 0 && queue.delivery?.hasWorkFor(holder)) {
       const { partition, topicId, traffic } = queue.partition;
       try {
         const isFirst = maxRecords === limits.maxRecords;
-        const taken = await queue.take(holder, { ...limits, maxRecords, maxBytes, isFirst });
+        const taken = await queue.delivery.take(holder, {
+          ...limits,
+          maxRecords,
+          maxBytes,
+          isFirst,
+        });
         if (taken.recordCount > 0) {
           const batches = taken.batches(runtime.compute);
           polled.push({ topicId, partition, acquired: taken.acquired, batches });
