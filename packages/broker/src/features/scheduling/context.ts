@@ -1,7 +1,7 @@
 // The parts of a scheduler that its helpers share.
 
 import type { Offset, TopicId } from "@millrace/protocol";
-import type { DeliveryLane, ScheduleCounts, SchedulerServices } from "./delivery/lane.js";
+import type { DeliveryLane, ScheduleCounts, SchedulerServices } from "./delivery/spool.js";
 import type { ScheduleLog } from "./log/schedule-log.js";
 import type { Loser } from "./waiting/conflicts.js";
 import type { Section } from "./waiting/section.js";

@@ -6,7 +6,7 @@ import { dueTimeOf } from "@millrace/protocol/internal";
 import type { NativeOperation } from "../../handlers/base/handler.js";
 import { enableQueuesAndStreams } from "../../nodes/enable-queues-and-streams.js";
 import { readChanges } from "./copies/schedule-changes.js";
-import type { DeliveryLane } from "./delivery/lane.js";
+import type { DeliveryLane } from "./delivery/spool.js";
 import { type Holder, holderOf, NO_ENVELOPE } from "./log/dropped-duplicates.js";
 import { enableLabels, enableReplacements } from "./log/enable-labels.js";
 import { heldIdAt } from "./records/former-holders.js";

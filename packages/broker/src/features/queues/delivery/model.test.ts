@@ -9,7 +9,7 @@ import { JobNotes } from "../jobs/job-notes.js";
 import { QueueHolder } from "../jobs/queue-holder.js";
 import { JobRanking } from "../next-job/job-ranking.js";
 import { KeyLimit } from "../next-job/key-limit.js";
-import { PriorityLanes } from "../next-job/priority-lanes.js";
+import { PriorityLanes } from "../next-job/priority-subqueues.js";
 import { QueueParking } from "../next-job/queue-parking.js";
 import { windowOf } from "../storage/queue-progress.js";
 import { JobChanges } from "./job-changes.js";

@@ -31,7 +31,7 @@ import type { HeldQueue, QueueHolder } from "../jobs/queue-holder.js";
 import type { QueueWindow, Span } from "../jobs/queue-window.js";
 import { JobRanking } from "../next-job/job-ranking.js";
 import { KeyLimit } from "../next-job/key-limit.js";
-import { PriorityLanes } from "../next-job/priority-lanes.js";
+import { PriorityLanes } from "../next-job/priority-subqueues.js";
 import { QueueParking } from "../next-job/queue-parking.js";
 import type { OpenQueue, QueueResources } from "../open-queue.js";
 import type { QueueGate } from "../settings/queue-gate.js";

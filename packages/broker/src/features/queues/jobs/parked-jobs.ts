@@ -9,7 +9,6 @@ import type { Offset } from "@millrace/protocol";
 import type { QueuePage } from "@millrace/protocol/internal";
 import { firstIndexWhere, groupBy } from "@millrace/runtime/internal";
 import { ChangedPages } from "./changed-pages.js";
-import { HeldBackKeys } from "./held-back-keys.js";
 import {
   ALWAYS_DUE_MS,
   firstHeldBack,
@@ -24,6 +23,7 @@ import {
   pageWithout,
   standsForKey,
 } from "./job-page.js";
+import { HeldBackKeys } from "./subqueues.js";
 
 /** A parked job, as a released range of the window. */
 export interface ParkedRange {

@@ -15,7 +15,7 @@ import type { Offer } from "../jobs/queue-window.js";
 import { holdBack } from "../jobs/transitions.js";
 import type { OpenQueue } from "../open-queue.js";
 import type { JobOrder, RecordAt } from "./job-order.js";
-import type { PriorityLanes } from "./priority-lanes.js";
+import type { PriorityLanes } from "./priority-subqueues.js";
 import type { QueueParking } from "./queue-parking.js";
 
 /** These take 8 MB at the leader, at the coordinator, and in each cut of a mirror. */

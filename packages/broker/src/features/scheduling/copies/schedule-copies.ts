@@ -22,7 +22,7 @@ import { inParallel } from "../../../partitions/in-parallel.js";
 import { partitionCountOf } from "../../../partitions/record-ids/other-partitions.js";
 import type { SchedulerContext } from "../context.js";
 import { lastingHeaders, partitionAmong } from "../delivery/delivered-form.js";
-import type { DeliveryLane } from "../delivery/lane.js";
+import type { DeliveryLane } from "../delivery/spool.js";
 import type { Names } from "../labels/names.js";
 import { enableLabels } from "../log/enable-labels.js";
 import { tombstone, tombstoneOf } from "../log/schedule-log.js";

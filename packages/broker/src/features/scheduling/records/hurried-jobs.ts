@@ -4,7 +4,7 @@
 import { textBytes } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import { formatIdMark, RECORD_MARK_HEADER } from "@millrace/protocol/internal";
-import type { SchedulerServices } from "../delivery/lane.js";
+import type { SchedulerServices } from "../delivery/spool.js";
 import type { Entry } from "../waiting/entry.js";
 import { takenIds } from "./topic-questions.js";
 

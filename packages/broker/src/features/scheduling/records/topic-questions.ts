@@ -7,7 +7,7 @@ import { decodeDuplicates } from "@millrace/protocol/internal";
 import { groupBy } from "@millrace/runtime/internal";
 import { haveIdsMoved } from "../../../partitions/record-ids/other-partitions.js";
 import { within } from "../../../util/within.js";
-import type { SchedulerServices } from "../delivery/lane.js";
+import type { SchedulerServices } from "../delivery/spool.js";
 import type { EntryHead } from "../waiting/entry.js";
 
 export const RESPONSE_TIMEOUT_MS = 1_000;

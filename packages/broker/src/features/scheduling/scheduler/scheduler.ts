@@ -38,7 +38,7 @@ import {
   type LaneContext,
   type ScheduleCounts,
   type SchedulerServices,
-} from "../delivery/lane.js";
+} from "../delivery/spool.js";
 import { type CheckpointPage, finishedBy } from "../log/checkpoint.js";
 import type { LiveRecords } from "../log/live-records.js";
 import { type ScheduleListener, ScheduleLog } from "../log/schedule-log.js";

@@ -11,7 +11,7 @@ import {
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import { createInternalTopic, takenByUser } from "../../../partitions/internal-topic.js";
 import type { Leaderships } from "../../../partitions/leaderships.js";
-import type { ScheduleCounts, SchedulerServices } from "../delivery/lane.js";
+import type { ScheduleCounts, SchedulerServices } from "../delivery/spool.js";
 import { TOMBSTONE_RETENTION_MS } from "../log/schedule-log.js";
 import { Scheduler } from "./scheduler.js";
 

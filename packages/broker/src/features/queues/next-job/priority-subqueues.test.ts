@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { priorityIn } from "@millrace/protocol/internal";
 import { expect, it } from "vitest";
 import { ParkedJobs } from "../jobs/parked-jobs.js";
-import { PriorityLanes } from "./priority-lanes.js";
+import { PriorityLanes } from "./priority-subqueues.js";
 
 const file = new URL("../../../../../protocol/vectors/ranked-jobs.json", import.meta.url);
 const vector = JSON.parse(readFileSync(file, "utf8"));
