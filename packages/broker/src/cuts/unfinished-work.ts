@@ -11,9 +11,9 @@ type DeliveryName = Reading["delivered"][number];
 /** The scheduler of one partition of the delayed records, as a cut sees it. */
 export interface CutScheduler {
   readonly partition: Partition;
-  /** Whether the lanes know all that earlier leaders have written. */
+  /** Whether the spools know all that earlier leaders have written. */
   readonly isLoaded: boolean;
-  readonly lanes: readonly (Pick<DeliveryName, "topicId" | "partition"> & {
+  readonly spools: readonly (Pick<DeliveryName, "topicId" | "partition"> & {
     readonly inFlight:
       | (Pick<DeliveryName, "producerId" | "baseSequence"> & {
           readonly offsets: readonly Offset[];
@@ -41,7 +41,7 @@ export function unfinishedWork(
     deliveries: schedulers
       .filter(({ partition }) => topicIds.has(partition.topicId))
       .flatMap((scheduler) =>
-        scheduler.lanes.flatMap(({ inFlight, partition, topicId }) =>
+        scheduler.spools.flatMap(({ inFlight, partition, topicId }) =>
           inFlight === undefined ? [] : [{ ...inFlight, topicId, partition, scheduler }],
         ),
       ),
@@ -56,8 +56,8 @@ const openTransactions = ({ highWatermark, log, partition, topicId }: Partition)
 function newestDeliveries({ highWatermark, log, partition, topicId }: Partition): DeliveryName[] {
   const deliveries: DeliveryName[] = [];
   for (const [producerId, { batches, producerEpoch }] of log.producers.entries()) {
-    const isLane = producerEpoch === LASTING_PRODUCER_EPOCH;
-    const last = isLane ? batches.findLast((it) => it.lastOffset < highWatermark) : undefined;
+    const isSpool = producerEpoch === LASTING_PRODUCER_EPOCH;
+    const last = isSpool ? batches.findLast((it) => it.lastOffset < highWatermark) : undefined;
     if (last !== undefined) {
       deliveries.push({ topicId, partition, producerId, baseSequence: last.baseSequence });
     }

@@ -24,11 +24,11 @@ export class CoordinatorLink {
   #nodeId: NodeId | undefined;
   #search: Promise<NodeId> | undefined;
 
-  /** @param lane links with different lanes use different connections */
-  constructor(client: Pick<ClusterPort, "idlePolls" | "request">, groupId: string, lane = 0) {
+  /** @param slot links with different slots use different connections */
+  constructor(client: Pick<ClusterPort, "idlePolls" | "request">, groupId: string, slot = 0) {
     this.#client = client;
     this.#groupId = groupId;
-    this.#channel = lane === 0 ? CHANNEL : `${CHANNEL}-${lane}`;
+    this.#channel = slot === 0 ? CHANNEL : `${CHANNEL}-${slot}`;
   }
 
   /** How long an idle member's request may wait; undefined if it must be brief. */

@@ -37,8 +37,8 @@ export class QueueMember {
 
   constructor(link: QueueLink, listener: MemberListener) {
     this.#link = link;
-    const lane = Math.floor(link.number / WORKERS_PER_CONNECTION);
-    this.#coordinator = new CoordinatorLink(link.client, link.name.groupId, lane);
+    const slot = Math.floor(link.number / WORKERS_PER_CONNECTION);
+    this.#coordinator = new CoordinatorLink(link.client, link.name.groupId, slot);
     this.#listener = listener;
   }
 

@@ -63,7 +63,7 @@ it("reads the waiting records, and not the delivered ones", () =>
     expect(await delivered()).toBe(3_001);
     await sleep(30_000);
     expect(await delivered()).toBe(3_004);
-    // The lane has kept its producer id, under which a repeated batch is recognized.
+    // The spool has kept its producer id, under which a repeated batch is recognized.
     expect(broker.logs.getLog("t", 0).producers.size).toBe(1);
   }));
 

@@ -1,7 +1,7 @@
 // The parts of a scheduler that its helpers share.
 
 import type { Offset, TopicId } from "@millrace/protocol";
-import type { DeliveryLane, ScheduleCounts, SchedulerServices } from "./delivery/spool.js";
+import type { ScheduleCounts, SchedulerServices, Spool } from "./delivery/spool.js";
 import type { ScheduleLog } from "./log/schedule-log.js";
 import type { Loser } from "./waiting/conflicts.js";
 import type { Section } from "./waiting/section.js";
@@ -17,7 +17,7 @@ export interface SchedulerContext {
   /** Returns undefined for an entry that has left the index. */
   sectionAt(offset: Offset): Section | undefined;
   /** As `sectionAt`, and undefined for a schedule or a note. */
-  laneAt(offset: Offset): DeliveryLane | undefined;
+  spoolAt(offset: Offset): Spool | undefined;
   /** Returns the offset before which the index has seen every record. */
   readEnd(): Offset;
   /**
@@ -25,6 +25,6 @@ export interface SchedulerContext {
    * @throws MillraceError `OFFSET_NOT_AVAILABLE` if an open transaction prevents that for long
    */
   whenRead(): Promise<void>;
-  /** Hands due records to their lanes. */
+  /** Hands due records to their spools. */
   release(offsets: readonly Offset[]): void;
 }

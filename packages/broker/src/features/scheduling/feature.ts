@@ -1,7 +1,7 @@
 // Delayed records and schedules: their operations, their metrics and their shutdown. A `Scheduler`
 // runs on each led partition of the schedule, and the folders hold its parts:
 //   log/        the schedule's records           waiting/    the index of what waits
-//   delivery/   the lanes, which send            labels/     record ids, and their conflicts
+//   delivery/   the spools, which send            labels/     record ids, and their conflicts
 //   recurring/  schedules and their runs         requests/   what clients send and ask
 //   mirroring/  a mirror's copies                restore/    the state in a backup
 

@@ -18,11 +18,11 @@ export function writeMetrics(
   const waiting = new Map<string, number>();
   let oldestMs = Math.min(nowMs, ...schedulers.all().map((it) => it.labelled.overdueSinceMs));
   const { topicsById } = controller.image;
-  for (const lane of schedulers.all().flatMap(({ lanes }) => lanes)) {
-    const topic = topicsById.get(lane.topicId)?.name;
+  for (const spool of schedulers.all().flatMap(({ spools }) => spools)) {
+    const topic = topicsById.get(spool.topicId)?.name;
     if (topic !== undefined) {
-      waiting.set(topic, (waiting.get(topic) ?? 0) + lane.waitingCount);
-      oldestMs = Math.min(oldestMs, lane.overdueSinceMs ?? nowMs);
+      waiting.set(topic, (waiting.get(topic) ?? 0) + spool.waitingCount);
+      oldestMs = Math.min(oldestMs, spool.overdueSinceMs ?? nowMs);
     }
   }
   const scheduleCount = schedulers

@@ -6,7 +6,7 @@ import { dueTimeOf } from "@millrace/protocol/internal";
 import type { NativeOperation } from "../../handlers/base/handler.js";
 import { enableQueuesAndStreams } from "../../nodes/enable-queues-and-streams.js";
 import { readChanges } from "./copies/schedule-changes.js";
-import type { DeliveryLane } from "./delivery/spool.js";
+import type { Spool } from "./delivery/spool.js";
 import { type Holder, holderOf, NO_ENVELOPE } from "./log/dropped-duplicates.js";
 import { enableLabels, enableReplacements } from "./log/enable-labels.js";
 import { heldIdAt } from "./records/former-holders.js";
@@ -60,20 +60,20 @@ export const listScheduled: NativeOperation<"listScheduled", SchedulingBroker> =
       await inTime(broker, scheduler.labelled.whenSettled());
       const nameOf = (topicId: string): string =>
         broker.controller.image.topicsById.get(topicId)?.name ?? "";
-      const isWanted = ({ topicId }: DeliveryLane): boolean =>
+      const isWanted = ({ topicId }: Spool): boolean =>
         (request.topicId ?? topicId) === topicId &&
         nameOf(topicId) !== "" &&
         access.topicProblem(topicId) === undefined;
-      const lanes = scheduler.lanes.filter(isWanted);
-      await Promise.all(lanes.map((lane) => lane.whenLanded()));
+      const spools = scheduler.spools.filter(isWanted);
+      await Promise.all(spools.map((spool) => spool.whenLanded()));
       const counts = new Map<string, number>();
-      for (const { topicId, waitingCount } of lanes) {
+      for (const { topicId, waitingCount } of spools) {
         counts.set(nameOf(topicId), (counts.get(nameOf(topicId)) ?? 0) + waitingCount);
       }
       const { after: from, limit } = request;
       const after = from === null ? undefined : { dueAtMs: from.deliverAt, offset: from.offset };
-      const records = await scheduler.list(lanes, { limit, after });
-      const stranded = request.countsStranded ? [...scheduler.copies.countStranded(lanes)] : [];
+      const records = await scheduler.list(spools, { limit, after });
+      const stranded = request.countsStranded ? [...scheduler.copies.countStranded(spools)] : [];
       return {
         body: {
           topics: Array.from(counts, ([topic, records]) => ({ topic, records })),

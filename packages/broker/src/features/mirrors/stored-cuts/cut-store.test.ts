@@ -54,7 +54,7 @@ it("stores a cut with eight million ranked jobs, and loses none of them", async 
     offset,
     attempts: 0,
     interruptions: 0,
-    keyHash: 5,
+    subqueue: 5,
   }));
   const pages = pagesOf(4_000, pageWith(0, ranked).jobs);
   const backlog = new QueueWindow(4_000 * 256, [], undefined, new ParkedJobs(pages));

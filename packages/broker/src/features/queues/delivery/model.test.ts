@@ -9,7 +9,7 @@ import { JobNotes } from "../jobs/job-notes.js";
 import { QueueHolder } from "../jobs/queue-holder.js";
 import { JobRanking } from "../next-job/job-ranking.js";
 import { KeyLimit } from "../next-job/key-limit.js";
-import { PriorityLanes } from "../next-job/priority-subqueues.js";
+import { PrioritySubqueues } from "../next-job/priority-subqueues.js";
 import { QueueParking } from "../next-job/queue-parking.js";
 import { windowOf } from "../storage/queue-progress.js";
 import { JobChanges } from "./job-changes.js";
@@ -95,8 +95,8 @@ function openLeader(world) {
     onStored();
   };
   const keyLimit = new KeyLimit(queue);
-  const lanes = new PriorityLanes(window.parked, keyLimit);
-  const ranking = new JobRanking(queue, parking, lanes, {
+  const subqueues = new PrioritySubqueues(window.parked, keyLimit);
+  const ranking = new JobRanking(queue, parking, subqueues, {
     groupId: "group",
     rankedMax: world.rankedMax,
   });

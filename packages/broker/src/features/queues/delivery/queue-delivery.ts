@@ -167,7 +167,7 @@ export class QueueDelivery {
 
   #freeBatches(): void {
     this.#ahead.dropBefore(this.#window.next);
-    if (this.#window.releasedCount + this.#window.parked.heldBackKeys.size === 0) {
+    if (this.#window.releasedCount + this.#window.parked.subqueues.size === 0) {
       this.#behind.dropBefore(Number.POSITIVE_INFINITY);
     }
   }

@@ -31,7 +31,7 @@ import type { HeldQueue, QueueHolder } from "../jobs/queue-holder.js";
 import type { QueueWindow, Span } from "../jobs/queue-window.js";
 import { JobRanking } from "../next-job/job-ranking.js";
 import { KeyLimit } from "../next-job/key-limit.js";
-import { PriorityLanes } from "../next-job/priority-subqueues.js";
+import { PrioritySubqueues } from "../next-job/priority-subqueues.js";
 import { QueueParking } from "../next-job/queue-parking.js";
 import type { OpenQueue, QueueResources } from "../open-queue.js";
 import type { QueueGate } from "../settings/queue-gate.js";
@@ -234,7 +234,7 @@ export class QueuePartition implements HeldQueue {
     ) {
       await read;
     }
-    return keyLimit.keysAtLimit(ranking.lanes.countByKey());
+    return keyLimit.keysAtLimit(ranking.subqueues.countByKey());
   }
 
   hasLocksOf(holder: QueueHolder): boolean {
@@ -366,8 +366,8 @@ export class QueuePartition implements HeldQueue {
     const locks = new QueueLocks(queue);
     const parking = new QueueParking(queue, permits);
     const keyLimit = new KeyLimit(queue);
-    const lanes = new PriorityLanes(window.parked, keyLimit);
-    const ranking = new JobRanking(queue, parking, lanes, this.#options);
+    const subqueues = new PrioritySubqueues(window.parked, keyLimit);
+    const ranking = new JobRanking(queue, parking, subqueues, this.#options);
     const delivery = new QueueDelivery(queue, { locks, parking, keyLimit, ranking });
     const endings = new JobEndings(queue);
     const changes = new JobChanges(queue, endings);

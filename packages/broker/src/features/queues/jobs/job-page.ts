@@ -3,8 +3,8 @@
 // due time (uint40).
 //
 // A job that is *held back* waits for its key's limit, and not for a time. It has 3 in the place of
-// its interruptions, and its key's hash times 32 plus its interruptions in the place of its due time.
-// A prioritized queue holds back all its waiting jobs, with their lane as the hash (priority-lanes.ts).
+// its interruptions, and its subqueue's number times 32 plus its interruptions in the place of its due time.
+// A prioritized queue holds back all its waiting jobs (priority-subqueues.ts).
 
 import { murmur2, type Offset } from "@millrace/protocol";
 import { JOB_PRIORITY_MAX, type QueuePage } from "@millrace/protocol/internal";
@@ -25,8 +25,8 @@ export interface ParkedJob {
   readonly interruptions: number;
   /** A whole number, by the clock of the pages. */
   readonly dueMs: number;
-  /** The 35 bits that stand for the key of a job that is held back. */
-  readonly keyHash?: number | undefined;
+  /** The 35 bits that stand for the key or the priority of a job that is held back. */
+  readonly subqueue?: number | undefined;
 }
 
 /** A page that has jobs, with the figures that spare most searches its decoding. */
@@ -42,8 +42,8 @@ export interface JobPage extends QueuePage {
   readonly checksum: number;
 }
 
-/** Whether a held-back job waits for its key. The lowest hashes stand for priorities instead. */
-export const standsForKey = (keyHash: number): boolean => keyHash > JOB_PRIORITY_MAX;
+/** Whether a held-back job waits for its key. The lowest numbers stand for priorities instead. */
+export const standsForKey = (subqueue: number): boolean => subqueue > JOB_PRIORITY_MAX;
 
 const viewOf = (bytes: Uint8Array): DataView =>
   new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -54,7 +54,7 @@ const dueAt = (view: DataView, at: number): number =>
 const isHeldBackAt = (view: DataView, at: number): boolean =>
   (view.getUint8(at + 2) & 3) === HELD_BACK;
 
-const keyHashAt = (view: DataView, at: number): number =>
+const subqueueAt = (view: DataView, at: number): number =>
   Math.floor(dueAt(view, at) / INTERRUPTION_VALUES);
 
 function readJob(number: number, view: DataView, at: number): ParkedJob {
@@ -65,7 +65,7 @@ function readJob(number: number, view: DataView, at: number): ParkedJob {
     attempts: counts >> 2,
     interruptions: isHeldBack ? dueAt(view, at) % INTERRUPTION_VALUES : counts & 3,
     dueMs: isHeldBack ? ALWAYS_DUE_MS : dueAt(view, at),
-    keyHash: isHeldBack ? keyHashAt(view, at) : undefined,
+    subqueue: isHeldBack ? subqueueAt(view, at) : undefined,
   };
 }
 
@@ -88,24 +88,24 @@ export function jobAt({ jobs, number }: QueuePage, offset: Offset): ParkedJob | 
   return undefined;
 }
 
-/** Counts the page's jobs that are held back, by the hash of their key. */
+/** Counts the page's jobs that are held back, by subqueue. */
 export function heldBackCounts({ jobs }: QueuePage): Map<number, number> {
   const view = viewOf(jobs);
   const counts = new Map<number, number>();
   for (let at = 0; at < jobs.length; at += JOB_BYTES) {
     if (isHeldBackAt(view, at)) {
-      const keyHash = keyHashAt(view, at);
-      counts.set(keyHash, (counts.get(keyHash) ?? 0) + 1);
+      const subqueue = subqueueAt(view, at);
+      counts.set(subqueue, (counts.get(subqueue) ?? 0) + 1);
     }
   }
   return counts;
 }
 
-/** Returns the offset of the key's first job that the page holds back. */
-export function firstHeldBack({ jobs, number }: QueuePage, keyHash: number): Offset | undefined {
+/** Returns the offset of the subqueue's first job that the page holds back. */
+export function firstHeldBack({ jobs, number }: QueuePage, subqueue: number): Offset | undefined {
   const view = viewOf(jobs);
   for (let at = 0; at < jobs.length; at += JOB_BYTES) {
-    if (isHeldBackAt(view, at) && keyHashAt(view, at) === keyHash) {
+    if (isHeldBackAt(view, at) && subqueueAt(view, at) === subqueue) {
       return number * PAGE_OFFSETS + view.getUint8(at);
     }
   }
@@ -116,12 +116,12 @@ export function firstHeldBack({ jobs, number }: QueuePage, keyHash: number): Off
 export function pageWith(number: number, jobs: readonly ParkedJob[]): JobPage {
   const bytes = new Uint8Array(jobs.length * JOB_BYTES);
   const view = viewOf(bytes);
-  for (const [index, { attempts, dueMs, interruptions, keyHash, offset }] of jobs.entries()) {
+  for (const [index, { attempts, dueMs, interruptions, subqueue, offset }] of jobs.entries()) {
     assertInvariant(offset > (jobs[index - 1]?.offset ?? -1), "a job is parked once", offset);
     const at = index * JOB_BYTES;
-    const due = keyHash === undefined ? dueMs : keyHash * INTERRUPTION_VALUES + interruptions;
+    const due = subqueue === undefined ? dueMs : subqueue * INTERRUPTION_VALUES + interruptions;
     view.setUint8(at, offset % PAGE_OFFSETS);
-    view.setUint16(at + 1, attempts * 4 + (keyHash === undefined ? interruptions : HELD_BACK));
+    view.setUint16(at + 1, attempts * 4 + (subqueue === undefined ? interruptions : HELD_BACK));
     view.setUint8(at + 3, Math.floor(due / 2 ** 32));
     view.setUint32(at + 4, due % 2 ** 32);
   }

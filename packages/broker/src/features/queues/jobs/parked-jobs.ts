@@ -23,7 +23,7 @@ import {
   pageWithout,
   standsForKey,
 } from "./job-page.js";
-import { HeldBackKeys } from "./subqueues.js";
+import { Subqueues } from "./subqueues.js";
 
 /** A parked job, as a released range of the window. */
 export interface ParkedRange {
@@ -48,7 +48,7 @@ const NO_JOBS = new Uint8Array(0);
 const pageNumberOf = (offset: Offset): number => Math.floor(offset / PAGE_OFFSETS);
 
 export class ParkedJobs extends ChangedPages {
-  readonly heldBackKeys: HeldBackKeys = new HeldBackKeys();
+  readonly subqueues: Subqueues = new Subqueues();
   /** In the order of their numbers. */
   #pages: JobPage[];
   /** The time at which the clock of the pages showed 0. */
@@ -64,7 +64,7 @@ export class ParkedJobs extends ChangedPages {
     this.#originMs = originMs;
     for (const page of this.#pages) {
       this.#tally(page, 1);
-      this.heldBackKeys.tally(page, 1);
+      this.subqueues.tally(page, 1);
     }
   }
 
@@ -184,65 +184,65 @@ export class ParkedJobs extends ChangedPages {
     return added;
   }
 
-  /** Parks jobs until `takeHeldBack` asks for their key. Check `hasRoom` first. */
+  /** Parks jobs until `takeHeldBack` asks for their subqueue. Check `hasRoom` first. */
   holdBack(jobs: readonly Omit<ParkedJob, "dueMs">[], nowMs: number): void {
     if (this.#count === 0) {
       this.#originMs = nowMs;
     }
     this.#insert(
-      jobs.map(({ attempts, interruptions, keyHash, offset }) => ({
+      jobs.map(({ attempts, interruptions, subqueue, offset }) => ({
         offset,
         attempts: Math.min(attempts, PARKED_ATTEMPTS_MAX),
         interruptions,
         dueMs: ALWAYS_DUE_MS,
-        keyHash,
+        subqueue,
       })),
     );
   }
 
-  /** Removes and returns up to `most` of the key's oldest jobs, all from one page. */
-  takeHeldBack(keyHash: number, most: number): ParkedRange[] {
-    const page = this.#pages[this.#indexOf(this.oldestHeldBack(keyHash))];
+  /** Removes and returns up to `most` of the subqueue's oldest jobs, all from one page. */
+  takeHeldBack(subqueue: number, most: number): ParkedRange[] {
+    const page = this.#pages[this.#indexOf(this.oldestHeldBack(subqueue))];
     if (page === undefined) {
       return [];
     }
-    const taken = this.#takeFrom(page, most, (job) => job.keyHash === keyHash);
-    this.heldBackKeys.served(keyHash, page.first);
+    const taken = this.#takeFrom(page, most, (job) => job.subqueue === subqueue);
+    this.subqueues.served(subqueue, page.first);
     return taken;
   }
 
-  /** Returns the offset of the key's oldest job that is held back; infinity for none. */
-  oldestHeldBack(keyHash: number): Offset {
-    const start = this.#indexOf(this.heldBackKeys.startOf(keyHash));
+  /** Returns the offset of the subqueue's oldest job that is held back; infinity for none. */
+  oldestHeldBack(subqueue: number): Offset {
+    const start = this.#indexOf(this.subqueues.startOf(subqueue));
     for (let index = start; index < this.#pages.length; index++) {
       const page = this.#pages[index] as JobPage;
-      const first = page.heldBackCount > 0 ? firstHeldBack(page, keyHash) : undefined;
+      const first = page.heldBackCount > 0 ? firstHeldBack(page, subqueue) : undefined;
       if (first !== undefined) {
-        this.heldBackKeys.startsAt(keyHash, first);
+        this.subqueues.startsAt(subqueue, first);
         return first;
       }
     }
     return Number.POSITIVE_INFINITY;
   }
 
-  /** Whether a job of the key is held back before the offset. */
-  holdsBackBefore(keyHash: number, offset: Offset): boolean {
-    return this.oldestHeldBack(keyHash) < offset;
+  /** Whether a job of the subqueue is held back before the offset. */
+  holdsBackBefore(subqueue: number, offset: Offset): boolean {
+    return this.oldestHeldBack(subqueue) < offset;
   }
 
   /**
-   * Gives the key's oldest jobs, all from one page, the hashes that `hashOf` returns. It stops at the
-   * first job whose hash stays. Check `hasRoom` first.
+   * Moves the subqueue's oldest jobs, all from one page, to those that `subqueueOf` returns. It stops at
+   * the first job that stays. Check `hasRoom` first.
    */
-  rehash(keyHash: number, hashOf: (offset: Offset) => number): void {
-    const page = this.#pages[this.#indexOf(this.oldestHeldBack(keyHash))] as JobPage;
+  regroup(subqueue: number, subqueueOf: (offset: Offset) => number): void {
+    const page = this.#pages[this.#indexOf(this.oldestHeldBack(subqueue))] as JobPage;
     let isOver = false;
     const jobs = jobsOf(page).map((job) => {
-      if (isOver || job.keyHash !== keyHash) {
+      if (isOver || job.subqueue !== subqueue) {
         return job;
       }
-      const changed = { ...job, keyHash: hashOf(job.offset) };
-      isOver = changed.keyHash === keyHash;
+      const changed = { ...job, subqueue: subqueueOf(job.offset) };
+      isOver = changed.subqueue === subqueue;
       return changed;
     });
     this.#set(page.number, jobs);
@@ -284,7 +284,7 @@ export class ParkedJobs extends ChangedPages {
   /** Removes and returns up to `most` due jobs, as far as the next write has room for their pages. */
   takeDue(nowMs: number, most: number): ParkedRange[] {
     const taken: ParkedRange[] = [];
-    const isDue = (job: ParkedJob) => job.keyHash === undefined && this.#isDue(job.dueMs, nowMs);
+    const isDue = (job: ParkedJob) => job.subqueue === undefined && this.#isDue(job.dueMs, nowMs);
     const mayTake = (): boolean => taken.length < most && !this.needsWrite;
     const duePages = mayTake()
       ? this.#pages.filter(({ nextDueMs }) => this.#isDue(nextDueMs, nowMs))
@@ -306,8 +306,8 @@ export class ParkedJobs extends ChangedPages {
       return undefined;
     }
     this.#replace(page.number, pageWithout(page, offset));
-    if (job.keyHash !== undefined) {
-      this.heldBackKeys.subtract(job.keyHash);
+    if (job.subqueue !== undefined) {
+      this.subqueues.subtract(job.subqueue);
     }
     return this.#rangeOf(job);
   }
@@ -321,7 +321,7 @@ export class ParkedJobs extends ChangedPages {
     this.discard(outside);
     for (const page of outside) {
       this.#tally(page, -1);
-      this.heldBackKeys.tally(page, -1);
+      this.subqueues.tally(page, -1);
     }
     for (const page of this.#pages.filter((it) => !isWithin(it.first) || !isWithin(it.last))) {
       this.#set(
@@ -355,14 +355,14 @@ export class ParkedJobs extends ChangedPages {
     const page = jobs.length === 0 ? undefined : pageWith(number, jobs);
     const old = this.#replace(number, page);
     if (page !== undefined) {
-      this.heldBackKeys.tally(page, 1);
+      this.subqueues.tally(page, 1);
     }
     if (old !== undefined) {
-      this.heldBackKeys.tally(old, -1);
+      this.subqueues.tally(old, -1);
     }
   }
 
-  /** Returns the page that had the number. The caller updates `heldBackKeys`. */
+  /** Returns the page that had the number. The caller updates `subqueues`. */
   #replace(number: number, page: JobPage | undefined): JobPage | undefined {
     const index = this.#indexOf(number * PAGE_OFFSETS);
     const old = this.#pages[index]?.number === number ? this.#pages[index] : undefined;
@@ -394,9 +394,9 @@ export class ParkedJobs extends ChangedPages {
     return this.#originMs + dueMs <= nowMs;
   }
 
-  #rangeOf({ attempts, dueMs, interruptions, keyHash, offset }: ParkedJob): ParkedRange {
+  #rangeOf({ attempts, dueMs, interruptions, subqueue, offset }: ParkedJob): ParkedRange {
     const untilMs = this.#originMs + dueMs;
-    const isHeldBack = keyHash !== undefined && standsForKey(keyHash);
+    const isHeldBack = subqueue !== undefined && standsForKey(subqueue);
     return {
       first: offset,
       last: offset,

@@ -81,8 +81,8 @@ export interface Offer extends Span {
   readonly interruptions: number;
   /** The most records of it that may be locked. */
   readonly room: number;
-  /** In a prioritized queue: the offer is the oldest job of this lane, and is still parked. */
-  readonly lane?: number;
+  /** In a prioritized queue: the offer is the oldest job of this subqueue, and is still parked. */
+  readonly subqueue?: number;
 }
 
 export const one = (offset: Offset): Span => ({ first: offset, last: offset });

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { keyHashOf } from "../next-job/key-limit.js";
+import { subqueueOf } from "../next-job/key-limit.js";
 import { positionOf, windowOf } from "../storage/queue-progress.js";
 import { truncateProgress } from "../storage/truncate-progress.js";
 import { QueueWindow } from "./queue-window.js";
@@ -80,17 +80,17 @@ it("reads and writes the vector of a position with removed jobs and jobs that ar
   const { position } = JSON.parse(readFileSync(file, "utf8"));
   const hexOf = (bytes) => Buffer.from(bytes).toString("hex");
   const bytesOf = (hex) => new Uint8Array(Buffer.from(hex, "hex"));
-  const keyHash = keyHashOf(encoder.encode("acme"));
+  const subqueue = subqueueOf(encoder.encode("acme"));
   const written = withRemovals();
   written.set(one(10), undefined);
-  written.parked.holdBack([{ offset: 10, attempts: 3, interruptions: 4, keyHash }], 0);
+  written.parked.holdBack([{ offset: 10, attempts: 3, interruptions: 4, subqueue }], 0);
   const { offset, pages, progress } = whole(written);
   const hexPages = pages.map(({ jobs, number }) => ({ number, jobs: hexOf(jobs) }));
   expect({ offset, progress: hexOf(progress), pages: hexPages }).toEqual(position);
 
   const stored = position.pages.map(({ jobs, number }) => ({ number, jobs: bytesOf(jobs) }));
   const read = windowOf({ offset, progress: bytesOf(position.progress), pages: stored }, clock);
-  expect(read.parked.takeHeldBack(keyHash, 5)).toMatchObject([
+  expect(read.parked.takeHeldBack(subqueue, 5)).toMatchObject([
     { first: 10, attempts: 3, interruptions: 4 },
   ]);
   expect([read.removed.has(9), read.removed.isPendingFor(record(20))]).toEqual([true, true]);

@@ -15,7 +15,7 @@ function windowOfAll() {
     { ...one(1), ...tried, holder: "worker" },
     { ...one(2), ...tried, holder: undefined },
   ]);
-  holdBack(window, one(3), [{ offset: 3, attempts: 0, interruptions: 0, keyHash: 7 }], 0);
+  holdBack(window, one(3), [{ offset: 3, attempts: 0, interruptions: 0, subqueue: 7 }], 0);
   return window;
 }
 

@@ -1,5 +1,5 @@
 // Ranks the waiting jobs of a prioritized queue: reads each one's priority, and holds the job back in
-// that priority's lane (priority-lanes.ts). This runs as jobs arrive or become due, also while all
+// that priority's subqueue (priority-subqueues.ts). This runs as jobs arrive or become due, also while all
 // workers are busy, and the pages keep the outcome for the next leader.
 //
 // A job that cannot be ranked is delivered as in any queue: a suspect at once, and a new job after
@@ -15,7 +15,7 @@ import type { Offer } from "../jobs/queue-window.js";
 import { holdBack } from "../jobs/transitions.js";
 import type { OpenQueue } from "../open-queue.js";
 import type { JobOrder, RecordAt } from "./job-order.js";
-import type { PriorityLanes } from "./priority-subqueues.js";
+import type { PrioritySubqueues } from "./priority-subqueues.js";
 import type { QueueParking } from "./queue-parking.js";
 
 /** These take 8 MB at the leader, at the coordinator, and in each cut of a mirror. */
@@ -34,7 +34,7 @@ const RETRY_MS = 1_000;
 type Unranked = Omit<Offer, "room">;
 
 export class JobRanking implements JobOrder {
-  readonly lanes: PriorityLanes;
+  readonly subqueues: PrioritySubqueues;
   readonly #queue: OpenQueue;
   readonly #parking: QueueParking;
   readonly #rankedMax: number;
@@ -50,11 +50,11 @@ export class JobRanking implements JobOrder {
   constructor(
     queue: OpenQueue,
     parking: QueueParking,
-    lanes: PriorityLanes,
+    subqueues: PrioritySubqueues,
     { groupId, rankedMax }: { readonly groupId: string; readonly rankedMax: number },
   ) {
     const { partition, runtime } = queue;
-    this.lanes = lanes;
+    this.subqueues = subqueues;
     this.#queue = queue;
     this.#parking = parking;
     this.#rankedMax = rankedMax;
@@ -132,34 +132,40 @@ export class JobRanking implements JobOrder {
     if ((isFarBehind && this.#mayRankNew) || window.isFull || window.lockedCount >= locksMax) {
       return undefined;
     }
-    const lane = this.lanes.next();
-    if (lane === undefined) {
+    const subqueue = this.subqueues.next();
+    if (subqueue === undefined) {
       return isDue || this.#mayRankNew ? undefined : inOrder;
     }
-    const first = parked.oldestHeldBack(lane);
+    const first = parked.oldestHeldBack(subqueue);
     // A new leader takes claims only near the stored state.
     if (first > this.#parking.storedNext + window.capacity * UNSTORED_SHARE) {
       this.#queue.storeLater();
       return undefined;
     }
     const { attempts, interruptions } = parked.find(first) as ParkedRange;
-    return first < end ? { first, last: first, attempts, interruptions, room: 1, lane } : undefined;
+    return first < end
+      ? { first, last: first, attempts, interruptions, room: 1, subqueue }
+      : undefined;
   }
 
   /** A job that stays unlocked is ranked again. */
-  serve({ first, interruptions, lane }: Offer, lock: () => boolean, recordAt: RecordAt): boolean {
+  serve(
+    { first, interruptions, subqueue }: Offer,
+    lock: () => boolean,
+    recordAt: RecordAt,
+  ): boolean {
     const { window } = this.#queue;
-    if (lane === undefined) {
+    if (subqueue === undefined) {
       return lock();
     }
-    if (!this.lanes.hasTurn(lane) || !this.lanes.confirm(lane, recordAt)) {
+    if (!this.subqueues.hasTurn(subqueue) || !this.subqueues.confirm(subqueue, recordAt)) {
       return true;
     }
-    assertInvariant(!window.parked.holdsBackBefore(lane, first), "no job overtakes", first);
+    assertInvariant(!window.parked.holdsBackBefore(subqueue, first), "no job overtakes", first);
     window.bringIn(first);
     // The window offers a suspect only to a worker that can take one.
     const goesOn = interruptions >= SUSPECT_INTERRUPTIONS || lock();
-    this.lanes.served(lane, first, recordAt);
+    this.subqueues.served(subqueue, first, recordAt);
     return goesOn;
   }
 
@@ -229,9 +235,9 @@ export class JobRanking implements JobOrder {
           batch.cut(from, to),
         );
         while (from < to && walker.next()) {
-          const keyHash = this.#laneOf(walker, batch);
-          if (keyHash !== undefined) {
-            jobs.push({ offset: walker.offset, attempts, interruptions, keyHash });
+          const subqueue = this.#subqueueOf(walker, batch);
+          if (subqueue !== undefined) {
+            jobs.push({ offset: walker.offset, attempts, interruptions, subqueue });
           }
           offset = walker.offset + 1;
         }
@@ -245,8 +251,8 @@ export class JobRanking implements JobOrder {
     }
   }
 
-  /** Returns the lane of the walker's job; undefined if a user has removed it, which finishes it. */
-  #laneOf(walker: RecordWalker, batch: OpenBatch): number | undefined {
+  /** Returns the subqueue of the walker's job; undefined if a user has removed it, which finishes it. */
+  #subqueueOf(walker: RecordWalker, batch: OpenBatch): number | undefined {
     const { next, removed } = this.#queue.window;
     const { offset } = walker;
     if (
@@ -258,7 +264,7 @@ export class JobRanking implements JobOrder {
     }
     return offset >= next
       ? (readJobPriority(walker) ?? 0)
-      : this.lanes.laneOfRetry(batch.record(offset) as DecodedRecord);
+      : this.subqueues.subqueueOfRetry(batch.record(offset) as DecodedRecord);
   }
 
   #checkBacklog(): void {

@@ -131,7 +131,7 @@ export class KeyLimit {
         this.#queue.storeLater();
         return 0;
       }
-      jobs.push({ offset, attempts, interruptions, keyHash });
+      jobs.push({ offset, attempts, interruptions, subqueue: keyHash });
     }
     if (jobs.length > 0) {
       this.#owed -= first === window.next ? jobs.length / HELD_BACK_PER_TURN : 0;
@@ -154,7 +154,7 @@ export class KeyLimit {
   recall(nowMs: number, end: Offset): void {
     const { window } = this.#queue;
     const { parked } = window;
-    if (parked.heldBackKeys.size === 0 || parked.needsWrite) {
+    if (parked.subqueues.size === 0 || parked.needsWrite) {
       return;
     }
     if (this.#owed > 0 && window.next < end && !this.isStuckAt(window.next)) {
@@ -162,7 +162,7 @@ export class KeyLimit {
     }
     const room = Math.min(window.roomToRecall(nowMs), RETURNED_MAX);
     const ready: number[] = [];
-    for (const keyHash of parked.heldBackKeys.hashes()) {
+    for (const keyHash of parked.subqueues.numbers()) {
       if (ready.length >= room) {
         break;
       }
@@ -185,9 +185,11 @@ export class KeyLimit {
     return this.isSet && this.#runningOf(keyHash) + more >= this.#limit;
   }
 
-  /** Whether a job must join its key's lane: the key is at its limit, or an older job waits there. */
-  mustWait(offset: Offset, keyHash: number, lane: number, more = 0): boolean {
-    return this.isAtLimit(keyHash, more) || this.#queue.window.parked.holdsBackBefore(lane, offset);
+  /** Whether a job must join its key's subqueue: the key is at its limit, or an older job waits there. */
+  mustWait(offset: Offset, keyHash: number, subqueue: number, more = 0): boolean {
+    return (
+      this.isAtLimit(keyHash, more) || this.#queue.window.parked.holdsBackBefore(subqueue, offset)
+    );
   }
 
   /**
@@ -197,7 +199,7 @@ export class KeyLimit {
   keysAtLimit(
     ranked?: ReadonlyMap<number, number>,
   ): { offset: Offset; running: number; waiting: number }[] {
-    const { heldBackKeys } = this.#queue.window.parked;
+    const { subqueues } = this.#queue.window.parked;
     this.#count();
     const offsets = new Map(Array.from(this.#keys, ([offset, keyHash]) => [keyHash, offset]));
     return [...this.#running]
@@ -205,7 +207,7 @@ export class KeyLimit {
       .map(([keyHash, running]) => ({
         offset: offsets.get(keyHash) as Offset,
         running,
-        waiting: heldBackKeys.countOf(keyHash) + (ranked?.get(keyHash) ?? 0),
+        waiting: subqueues.countOf(keyHash) + (ranked?.get(keyHash) ?? 0),
       }));
   }
 

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { priorityIn } from "@millrace/protocol/internal";
 import { expect, it } from "vitest";
 import { ParkedJobs } from "../jobs/parked-jobs.js";
-import { PriorityLanes } from "./priority-subqueues.js";
+import { PrioritySubqueues } from "./priority-subqueues.js";
 
 const file = new URL("../../../../../protocol/vectors/ranked-jobs.json", import.meta.url);
 const vector = JSON.parse(readFileSync(file, "utf8"));
@@ -15,23 +15,27 @@ const recordAt = (offset) => {
 
 it("writes the vector of a page with ranked jobs", () => {
   const parked = new ParkedJobs();
-  const lanes = new PriorityLanes(parked, { isSet: true, mustWait: () => true });
+  const subqueues = new PrioritySubqueues(parked, { isSet: true, mustWait: () => true });
   for (const offset of vector.records.keys()) {
-    const keyHash = lanes.laneOfRetry(recordAt(offset));
-    parked.holdBack([{ offset, attempts: 0, interruptions: 0, keyHash }], 0);
+    const subqueue = subqueues.subqueueOfRetry(recordAt(offset));
+    parked.holdBack([{ offset, attempts: 0, interruptions: 0, subqueue }], 0);
   }
-  expect(lanes.confirm(lanes.next(), recordAt)).toBe(false);
+  expect(subqueues.confirm(subqueues.next(), recordAt)).toBe(false);
   expect(Buffer.from(parked.pages[0].jobs).toString("hex")).toBe(vector.page);
 });
 
 it("reads that vector in the order of its priorities", () => {
   const parked = new ParkedJobs([{ number: 0, jobs: Buffer.from(vector.page, "hex") }]);
-  const mustWait = (offset, _, lane) => parked.holdsBackBefore(lane, offset);
-  const lanes = new PriorityLanes(parked, { isSet: true, isAtLimit: () => false, mustWait });
+  const mustWait = (offset, _, subqueue) => parked.holdsBackBefore(subqueue, offset);
+  const subqueues = new PrioritySubqueues(parked, {
+    isSet: true,
+    isAtLimit: () => false,
+    mustWait,
+  });
   const started = [];
-  for (let lane = lanes.next(); lane !== undefined; lane = lanes.next()) {
-    if (lanes.confirm(lane, recordAt)) {
-      started.push(parked.take(parked.oldestHeldBack(lane)).first);
+  for (let subqueue = subqueues.next(); subqueue !== undefined; subqueue = subqueues.next()) {
+    if (subqueues.confirm(subqueue, recordAt)) {
+      started.push(parked.take(parked.oldestHeldBack(subqueue)).first);
     }
   }
   expect(started).toEqual([1, 2, 0]);

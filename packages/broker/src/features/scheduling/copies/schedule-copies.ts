@@ -1,5 +1,5 @@
 // A mirror's copies of its source's delayed records, in one partition of the schedule. They wait
-// like any other record, but no lane delivers to a topic before its promotion.
+// like any other record, but no spool delivers to a topic before its promotion.
 
 import { mirroredTopics, mirrorsOf } from "@millrace/controller/internal";
 import {
@@ -22,7 +22,7 @@ import { inParallel } from "../../../partitions/in-parallel.js";
 import { partitionCountOf } from "../../../partitions/record-ids/other-partitions.js";
 import type { SchedulerContext } from "../context.js";
 import { lastingHeaders, partitionAmong } from "../delivery/delivered-form.js";
-import type { DeliveryLane } from "../delivery/spool.js";
+import type { Spool } from "../delivery/spool.js";
 import type { Names } from "../labels/names.js";
 import { enableLabels } from "../log/enable-labels.js";
 import { tombstone, tombstoneOf } from "../log/schedule-log.js";
@@ -96,9 +96,9 @@ export class ScheduleCopies {
   }
 
   /** As the old source: returns the number of records that the promoted mirror never saw, by topic. */
-  countStranded(lanes: readonly DeliveryLane[]): Map<string, number> {
+  countStranded(spools: readonly Spool[]): Map<string, number> {
     const counts = new Map<string, number>();
-    for (const { topicId, waitingCount } of lanes.filter(({ isDormant }) => isDormant)) {
+    for (const { topicId, waitingCount } of spools.filter(({ isDormant }) => isDormant)) {
       counts.set(topicId, (counts.get(topicId) ?? 0) + waitingCount);
     }
     const isDormant = this.#dormantIn([...counts.keys()]);

@@ -1,4 +1,4 @@
-// The due records of a lane, in the order of delivery, and their division into batches. Pure.
+// The due records of a spool, in the order of delivery, and their division into batches. Pure.
 
 import type { Offset } from "@millrace/protocol";
 

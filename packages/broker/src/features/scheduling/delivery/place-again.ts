@@ -23,41 +23,42 @@ interface Parts {
   readonly waiting: WaitingRecords;
 }
 
-interface DueLane extends PartitionName {
+interface DueSpool extends PartitionName {
   reserve(offset: Offset): boolean;
   remove(offset: Offset): void;
 }
 
 /**
- * Replaces the envelopes that belong to another lane, and removes them from this one. A lane
+ * Replaces the envelopes that belong to another spool, and removes them from this one. A spool
  * announces only its own records, so the move needs a new envelope.
  */
 export async function placeAgain(
-  lane: DueLane,
+  spool: DueSpool,
   offsets: readonly Offset[],
   { log, services, waiting }: Parts,
 ): Promise<void> {
-  if (partitionsAddedAtMs(services.controller.image, lane.topicId) === undefined) {
+  if (partitionsAddedAtMs(services.controller.image, spool.topicId) === undefined) {
     return;
   }
   const entries = await log.read(offsets, openEnvelope);
-  const partitionCount = partitionCountOf(services, lane.topicId);
+  const partitionCount = partitionCountOf(services, spool.topicId);
   const moves = new Map<Offset, NewRecord[]>();
   // The order of the offsets is that of the delivery, and the successors keep it.
   for (const entry of offsets.flatMap((offset): Entry | [] => entries.get(offset) ?? [])) {
-    const partition = partitionCount === 0 ? lane.partition : partitionAmong(entry, partitionCount);
-    if (partition === lane.partition || waiting.get(entry.offset) === undefined) {
+    const partition =
+      partitionCount === 0 ? spool.partition : partitionAmong(entry, partitionCount);
+    if (partition === spool.partition || waiting.get(entry.offset) === undefined) {
       continue;
     }
     const content = entry.label === undefined ? entry : moved(entry, entry.dueAtMs);
     const successor = enclose({ ...content, partition }, newKey(services.runtime.random));
     const move = [tombstoneOf(entry), successor];
-    if (log.fits(move) && lane.reserve(entry.offset)) {
+    if (log.fits(move) && spool.reserve(entry.offset)) {
       moves.set(entry.offset, move);
     }
   }
   await log.writeGroups([...moves.values()]);
   for (const offset of moves.keys()) {
-    lane.remove(offset);
+    spool.remove(offset);
   }
 }

@@ -1,4 +1,4 @@
-// The due records of a lane that its topic refuses, because its settings changed after their send.
+// The due records of a spool that its topic refuses, because its settings changed after their send.
 // They wait aside, where they can be cancelled, until the settings change again.
 
 import type { Offset } from "@millrace/protocol";

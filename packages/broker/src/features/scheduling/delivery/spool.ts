@@ -1,4 +1,4 @@
-// Delivers the due records of one target partition, one batch at a time and exactly once. The lane
+// Delivers the due records of one target partition, one batch at a time and exactly once. The spool
 // announces each batch in the schedule before it sends it as an idempotent producer. A new leader
 // repeats an announced batch that has no tombstones, and the target recognizes the repetition.
 
@@ -50,11 +50,11 @@ export interface ScheduleCounts
 /** The records of a batch that the topic has dropped, because it had their ids. */
 type Dropped = ReadonlyMap<Entry, { readonly differs: boolean }>;
 
-export interface LaneContext extends SectionContext {
+export interface SpoolContext extends SectionContext {
   readonly services: SchedulerServices;
   readonly log: ScheduleLog;
   readonly counts: ScheduleCounts;
-  /** Starts the lanes whose refused records are due again. */
+  /** Starts the spools whose refused records are due again. */
   wake(): void;
   /** A labelled record has reached its topic, and its tombstone follows. */
   onDelivered(offset: Offset): void;
@@ -84,19 +84,19 @@ interface Attempt {
   readonly isRepeated: boolean;
 }
 
-export class DeliveryLane extends Section implements PartitionName {
+export class Spool extends Section implements PartitionName {
   readonly partition: number;
   /** The newest announced batch. It is unfinished while its records are in the index. */
   last: Delivery | undefined;
   /** Whether its last attempt has failed. */
   isFailing = false;
   readonly refused: RefusedRecords;
-  readonly #context: LaneContext;
+  readonly #context: SpoolContext;
   readonly #due = new DueRecords();
   readonly #isWaiting = (offset: Offset): boolean =>
     this.#context.waiting.get(offset) !== undefined;
 
-  constructor({ partition, topicId }: PartitionName, context: LaneContext) {
+  constructor({ partition, topicId }: PartitionName, context: SpoolContext) {
     super(topicId, "records", context);
     this.partition = partition;
     this.refused = new RefusedRecords(context.services.runtime, context.wake);
@@ -137,7 +137,7 @@ export class DeliveryLane extends Section implements PartitionName {
   }
 
   addDue(offset: Offset): void {
-    // A dormant lane takes none of its due records, and its mirror removes them.
+    // A dormant spool takes none of its due records, and its mirror removes them.
     if (this.#due.length > 2 * this.waitingCount) {
       this.#due.keep(this.#isWaiting);
     }
@@ -349,7 +349,7 @@ export class DeliveryLane extends Section implements PartitionName {
     // Records that wait for a read-only topic are not announced, so that they can be cancelled.
     const readOnly = topic && readOnlyReason(controller.image, this.topicId);
     if (readOnly !== undefined) {
-      // The promoted mirror takes the records over, and the lane's work ends with them.
+      // The promoted mirror takes the records over, and the spool's work ends with them.
       this.#due.keep(this.#isWaiting);
       if (!this.hasWork) {
         return undefined;

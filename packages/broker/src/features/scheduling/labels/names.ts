@@ -63,7 +63,7 @@ export class Names {
     return kind === "cancellation" || (kind !== "run" && shared.includes(true));
   }
 
-  /** Keeps a record's name until `finished`, although its lane removes it earlier. */
+  /** Keeps a record's name until `finished`, although its spool removes it earlier. */
   delivered(offset: Offset): void {
     this.#delivered.add(offset);
   }

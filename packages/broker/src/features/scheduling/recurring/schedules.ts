@@ -1,5 +1,5 @@
 // The schedules in one partition of `__millrace_scheduled`. A schedule waits like a delayed record.
-// When it is due, one batch replaces it by its successor and by a run, which a lane delivers.
+// When it is due, one batch replaces it by its successor and by a run, which a spool delivers.
 
 import { textBytes } from "@millrace/client-core";
 import { readBarrier } from "@millrace/controller/internal";
@@ -221,17 +221,17 @@ export class Schedules {
     schedules: readonly Entry[],
     isKept: (run: Entry) => boolean = () => false,
   ): Promise<void> {
-    const { count, laneAt, log } = this.#context;
+    const { count, spoolAt, log } = this.#context;
     const names = schedules.map(({ label, topicId }) => nameOf.run(topicId, label?.name ?? ""));
     const refused = [...(await this.#names.findAll(names)).values()]
       .flat()
-      .flatMap(({ offset }) => (laneAt(offset)?.refused.has(offset) ? [offset] : []));
+      .flatMap(({ offset }) => (spoolAt(offset)?.refused.has(offset) ? [offset] : []));
     const runs = [...(await log.read(refused, openEnvelope)).values()].filter(
-      (run) => !isKept(run) && laneAt(run.offset)?.reserve(run.offset),
+      (run) => !isKept(run) && spoolAt(run.offset)?.reserve(run.offset),
     );
     await log.writeAll(runs.map(tombstoneOf));
     for (const { offset, topicId } of runs) {
-      laneAt(offset)?.remove(offset);
+      spoolAt(offset)?.remove(offset);
       count(topicId, "cancelled");
     }
   }
@@ -239,7 +239,7 @@ export class Schedules {
   /** A run that cannot reach its topic stands for the later ones too. */
   async #hasStuckRun({ id, topicId }: ListedSchedule): Promise<boolean> {
     const runs = await this.#names.find(nameOf.run(topicId, id));
-    return runs.some(({ offset }) => this.#context.laneAt(offset)?.isStuck(offset));
+    return runs.some(({ offset }) => this.#context.spoolAt(offset)?.isStuck(offset));
   }
 
   /** `all` are the entries that a change replaces, and `live` those of them whose topic exists. */

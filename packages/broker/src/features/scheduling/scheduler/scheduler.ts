@@ -3,14 +3,14 @@
 // That partition's log is the only durable state. A delayed record is stored there inside an *envelope*,
 // which names its target and its due time. When it has been delivered or cancelled, a tombstone for the
 // envelope follows. The scheduler reads the log, and keeps an *index* of the envelopes without a
-// tombstone, ordered by due time. A timer hands each due record to the *lane* of its target partition
-// (delivery/lane.ts), which appends it there. Lanes fail separately, so one unavailable topic delays no
+// tombstone, ordered by due time. A timer hands each due record to the *spool* of its target partition
+// (delivery/spool.ts), which appends it there. Spools fail separately, so one unavailable topic delays no
 // other. An entry is *labelled* if it has a name: a record with an id, or a recurring schedule.
-// Such an entry passes through `LabelledEntries` (labels/) before it reaches its lane.
+// Such an entry passes through `LabelledEntries` (labels/) before it reaches its spool.
 //
 // The code calls the whole internal topic "the schedule". Its index is divided into *sections*
-// (waiting/section.ts): the lanes, and for each topic its recurring schedules and its *receipts*, which
-// remember the ids of delivered records. The lanes of a mirror's topic wait until it is promoted.
+// (waiting/section.ts): the spools, and for each topic its recurring schedules and its *receipts*, which
+// remember the ids of delivered records. The spools of a mirror's topic wait until it is promoted.
 //
 // Compaction removes tombstones after a day. A *checkpoint* therefore lists the envelopes that still
 // wait, so that a replica which has missed a tombstone does not deliver its record again. A new
@@ -34,10 +34,10 @@ import type { Partition } from "../../../partitions/partition.js";
 import type { SchedulerContext } from "../context.js";
 import { ScheduleCopies } from "../copies/schedule-copies.js";
 import {
-  DeliveryLane,
-  type LaneContext,
   type ScheduleCounts,
   type SchedulerServices,
+  Spool,
+  type SpoolContext,
 } from "../delivery/spool.js";
 import { type CheckpointPage, finishedBy } from "../log/checkpoint.js";
 import type { LiveRecords } from "../log/live-records.js";
@@ -57,7 +57,8 @@ import { CheckpointWriter } from "./checkpoint-writer.js";
 const LOOK_MS = 500;
 /** Records that become due in one turn of the event loop. */
 const STEP_RECORDS = new Budget("delay.step.records", 10_000);
-const RUNNING_LANES_MAX = new Budget("delay.lanes", 32);
+/** The budget's name decides which seeds of the simulations shrink it. */
+const RUNNING_SPOOLS_MAX = new Budget("delay.lanes", 32);
 /** A request waits this long for an open transaction in the schedule. */
 const READ_WAIT_MS = 4_000;
 
@@ -88,14 +89,14 @@ export class Scheduler {
   /** A section's number is its index plus one. */
   readonly #sections: Section[] = [];
   readonly #sectionNumbers = new Map<TopicId, Map<SectionKey, number>>();
-  /** The offset of each lane's last announcement, by its number. */
+  /** The offset of each spool's last announcement, by its number. */
   readonly #deliveryOffsets = new Map<number, Offset>();
-  /** The lanes that have work and wait for their turn. */
-  readonly #ready = new Set<DeliveryLane>();
-  /** The lanes that are delivering, or pausing after a failure. */
-  readonly #busy = new Set<DeliveryLane>();
-  /** The lanes that have work and wait for a promotion. */
-  readonly #dormant = new Set<DeliveryLane>();
+  /** The spools that have work and wait for their turn. */
+  readonly #ready = new Set<Spool>();
+  /** The spools that are delivering, or pausing after a failure. */
+  readonly #busy = new Set<Spool>();
+  /** The spools that have work and wait for a promotion. */
+  readonly #dormant = new Set<Spool>();
   /** The callbacks of the requests that wait for the index to read on. */
   readonly #readers = new Set<() => void>();
   readonly #unwatch: () => void;
@@ -120,7 +121,7 @@ export class Scheduler {
         services.partitions.undelivered.add(topicId, outcome);
       },
       sectionAt: (offset) => this.#sectionAt(offset),
-      laneAt: (offset) => this.#laneAt(offset),
+      spoolAt: (offset) => this.#spoolAt(offset),
       whenRead: () => this.#whenRead(),
       readEnd: () => this.#position,
       release: (offsets) => this.#release(offsets),
@@ -155,7 +156,7 @@ export class Scheduler {
     return this.log.partition;
   }
 
-  /** Whether the index and the lanes know all that earlier leaders have written. */
+  /** Whether the index and the spools know all that earlier leaders have written. */
   get isLoaded(): boolean {
     return this.#stage.name === "loaded";
   }
@@ -169,8 +170,8 @@ export class Scheduler {
     return this.#sections;
   }
 
-  get lanes(): readonly DeliveryLane[] {
-    return this.#sections.filter((section) => section instanceof DeliveryLane);
+  get spools(): readonly Spool[] {
+    return this.#sections.filter((section) => section instanceof Spool);
   }
 
   /**
@@ -185,9 +186,9 @@ export class Scheduler {
     }
   }
 
-  /** Returns a page of the records of some lanes, in the order of delivery. */
-  list(lanes: readonly DeliveryLane[], page: Omit<PageQuery, "isWanted">): Promise<Preview[]> {
-    const wanted = new Set(lanes.map((lane) => this.#numberOf(lane.topicId, lane.partition)));
+  /** Returns a page of the records of some spools, in the order of delivery. */
+  list(spools: readonly Spool[], page: Omit<PageQuery, "isWanted">): Promise<Preview[]> {
+    const wanted = new Set(spools.map((spool) => this.#numberOf(spool.topicId, spool.partition)));
     return this.#listing.page({ ...page, isWanted: (section) => wanted.has(section) });
   }
 
@@ -207,21 +208,21 @@ export class Scheduler {
     return [...(await this.log.read(offsets, ({ key }) => tokenOf(key as Uint8Array))).values()];
   }
 
-  /** Starts the lanes whose topics were promoted, altered or deleted. */
+  /** Starts the spools whose topics were promoted, altered or deleted. */
   wake(): void {
     if (this.isLoaded) {
       this.labelled.wake();
     }
-    for (const lane of this.lanes.filter((each) => each.retryRefused())) {
-      this.#ready.add(lane);
+    for (const spool of this.spools.filter((each) => each.retryRefused())) {
+      this.#ready.add(spool);
     }
-    for (const lane of this.#dormant) {
-      if (!lane.isDormant) {
-        this.#dormant.delete(lane);
-        this.#ready.add(lane);
+    for (const spool of this.#dormant) {
+      if (!spool.isDormant) {
+        this.#dormant.delete(spool);
+        this.#ready.add(spool);
       }
     }
-    this.#startLanes();
+    this.#startSpools();
   }
 
   stop(): void {
@@ -229,7 +230,7 @@ export class Scheduler {
     this.#unwatch();
     this.#tellReaders();
     this.labelled.schedules.stop();
-    for (const { refused } of this.lanes) {
+    for (const { refused } of this.spools) {
       refused.takeUnless(undefined);
     }
     this.#listing.forget();
@@ -242,9 +243,9 @@ export class Scheduler {
     return entry === undefined ? undefined : this.#sections[entry.section - 1];
   }
 
-  #laneAt(offset: Offset): DeliveryLane | undefined {
+  #spoolAt(offset: Offset): Spool | undefined {
     const section = this.#sectionAt(offset);
-    return section instanceof DeliveryLane ? section : undefined;
+    return section instanceof Spool ? section : undefined;
   }
 
   /** Creates the section if it is missing. */
@@ -256,7 +257,7 @@ export class Scheduler {
   }
 
   #newSection(topicId: TopicId, key: SectionKey): Section {
-    const context: LaneContext = {
+    const context: SpoolContext = {
       services: this.#services,
       log: this.log,
       waiting: this.#waiting,
@@ -267,7 +268,7 @@ export class Scheduler {
       onRemoved: (offset) => this.labelled.remove(topicId, offset),
     };
     return typeof key === "number"
-      ? new DeliveryLane({ topicId, partition: key }, context)
+      ? new Spool({ topicId, partition: key }, context)
       : new Section(topicId, key, context);
   }
 
@@ -313,7 +314,7 @@ export class Scheduler {
       this.#deliveryOffsets.set(number, offset);
       // Later ones are this leader's own.
       if (!this.isLoaded) {
-        (this.#sections[number - 1] as DeliveryLane).last = delivery;
+        (this.#sections[number - 1] as Spool).last = delivery;
       }
     },
   };
@@ -408,15 +409,15 @@ export class Scheduler {
       }
     }
     const { topicsById } = this.#services.controller.image;
-    for (const lane of this.lanes) {
-      if (lane.hasWork || !topicsById.has(lane.topicId)) {
-        this.#ready.add(lane);
+    for (const spool of this.spools) {
+      if (spool.hasWork || !topicsById.has(spool.topicId)) {
+        this.#ready.add(spool);
       }
     }
     this.#deliverDue();
   }
 
-  /** Hands due records to their lanes, and sets the timer for the next. */
+  /** Hands due records to their spools, and sets the timer for the next. */
   #deliverDue(): void {
     if (!this.isLoaded || !this.isLed) {
       return;
@@ -450,32 +451,32 @@ export class Scheduler {
 
   #release(offsets: readonly Offset[]): void {
     for (const offset of offsets) {
-      const lane = this.#laneAt(offset) as DeliveryLane;
-      lane.addDue(offset);
-      if (!this.#busy.has(lane)) {
-        this.#ready.add(lane);
+      const spool = this.#spoolAt(offset) as Spool;
+      spool.addDue(offset);
+      if (!this.#busy.has(spool)) {
+        this.#ready.add(spool);
       }
     }
-    this.#startLanes();
+    this.#startSpools();
   }
 
-  #startLanes(): void {
-    for (const lane of this.#ready) {
-      if (this.#runningCount >= RUNNING_LANES_MAX.limit || !this.isLed) {
+  #startSpools(): void {
+    for (const spool of this.#ready) {
+      if (this.#runningCount >= RUNNING_SPOOLS_MAX.limit || !this.isLed) {
         return;
       }
-      this.#ready.delete(lane);
-      if (lane.isDormant) {
-        // An old source's lane may have failed while its topic was blocked.
-        this.#services.runtime.stalls?.resolved(this.#workOf(lane));
-        this.#dormant.add(lane);
-      } else if (!this.#busy.has(lane)) {
-        void this.#deliver(lane);
+      this.#ready.delete(spool);
+      if (spool.isDormant) {
+        // An old source's spool may have failed while its topic was blocked.
+        this.#services.runtime.stalls?.resolved(this.#workOf(spool));
+        this.#dormant.add(spool);
+      } else if (!this.#busy.has(spool)) {
+        void this.#deliver(spool);
       }
     }
   }
 
-  #workOf({ partition, topicId }: DeliveryLane): {
+  #workOf({ partition, topicId }: Spool): {
     readonly operation: string;
     readonly subject: string;
   } {
@@ -483,13 +484,13 @@ export class Scheduler {
     return { operation: "delivering delayed records", subject: `${topic}-${partition}` };
   }
 
-  async #deliver(lane: DeliveryLane): Promise<void> {
+  async #deliver(spool: Spool): Promise<void> {
     const { runtime } = this.#services;
-    const work = this.#workOf(lane);
-    this.#busy.add(lane);
+    const work = this.#workOf(spool);
+    this.#busy.add(spool);
     this.#runningCount += 1;
     try {
-      await lane.deliver().finally(() => {
+      await spool.deliver().finally(() => {
         this.#runningCount -= 1;
       });
       runtime.stalls?.resolved(work);
@@ -497,15 +498,15 @@ export class Scheduler {
       if (!this.isLed) {
         return;
       }
-      lane.isFailing = true;
+      spool.isFailing = true;
       runtime.stalls?.retrying(work, error);
-      this.#startLanes();
+      this.#startSpools();
       await runtime.clock.sleep(RETRY_PAUSE_MS);
     }
-    this.#busy.delete(lane);
-    if (lane.hasWork) {
-      this.#ready.add(lane);
+    this.#busy.delete(spool);
+    if (spool.hasWork) {
+      this.#ready.add(spool);
     }
-    this.#startLanes();
+    this.#startSpools();
   }
 }

@@ -55,7 +55,7 @@ export class Schedulers {
       ({ topicId }) => topicId === this.topicId,
       (partition) => new Scheduler(partition, services, this.counts),
     );
-    // A lane may wait for a change of the metadata, such as a mirror's promotion.
+    // A spool may wait for a change of the metadata, such as a mirror's promotion.
     this.#unsubscribe = controller.subscribe(() => {
       for (const scheduler of this.all()) {
         scheduler.wake();

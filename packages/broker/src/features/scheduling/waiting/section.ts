@@ -1,5 +1,5 @@
 // A section is a part of a scheduler's index: a topic's schedules, a topic's notes (receipts and
-// cancellations), or the records for one of its partitions. The last kind is a lane, which delivers.
+// cancellations), or the records for one of its partitions. The last kind is a spool, which delivers.
 //
 // An entry leaves in two steps: it is reserved while its tombstone is written, and then removed. Only
 // one caller can reserve it, so an entry has one outcome.
@@ -15,7 +15,7 @@ import type { WaitingRecords } from "./waiting-records.js";
 
 export type SectionContent = "records" | "schedules" | "notes";
 
-/** Names a section among those of its topic: a lane by its partition. */
+/** Names a section among those of its topic: a spool by its partition. */
 export type SectionKey = number | Exclude<SectionContent, "records">;
 
 export function sectionKeyOf(

@@ -155,7 +155,7 @@ async function describe(
     unreadWaiting: inWindow.unread + undelivered.unread || undefined,
     running,
     delayed: retrying,
-    isFull: isFull || (arePagesFull && parked.heldBackKeys.size > 0),
+    isFull: isFull || (arePagesFull && parked.subqueues.size > 0),
     oldestTimestamp: await oldestTimestamp(broker, partition, oldest),
     activity: withActivity ? activityOf(broker, groupId, partition, window) : undefined,
   };

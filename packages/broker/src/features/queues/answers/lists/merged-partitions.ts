@@ -10,17 +10,18 @@ import { LIST_TIME_MS, sizeOf } from "./read-ended.js";
 type Part = Pick<ResponseOf<"readEndedJobs">, "jobs" | "next">;
 export type ReadPart = (partition: number, before: Offset, limit: number) => Promise<Part>;
 
-interface Lane {
+interface Cursor {
   readonly partition: number;
   /** The jobs that are read and not yet taken. */
   jobs: EndedJob[];
   next: Offset;
 }
 
-const positionOf = ({ jobs: [first], next }: Lane): Offset =>
+const positionOf = ({ jobs: [first], next }: Cursor): Offset =>
   first === undefined ? next : first.source.offset + 1;
-const timeOf = ({ jobs: [first] }: Lane): number => first?.source.time ?? Number.NEGATIVE_INFINITY;
-const needsRead = ({ jobs, next }: Lane): boolean => jobs.length === 0 && next > 0;
+const timeOf = ({ jobs: [first] }: Cursor): number =>
+  first?.source.time ?? Number.NEGATIVE_INFINITY;
+const needsRead = ({ jobs, next }: Cursor): boolean => jobs.length === 0 && next > 0;
 
 export async function mergePartitions(
   clock: Clock,
@@ -29,23 +30,25 @@ export async function mergePartitions(
   read: ReadPart,
 ): Promise<ResponseOf<"listEndedJobs">> {
   const endMs = clock.monotonicMs() + LIST_TIME_MS;
-  const lanes = before.map((next, partition): Lane => ({ partition, jobs: [], next }));
+  const cursors = before.map((next, partition): Cursor => ({ partition, jobs: [], next }));
   const jobs: EndedJob[] = [];
-  const fill = async (lane: Lane): Promise<void> => {
-    const share = Math.ceil(limit / lanes.filter((it) => positionOf(it) > 0).length);
-    const part = await read(lane.partition, lane.next, Math.min(share, limit - jobs.length));
-    lane.jobs = [...part.jobs];
-    lane.next = part.next;
+  const fill = async (cursor: Cursor): Promise<void> => {
+    const share = Math.ceil(limit / cursors.filter((it) => positionOf(it) > 0).length);
+    const part = await read(cursor.partition, cursor.next, Math.min(share, limit - jobs.length));
+    cursor.jobs = [...part.jobs];
+    cursor.next = part.next;
   };
-  await Promise.all(lanes.filter(needsRead).map(fill));
-  const start = lanes.map(positionOf);
+  await Promise.all(cursors.filter(needsRead).map(fill));
+  const start = cursors.map(positionOf);
   for (let bytes = 0; jobs.length < limit && bytes < LIST_BYTES.limit; ) {
-    const empty = lanes.filter(needsRead);
+    const empty = cursors.filter(needsRead);
     if (empty.length > 0 && clock.monotonicMs() < endMs) {
       await Promise.all(empty.map(fill));
       continue;
     }
-    const newest = lanes.reduce((best, lane) => (timeOf(lane) > timeOf(best) ? lane : best));
+    const newest = cursors.reduce((best, cursor) =>
+      timeOf(cursor) > timeOf(best) ? cursor : best,
+    );
     const job = empty.length === 0 ? newest.jobs.shift() : undefined;
     if (job === undefined) {
       break;
@@ -53,6 +56,6 @@ export async function mergePartitions(
     jobs.push(job);
     bytes += sizeOf(job);
   }
-  const next = lanes.map(positionOf);
+  const next = cursors.map(positionOf);
   return { jobs, start, next: next.some((offset) => offset > 0) ? next : null };
 }
