@@ -112,7 +112,7 @@ async function readPages(page: Page, { look }: Scene): Promise<void> {
   await follow(page, "Done");
   await page.getByRole("row", { name: /^hooli-1 .* ago .* 7 / }).waitFor();
   await look("done");
-  await follow(page, "Dead 3");
+  await follow(page, "Failed 3");
   await search(page, "umbrella");
   await page.getByRole("button", { name: "Retry 2…" }).waitFor();
   await look("dead-search");

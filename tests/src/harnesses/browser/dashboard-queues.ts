@@ -84,7 +84,7 @@ async function changeDelayedJobs(page: Page, { look }: Scene): Promise<void> {
 }
 
 async function retryDeadJob(page: Page, { look }: Scene): Promise<void> {
-  await follow(page, "Dead 1");
+  await follow(page, "Failed 1");
   await follow(page, "broken");
   await page.getByText(/not an image\s+at /).waitFor();
   await look();
@@ -113,7 +113,7 @@ export async function inspectQueue(
   const { queues, scheduled } = client.admin();
   const worker = await fillQueue(client);
   await follow(page, "Queues");
-  // The columns are workers, waiting, running, retrying, delayed and dead.
+  // The columns are workers, waiting, running, retrying, delayed and failed.
   await page.getByRole("row", { name: /^resizers thumbnails 1 30 1 1 2 1 / }).waitFor();
   await page.getByRole("row", { name: /^sweep thumbnails every/ }).waitFor();
   await look();

@@ -95,7 +95,7 @@ async function readFigures(groupId: string, { counts }: ScheduledRecords): Promi
   };
 }
 
-export interface DeadCounts {
+export interface FailedCounts {
   readonly topics: readonly DeadLetterTopic[];
   /** The number of each group's open dead letters. */
   readonly byGroup: ReadonlyMap<string, number>;
@@ -103,7 +103,7 @@ export interface DeadCounts {
   readonly isComplete: boolean;
 }
 
-export async function readDeadCounts(): Promise<DeadCounts> {
+export async function readFailedCounts(): Promise<FailedCounts> {
   const filled = (await readWork()).deadLetters.filter(({ open }) => open !== 0);
   const readable = filled.filter(({ open }) => open !== null && open <= READ_LETTERS_MAX);
   const topics: DeadLetterTopic[] = [];

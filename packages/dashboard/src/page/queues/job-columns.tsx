@@ -17,16 +17,16 @@ export function identityOf(job: Job, groupId = ""): { name: string; topic: strin
     return { name: recordId ?? id, topic, href: link(["queues", groupId, topic], query) };
   }
   const { offset, partition, topic } =
-    job.state === "dead" ? (job.letter.origin ?? job.letter.record) : job;
+    "letter" in job ? (job.letter.origin ?? job.letter.record) : job;
   return {
-    name: job.state === "dead" ? (job.jobId ?? `${partition}:${offset}`) : job.jobId,
+    name: "letter" in job ? (job.jobId ?? `${partition}:${offset}`) : job.jobId,
     topic,
     href: link(["queues", groupId, topic, partition, offset]),
   };
 }
 
 const timeTitles: Partial<Record<Job["state"], string>> = {
-  dead: "Failed",
+  failed: "Failed",
   delayed: "Due",
   retrying: "Due",
   running: "Started",
@@ -34,7 +34,7 @@ const timeTitles: Partial<Record<Job["state"], string>> = {
 
 /** Undefined for a job that started under another leader. */
 function timeOf(job: Job): number | undefined {
-  if (job.state === "dead") {
+  if ("letter" in job) {
     return job.letter.failedAtMs;
   }
   if (job.state === "delayed") {
@@ -43,8 +43,7 @@ function timeOf(job: Job): number | undefined {
   return job.state === "running" ? job.startedAt : (job.finishedAt ?? job.retryAt ?? job.timestamp);
 }
 
-const priorityOf = (job: Job): number | undefined =>
-  job.state === "dead" ? undefined : job.priority;
+const priorityOf = (job: Job): number | undefined => ("letter" in job ? undefined : job.priority);
 
 /** A column that only jobs in their topic have. */
 const stored = (
@@ -76,14 +75,12 @@ const stateColumns: Partial<Record<Job["state"], readonly Column<Job>[]>> = {
       ),
     ),
   ],
-  dead: [
+  failed: [
     {
       title: "Cause",
       class: "job-error",
       cell: (job) =>
-        job.state === "dead" && (
-          <span title={job.letter.cause}>{shownCause(job.letter.cause)}</span>
-        ),
+        "letter" in job && <span title={job.letter.cause}>{shownCause(job.letter.cause)}</span>,
     },
   ],
 };
@@ -137,10 +134,10 @@ export function columnsOf(
       title: "Attempts",
       isNumber: true,
       cell: (job) =>
-        job.state !== "delayed" && ((job.state === "dead" ? job.letter : job).attempts ?? "–"),
+        job.state !== "delayed" && (("letter" in job ? job.letter : job).attempts ?? "–"),
     },
     state !== "done" &&
-      state !== "dead" && { title: "Actions", class: "job-buttons", cell: actionsOf },
+      state !== "failed" && { title: "Actions", class: "job-buttons", cell: actionsOf },
   ];
   return columns.filter((column) => column !== false);
 }

@@ -107,7 +107,7 @@ function Pages<J extends Job>({
     if (job.state === "delayed") {
       return <DelayedButtons record={job} look="link" onChoose={setChange} />;
     }
-    return job.state === "dead" || groupId === undefined ? undefined : (
+    return "letter" in job || groupId === undefined ? undefined : (
       <JobButtons groupId={groupId} job={job} look="link" onRemove={setRemoved} onChange={reload} />
     );
   };

@@ -2,14 +2,14 @@
 
 import type { FailedRecord, QueueJob, ScheduledRecord } from "millrace";
 
-export interface DeadJob extends Pick<QueueJob, "key" | "value"> {
-  readonly state: "dead";
+export interface FailedJob extends Pick<QueueJob, "key" | "value"> {
+  readonly state: "failed";
   readonly jobId: string | undefined;
   readonly letter: FailedRecord;
 }
 
 export type DelayedJob = ScheduledRecord & { readonly state: "delayed" };
-export type Job = QueueJob | DelayedJob | DeadJob;
+export type Job = QueueJob | DelayedJob | FailedJob;
 
 /** Returns up to `limit` jobs behind `after`; fewer only at the end of the list. */
 export type JobSource<J> = (after: J | undefined, limit: number) => Promise<readonly J[]>;
@@ -29,7 +29,7 @@ const decoder = new TextDecoder();
 
 export function hasText(job: Job, text: string): boolean {
   const parts = [job.key, job.value].map((bytes) => (bytes === null ? "" : decoder.decode(bytes)));
-  const names = job.state === "dead" ? [job.jobId, job.letter.cause] : [job.recordId];
+  const names = "letter" in job ? [job.jobId, job.letter.cause] : [job.recordId];
   const notes = "offset" in job ? [job.jobId, job.error, job.worker] : [];
   return [...names, ...notes, ...parts].some((part = "") =>
     part.toLowerCase().includes(text.toLowerCase()),
@@ -41,7 +41,7 @@ export const LISTED_BYTES = 256;
 
 /** Whether a list has only the start of the job's key or value. */
 export const isPartial = (job: Job): boolean =>
-  job.state !== "dead" &&
+  !("letter" in job) &&
   ((job.value?.length ?? 0) < job.valueBytes || job.key?.length === LISTED_BYTES);
 
 export async function readPage<J>(

@@ -5,7 +5,7 @@ import { admin, cluster } from "../data/cluster.js";
 import { endOf, type ListPosition, listJobs } from "../data/queues.js";
 import { jobIdOfLetter } from "../data/records.js";
 import { shownBytes } from "../schemas/decoded-records.js";
-import type { DeadJob, DelayedJob, JobSource } from "./job-pages.js";
+import type { DelayedJob, FailedJob, JobSource } from "./job-pages.js";
 
 const LIST_TIMEOUT_MS = 10_000;
 const positions = new WeakMap<QueueJob, ListPosition>();
@@ -52,22 +52,25 @@ export const delayedJobs =
   };
 
 /** The newest failure comes first. */
-const byFailure = ({ letter: a }: DeadJob, { letter: b }: DeadJob): number =>
+const byFailure = ({ letter: a }: FailedJob, { letter: b }: FailedJob): number =>
   b.failedAtMs - a.failedAtMs ||
   a.record.topic.localeCompare(b.record.topic) ||
   a.record.partition - b.record.partition ||
   b.record.offset - a.record.offset;
 
-export function deadJobOf(letter: FailedRecord): DeadJob {
+export function failedJobOf(letter: FailedRecord): FailedJob {
   const { record } = letter;
   const [key, value] = [shownBytes(record, "key"), shownBytes(record, "value")];
-  return { state: "dead", jobId: jobIdOfLetter(letter), key, value, letter };
+  return { state: "failed", jobId: jobIdOfLetter(letter), key, value, letter };
 }
 
-export function deadJobs(groupId: string, topics: readonly DeadLetterTopic[]): JobSource<DeadJob> {
+export function failedJobs(
+  groupId: string,
+  topics: readonly DeadLetterTopic[],
+): JobSource<FailedJob> {
   const jobs = topics
     .flatMap(({ open }) => open.filter(({ group }) => group === groupId))
-    .map(deadJobOf)
+    .map(failedJobOf)
     .sort(byFailure);
   return (after, limit) =>
     Promise.resolve(

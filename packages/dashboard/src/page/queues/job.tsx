@@ -6,7 +6,7 @@ import { useState } from "preact/hooks";
 import { admin } from "../data/cluster.js";
 import { count, fullTime } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
-import { readDeadCounts } from "../data/queues.js";
+import { readFailedCounts } from "../data/queues.js";
 import { link, route } from "../data/router.js";
 import { BytesPreview } from "../records/bytes-preview.js";
 import { findRecord } from "../records/find-record.js";
@@ -284,7 +284,7 @@ function Failure({
   partition,
   topic,
 }: JobPosition & { readonly groupId: string; readonly job: JobStatus }): JSX.Element {
-  const { data, error, reload } = usePolling(readDeadCounts, 10_000);
+  const { data, error, reload } = usePolling(readFailedCounts, 10_000);
   if (data === undefined) {
     return <Problem error={error} />;
   }

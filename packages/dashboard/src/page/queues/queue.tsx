@@ -6,7 +6,12 @@ import { useRef, useState } from "preact/hooks";
 import { admin, reason } from "../data/cluster.js";
 import { count, duration, plural } from "../data/format.js";
 import { type Polled, usePolling } from "../data/polling.js";
-import { type DeadCounts, type QueueFigures, readDeadCounts, readQueue } from "../data/queues.js";
+import {
+  type FailedCounts,
+  type QueueFigures,
+  readFailedCounts,
+  readQueue,
+} from "../data/queues.js";
 import { link, route } from "../data/router.js";
 import { Button, notify, Pending, Problem, State } from "../ui/bits.js";
 import { LetterActions } from "../views/dead-letters/letter-actions.js";
@@ -14,7 +19,7 @@ import { AttemptsChart } from "./attempts-chart.js";
 import { Bottleneck } from "./bottleneck.js";
 import { JobList, JobSearch, searchText } from "./job-list.js";
 import { type DelayedJob, hasText, type JobSource } from "./job-pages.js";
-import { deadJobOf, deadJobs, delayedJobs, storedJobs } from "./job-sources.js";
+import { delayedJobs, failedJobOf, failedJobs, storedJobs } from "./job-sources.js";
 import { ListActions } from "./list-actions.js";
 import { shownId } from "./shown-id.js";
 
@@ -23,25 +28,25 @@ const tabs = {
   running: "Running",
   retrying: "Retrying",
   delayed: "Delayed",
-  dead: "Dead",
+  failed: "Failed",
   done: "Done",
 } as const;
 const states = Object.keys(tabs) as (keyof typeof tabs)[];
 
-export function deadCountOf(groupId: string, dead: DeadCounts | undefined): string {
-  return dead === undefined
+export function failedCountOf(groupId: string, failed: FailedCounts | undefined): string {
+  return failed === undefined
     ? "–"
-    : `${count(dead.byGroup.get(groupId) ?? 0)}${dead.isComplete ? "" : "+"}`;
+    : `${count(failed.byGroup.get(groupId) ?? 0)}${failed.isComplete ? "" : "+"}`;
 }
 
 export const jobCountOf = (
   queue: Partial<QueueFigures>,
-  state: Exclude<keyof typeof tabs, "dead" | "done">,
+  state: Exclude<keyof typeof tabs, "failed" | "done">,
 ): string => `${state === "waiting" && queue.isUpperBound ? "≤ " : ""}${count(queue[state] ?? 0)}`;
 
 export function QueueView({ groupId }: { readonly groupId: string }): JSX.Element {
   const { data: queue, error, reload } = usePolling(() => readQueue(groupId), 2_000);
-  const dead = usePolling(readDeadCounts, 10_000);
+  const failed = usePolling(readFailedCounts, 10_000);
   const [revision, setRevision] = useState<number>();
   const firstTab = useRef<keyof typeof tabs>(undefined);
   if (queue === undefined) {
@@ -49,17 +54,18 @@ export function QueueView({ groupId }: { readonly groupId: string }): JSX.Elemen
   }
   // The view stays on its first tab while the counts change.
   firstTab.current ??= states.find((each) =>
-    each === "dead" ? dead.data?.byGroup.has(groupId) : each !== "done" && queue[each] > 0,
+    each === "failed" ? failed.data?.byGroup.has(groupId) : each !== "done" && queue[each] > 0,
   );
-  const state =
-    states.find((each) => each === route.value.query.get("state")) ?? firstTab.current ?? "waiting";
+  // Links of earlier releases call the failed jobs "dead".
+  const linked = route.value.query.get("state")?.replace(/^dead$/, "failed");
+  const state = states.find((each) => each === linked) ?? firstTab.current ?? "waiting";
   const { topics } = queue;
   const refresh = (): void => {
     reload();
     setRevision(Date.now());
   };
   const listOf = <J extends QueueJob | DelayedJob>(
-    listed: Exclude<typeof state, "dead" | "done">,
+    listed: Exclude<typeof state, "failed" | "done">,
     source: JobSource<J>,
     includes: (job: J) => boolean = () => true,
   ): JSX.Element => {
@@ -93,7 +99,9 @@ export function QueueView({ groupId }: { readonly groupId: string }): JSX.Elemen
           >
             {tabs[each]}{" "}
             {each !== "done" && (
-              <b>{each === "dead" ? deadCountOf(groupId, dead.data) : jobCountOf(queue, each)}</b>
+              <b>
+                {each === "failed" ? failedCountOf(groupId, failed.data) : jobCountOf(queue, each)}
+              </b>
             )}
           </a>
         ))}
@@ -101,7 +109,7 @@ export function QueueView({ groupId }: { readonly groupId: string }): JSX.Elemen
       <JobSearch />
       {searchText() !== "" &&
         topics.map((topic) => <JobWithId key={topic} groupId={groupId} topic={topic} />)}
-      {state === "dead" && <DeadJobs groupId={groupId} dead={dead} />}
+      {state === "failed" && <FailedJobs groupId={groupId} failed={failed} />}
       {state === "delayed" &&
         listOf(state, delayedJobs(topics.length === 1 ? topics[0] : undefined), ({ topic }) =>
           topics.includes(topic),
@@ -115,7 +123,7 @@ export function QueueView({ groupId }: { readonly groupId: string }): JSX.Elemen
             source={storedJobs(groupId, state, topic)}
           />
         ))}
-      {state !== "dead" &&
+      {state !== "failed" &&
         state !== "done" &&
         state !== "delayed" &&
         listOf(state, storedJobs(groupId, state))}
@@ -186,14 +194,14 @@ function JobWithId({
   );
 }
 
-function DeadJobs({
-  dead,
+function FailedJobs({
+  failed,
   groupId,
 }: {
-  readonly dead: Polled<DeadCounts>;
+  readonly failed: Polled<FailedCounts>;
   readonly groupId: string;
 }): JSX.Element {
-  const { data, error, reload } = dead;
+  const { data, error, reload } = failed;
   if (data === undefined) {
     return <Pending error={error} />;
   }
@@ -204,7 +212,7 @@ function DeadJobs({
       )}
       {data.topics.map((letters) => {
         const own = letters.open.filter(
-          (letter) => letter.group === groupId && hasText(deadJobOf(letter), searchText()),
+          (letter) => letter.group === groupId && hasText(failedJobOf(letter), searchText()),
         );
         return (
           own[0] && (
@@ -218,9 +226,9 @@ function DeadJobs({
         );
       })}
       <JobList
-        label="dead jobs"
+        label="failed jobs"
         groupId={groupId}
-        source={deadJobs(groupId, data.topics)}
+        source={failedJobs(groupId, data.topics)}
         revision={data}
       />
     </>

@@ -7,10 +7,10 @@ import { admin } from "../data/cluster.js";
 import { count, duration, plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import {
-  type DeadCounts,
+  type FailedCounts,
   PAGE_QUEUES,
   type QueueRow,
-  readDeadCounts,
+  readFailedCounts,
   readQueues,
 } from "../data/queues.js";
 import { link } from "../data/router.js";
@@ -20,7 +20,7 @@ import { JobView } from "./job.js";
 import { JobList, JobSearch } from "./job-list.js";
 import { delayedJobs } from "./job-sources.js";
 import { When } from "./job-texts.js";
-import { deadCountOf, jobCountOf, QueueView } from "./queue.js";
+import { failedCountOf, jobCountOf, QueueView } from "./queue.js";
 import "./jobs.css";
 
 const code = `const queue = client.queue(defineQueue("emails"));
@@ -38,7 +38,7 @@ const figure = (
     row[state] === undefined ? <em title={row.failure}>unknown</em> : jobCountOf(row, state),
 });
 
-const queueColumns = (dead: DeadCounts | undefined): readonly Column<QueueRow>[] => [
+const queueColumns = (failed: FailedCounts | undefined): readonly Column<QueueRow>[] => [
   {
     title: "Name",
     class: "name wide",
@@ -55,7 +55,7 @@ const queueColumns = (dead: DeadCounts | undefined): readonly Column<QueueRow>[]
   figure("Running", "running"),
   figure("Retrying", "retrying"),
   figure("Delayed", "delayed"),
-  { title: "Dead", isNumber: true, cell: ({ groupId }) => deadCountOf(groupId, dead) },
+  { title: "Failed", isNumber: true, cell: ({ groupId }) => failedCountOf(groupId, failed) },
   {
     title: "Oldest",
     isNumber: true,
@@ -112,7 +112,7 @@ function Schedules(): JSX.Element {
 function AllQueues(): JSX.Element {
   const [page, setPage] = useState(0);
   const { data, error } = usePolling(() => readQueues(page), 2_000, page);
-  const dead = usePolling(readDeadCounts, 10_000);
+  const failed = usePolling(readFailedCounts, 10_000);
   if (data === undefined) {
     return <Pending error={error} />;
   }
@@ -126,7 +126,7 @@ function AllQueues(): JSX.Element {
         <h1>Queues</h1>
         <span class="fill">{plural(queueCount, "queue")}</span>
       </div>
-      <Problem error={error ?? dead.error} />
+      <Problem error={error ?? failed.error} />
       {full.length === 0 ? null : (
         <Problem
           error={`${full.join(", ")}: no new records are handed out, because too many are running or wait for a retry.`}
@@ -140,7 +140,7 @@ function AllQueues(): JSX.Element {
       ) : (
         <Table
           label="Queues"
-          columns={queueColumns(dead.data)}
+          columns={queueColumns(failed.data)}
           rows={queues}
           keyOf={({ groupId }) => groupId}
         />
