@@ -28,7 +28,8 @@ export const limitQueue: NativeOperation<"limitQueue", QueueBroker> = {
   audit: auditTexts,
   quota: "time",
   async handle(broker, request) {
-    const { groupId, prioritized } = request;
+    // The response repeats those of the request's fields that older brokers ignore.
+    const { groupId, ...body } = request;
     await assertQueue(broker, groupId);
     await broker.freshMetadata.whenCurrent();
     // Removing a limit that is not set must not raise `metadata.version`.
@@ -37,7 +38,7 @@ export const limitQueue: NativeOperation<"limitQueue", QueueBroker> = {
       value !== queueSettingOf(key)?.off;
     const changes = changesOf(request).filter((change) => isOn(change) || config?.has(change.key));
     if (changes.length === 0) {
-      return { body: { prioritized } };
+      return { body };
     }
     const turnedOn = changes.filter(isOn).flatMap(({ key }) => queueSettingOf(key) ?? []);
     // The table has the settings in the order of their releases.
@@ -60,7 +61,7 @@ export const limitQueue: NativeOperation<"limitQueue", QueueBroker> = {
     }
     await broker.controller.submit("alterGroupConfig", { groupId, changes, validateOnly: false });
     await whenApplied(broker, groupId);
-    return { body: { prioritized } };
+    return { body };
   },
 };
 
