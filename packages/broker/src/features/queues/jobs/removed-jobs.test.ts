@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { subqueueOf } from "../next-job/key-limit.js";
+import { keyHashOf } from "../next-job/key-limit.js";
 import { positionOf, windowOf } from "../storage/queue-progress.js";
 import { truncateProgress } from "../storage/truncate-progress.js";
 import { QueueWindow } from "./queue-window.js";
@@ -80,7 +80,7 @@ it("reads and writes the vector of a position with removed jobs and jobs that ar
   const { position } = JSON.parse(readFileSync(file, "utf8"));
   const hexOf = (bytes) => Buffer.from(bytes).toString("hex");
   const bytesOf = (hex) => new Uint8Array(Buffer.from(hex, "hex"));
-  const subqueue = subqueueOf(encoder.encode("acme"));
+  const subqueue = keyHashOf(encoder.encode("acme"));
   const written = withRemovals();
   written.set(one(10), undefined);
   written.parked.holdBack([{ offset: 10, attempts: 3, interruptions: 4, subqueue }], 0);
