@@ -14,10 +14,17 @@ export type ObjectStoreErrorCode =
 export class ObjectStoreError extends Error {
   override readonly name = "ObjectStoreError";
   readonly code: ObjectStoreErrorCode;
+  /** The object lies in an archive such as S3 Glacier, and must be restored before a read. */
+  readonly isArchived?: boolean | undefined;
 
-  constructor(code: ObjectStoreErrorCode, message: string, options?: { cause?: unknown }) {
+  constructor(
+    code: ObjectStoreErrorCode,
+    message: string,
+    options?: { cause?: unknown; isArchived?: boolean },
+  ) {
     super(message, options);
     this.code = code;
+    this.isArchived = options?.isArchived;
   }
 }
 
@@ -25,6 +32,8 @@ export class ObjectStoreError extends Error {
 export interface StoredObject {
   readonly key: string;
   readonly sizeBytes: number;
+  /** The object lies in an archive, as for `ObjectStoreError.isArchived`. Default false. */
+  readonly isArchived?: boolean;
 }
 
 /** A part of an object. */

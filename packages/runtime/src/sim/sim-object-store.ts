@@ -29,6 +29,8 @@ const LATE_MS_MAX = 10_000;
 export class SimObjectStore implements ObjectStore {
   /** The contents, for tests that inspect or damage them. */
   readonly objects = new Map<string, Uint8Array>();
+  /** @internal The keys of the objects that a lifecycle rule has moved to an archive. */
+  readonly archived = new Set<string>();
   /** Every request so far, as `VERB KEY`. */
   readonly requests: string[] = [];
   faults: ObjectStoreFaults = {};
@@ -48,6 +50,11 @@ export class SimObjectStore implements ObjectStore {
     if (bytes === undefined) {
       throw new ObjectStoreError("NOT_FOUND", `cannot get ${key}: no such object`);
     }
+    if (this.archived.has(key)) {
+      throw new ObjectStoreError("ACCESS_DENIED", `cannot get ${key}: archived`, {
+        isArchived: true,
+      });
+    }
     const part = bytes.subarray(range?.position, range && range.position + range.length);
     const result = range?.into?.subarray(0, part.length) ?? new Uint8Array(part.length);
     result.set(part);
@@ -58,7 +65,11 @@ export class SimObjectStore implements ObjectStore {
     yield* await this.#request("list", checkPrefix(prefix), () =>
       [...this.objects]
         .filter(([key]) => key.startsWith(prefix))
-        .map(([key, { length }]) => ({ key, sizeBytes: length })),
+        .map(([key, { length }]) => ({
+          key,
+          sizeBytes: length,
+          ...(this.archived.has(key) && { isArchived: true }),
+        })),
     );
   }
 

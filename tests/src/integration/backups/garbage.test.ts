@@ -1,5 +1,6 @@
 // The deletion of expired backups, and stores that have lost objects.
 
+import { ObjectStoreError } from "@millrace/runtime";
 import { describe, expect, it } from "vitest";
 import { quick, TOPIC, tiered, values, withHistory } from "../tiering/fixtures.js";
 import { numbered, valuesOf, World } from "./world.js";
@@ -43,11 +44,11 @@ describe("the garbage collection", () => {
       expect(valuesOf(await (await world.restore()).site.read("orders"))).toEqual(numbered(5));
     }, options));
 
-  it("keeps a partition's objects while one of its manifests cannot be read", () =>
+  it("keeps a partition's objects while its oldest kept manifest cannot be read", () =>
     World.run(async (world) => {
       await withBackups(world, async () => {
-        const [, , third] = await world.keysOf("orders", "manifest");
-        world.store.objects.get(third).fill(0);
+        const [, oldestKept] = await world.keysOf("orders", "manifest");
+        world.store.objects.get(oldestKept).fill(0);
       });
       expect(await world.keysOf("orders", "manifest")).toHaveLength(5);
     }, options));
@@ -60,6 +61,97 @@ describe("the garbage collection", () => {
       expect(await world.keysOf("orders", "manifest")).toHaveLength(5);
       expect(world.stalls).toContain("the deletion of expired backups");
     }, options));
+});
+
+describe("the expiry of backups", () => {
+  const broker = {
+    "remote.storage.backup.interval.ms": "1000",
+    "remote.storage.backup.retention.ms": "96000",
+  };
+  const count = ({ store }: World, pattern: RegExp) =>
+    store.requests.filter((it) => pattern.test(it)).length;
+  async function writeFor({ prod, simulation }: World, seconds: number): Promise<void> {
+    for (let second = 0; second < seconds; second++) {
+      await prod.write("orders", ["v"]);
+      await simulation.sleep(1_000);
+    }
+  }
+
+  it("reads about as much as it deletes, and spares a deleted topic's backups", () =>
+    World.run(
+      async (world) => {
+        await world.prod.admin.createTopic("orders", { partitions: 1 });
+        await writeFor(world, 105);
+        world.store.requests.length = 0;
+        await writeFor(world, 24);
+        const backups = count(world, /^put snapshots/);
+        expect(count(world, /^delete logs/)).toBeGreaterThan(backups / 2);
+        expect(count(world, /^get logs/)).toBeLessThan(2 * backups);
+        expect(count(world, /^get snapshots/)).toBeLessThan(2 * backups);
+        const { topicId } = await world.prod.admin.describeTopic("orders");
+        await world.prod.admin.deleteTopic("orders");
+        await world.simulation.sleep(70_000);
+        expect(await world.damage()).toEqual([]);
+        await world.simulation.sleep(40_000);
+        expect(world.keys(new RegExp(topicId))).toEqual([]);
+      },
+      { broker },
+    ));
+
+  it("delays no backup", () =>
+    World.run(
+      async (world) => {
+        const { simulation, store } = world;
+        const remove = store.delete.bind(store);
+        store.delete = (key) => simulation.sleep(10_000).then(() => remove(key));
+        await simulation.sleep(105_000);
+        store.requests.length = 0;
+        await simulation.sleep(30_000);
+        expect(count(world, /^delete snapshots/)).toBeGreaterThan(0);
+        expect(count(world, /^put snapshots/)).toBeGreaterThan(20);
+      },
+      { broker },
+    ));
+});
+
+describe("an object that cannot be read", () => {
+  it("is uploaded again if it is archived", () =>
+    World.run(async (world) => {
+      await world.prod.admin.createTopic("orders", { partitions: 1 });
+      await save(world, "v0");
+      world.store.archived.add((await world.keysOf("orders", "log"))[0]);
+      await save(world, "v1");
+      expect(valuesOf(await (await world.restore()).site.read("orders"))).toEqual(numbered(2));
+    }));
+
+  it("is named with its remedy if it is archived, and its records have left the disk", () =>
+    World.run(async (world) => {
+      await withHistory(world);
+      await world.prod.admin.backups.create();
+      const [key] = await world.keysOf(TOPIC, "log");
+      world.store.archived.add(key);
+      await expect(world.prod.admin.backups.create()).rejects.toThrow(`${key} is archived`);
+      world.store.archived.clear();
+      await world.prod.admin.backups.create();
+    }, quick()));
+
+  it.each(["ACCESS_DENIED", "UNAVAILABLE"])("stops no other partition: %s", (code) =>
+    World.run(async (world) => {
+      const { prod, store } = world;
+      await prod.admin.createTopic("ledger", { partitions: 1 });
+      await prod.write("ledger", ["v"]);
+      await prod.admin.backups.create();
+      await prod.admin.createTopic("orders", { partitions: 24 });
+      const [key] = await world.keysOf("ledger", "manifest");
+      const get = store.get.bind(store);
+      store.get = (name, range) =>
+        name === key ? Promise.reject(new ObjectStoreError(code, "refused")) : get(name, range);
+      await prod.write("ledger", ["v"]);
+      await expect(prod.admin.backups.create()).rejects.toThrow(
+        /: 1 of \d+ partitions are incomplete/,
+      );
+    }),
+  );
 });
 
 describe("a copy that has lost an object", () => {

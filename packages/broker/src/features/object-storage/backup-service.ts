@@ -12,6 +12,7 @@ import { collectGarbage } from "./backups/collect-garbage.js";
 import { listBackups } from "./backups/list-backups.js";
 import { BackupRound } from "./backups/round.js";
 import { isRoundDue, type LastRound } from "./backups/round-due.js";
+import { SnapshotSteps } from "./backups/snapshot-steps.js";
 import type { StorageBroker } from "./services.js";
 import { ReadFaults } from "./tiering/read-faults.js";
 import { TieringService } from "./tiering/tiering-service.js";
@@ -41,6 +42,9 @@ export class BackupService {
   #store: WatchedStore | undefined;
   #archive: Archive | undefined;
   #work: Promise<void> | undefined;
+  /** It runs beside the rounds, so that it delays none. */
+  #collection: Promise<void> | undefined;
+  readonly #steps = new SnapshotSteps();
   #last: LastRound = { atMs: Number.NEGATIVE_INFINITY, requested: 0, isRecorded: true };
   #collectedAtMs = Number.NEGATIVE_INFINITY;
 
@@ -91,7 +95,8 @@ export class BackupService {
     this.#stop.abort(new MillraceError("BROKER_NOT_AVAILABLE", "the broker is stopping"));
     await Promise.all([
       this.#running,
-      this.#work,
+      this.#work?.then(() => this.#collection),
+      this.#collection,
       this.uploader.whenIdle(),
       this.tiering.stopped,
       this.restores.stopped,
@@ -159,7 +164,9 @@ export class BackupService {
       runtime.logger.warn({ error }, "the controller cannot record the backup; retrying");
       return;
     }
-    await this.#collect();
+    this.#collection ??= this.#collect().finally(() => {
+      this.#collection = undefined;
+    });
   }
 
   /** Also runs after a failed round, because a full store recovers only by deletions. */
@@ -177,7 +184,12 @@ export class BackupService {
       const { completeMs } = roundsOf(controller.image);
       const expiredMs = clock.nowMs() - retentionMs;
       const expiredBeforeMs = completeMs < 0 ? expiredMs : Math.min(expiredMs, completeMs);
-      await collectGarbage(this.#archive, { controller, expiredBeforeMs });
+      await collectGarbage(this.#archive, {
+        controller,
+        expiredBeforeMs,
+        steps: this.#steps,
+        whenRoundEnds: () => this.#work,
+      });
       this.#collectedAtMs = clock.monotonicMs();
       stalls?.resolved(collection);
     } catch (error) {

@@ -128,7 +128,7 @@ export class S3ObjectStore implements ObjectStore {
         const message = `cannot list ${bucketUrl}/${root}${prefix}: the response is not a listing`;
         throw new ObjectStoreError("UNAVAILABLE", message);
       }
-      yield* page.objects.map(({ key, sizeBytes }) => ({ key: key.slice(root.length), sizeBytes }));
+      yield* page.objects.map((object) => ({ ...object, key: object.key.slice(root.length) }));
       url = next;
     }
   }

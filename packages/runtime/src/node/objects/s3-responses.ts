@@ -79,8 +79,12 @@ export function responseError(action: string, failure: Failure, region: string):
   return new ObjectStoreError(
     code,
     `${action}: ${detail.join(", ")}${remedy ? ` (${remedy})` : ""}`,
+    { isArchived: name === "InvalidObjectState" },
   );
 }
+
+/** `GLACIER_IR` and the classes for infrequent access are read at once. */
+const archiveClasses = /^(GLACIER|DEEP_ARCHIVE)$/;
 
 export interface ListingPage {
   readonly objects: readonly StoredObject[];
@@ -93,7 +97,11 @@ export function parseListing(xml: string): ListingPage | undefined {
   const objects = xml
     .split("<Contents>")
     .slice(1)
-    .map((it) => ({ key: element(it, "Key") ?? "", sizeBytes: Number(element(it, "Size")) }));
+    .map((it) => ({
+      key: element(it, "Key") ?? "",
+      sizeBytes: Number(element(it, "Size")),
+      ...(archiveClasses.test(element(it, "StorageClass") ?? "") && { isArchived: true }),
+    }));
   const isTruncated = element(xml, "IsTruncated") === "true";
   const nextToken = isTruncated ? element(xml, "NextContinuationToken") : undefined;
   const isWhole =

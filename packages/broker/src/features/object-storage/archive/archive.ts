@@ -13,9 +13,11 @@ import {
   ObjectStoreError,
   randomUuid,
   type ServerRuntime,
+  type StoredObject,
 } from "@millrace/runtime";
 import { yieldToEventLoop } from "@millrace/runtime/internal";
 import {
+  archived,
   damaged,
   decodeDocument,
   encodeDocument,
@@ -48,6 +50,7 @@ export interface ListedObject extends PartitionFolder {
   readonly key: string;
   readonly name: string;
   readonly commit: number;
+  readonly sizeBytes: number;
 }
 
 const CHECKED_BYTES_PER_TURN = 1024 * 1024;
@@ -58,7 +61,7 @@ const padded = (number: number): string => String(number).padStart(12, "0");
 export const clusterSegment = (clusterId: string): string =>
   clusterId.replace(/[^\w-]/g, (character) => `_${character.charCodeAt(0).toString(16)}`);
 
-/** Whether an object is missing or damaged, as opposed to a store that is unavailable. */
+/** Whether an object is missing, archived or damaged, as opposed to a store that is unavailable. */
 export const isDamage = (error: unknown): boolean =>
   isMillraceError(error) && error.code === "CORRUPT_MESSAGE";
 
@@ -193,23 +196,23 @@ export class Archive {
   /** Lists the objects of all partitions. Files that Millrace did not write are left out. */
   async *objects(): AsyncIterable<ListedObject> {
     const pattern = /^logs\/[\w-]+\/(\w+)\/([\w-]+)\/(\d+)\/((\d{12})-\w+\.(?:log|manifest))$/;
-    for await (const { key } of this.store.list(`logs/${this.#cluster}/`)) {
+    for await (const { key, sizeBytes } of this.store.list(`logs/${this.#cluster}/`)) {
       const [, generation = "", topicId = "", partition, name, commit] = pattern.exec(key) ?? [];
       if (name !== undefined) {
         const numbers = { partition: Number(partition), commit: Number(commit) };
-        yield { key, generation, topicId, name, ...numbers };
+        yield { key, generation, topicId, name, sizeBytes, ...numbers };
       }
     }
   }
 
-  /** Returns the size of each object in a partition's folder, by name. */
-  async sizesIn(place: PartitionFolder): Promise<Map<string, number>> {
+  /** Returns the objects in a partition's folder, by name. */
+  async objectsIn(place: PartitionFolder): Promise<Map<string, StoredObject>> {
     const prefix = this.keyOf(place, "");
-    const sizes = new Map<string, number>();
-    for await (const { key, sizeBytes } of this.store.list(prefix)) {
-      sizes.set(key.slice(prefix.length), sizeBytes);
+    const objects = new Map<string, StoredObject>();
+    for await (const object of this.store.list(prefix)) {
+      objects.set(object.key.slice(prefix.length), object);
     }
-    return sizes;
+    return objects;
   }
 
   keyOf({ generation, partition, topicId }: PartitionFolder, name: string): string {
@@ -227,6 +230,9 @@ export class Archive {
     try {
       return await this.store.get(key, range);
     } catch (error) {
+      if (error instanceof ObjectStoreError && error.isArchived === true) {
+        throw archived(key);
+      }
       const isMissing = error instanceof ObjectStoreError && error.code === "NOT_FOUND";
       throw isMissing ? damaged(key, "is missing") : error;
     }

@@ -114,6 +114,13 @@ export const snapshotFormat: Format<Snapshot> = {
 export const damaged = (key: string, problem: string): MillraceError =>
   new MillraceError("CORRUPT_MESSAGE", `the object ${key} ${problem}`, { details: { key } });
 
+/** An archived object counts as missing, because no request reads it. */
+export const archived = (key: string): MillraceError =>
+  damaged(
+    key,
+    "is archived: end the bucket's rule that archives objects, restore this one, and copy it over itself in the class STANDARD",
+  );
+
 type Crc = Pick<Compute, "crc32c">;
 
 export function encodeDocument<T>(format: Format<T>, value: T, compute: Crc): Uint8Array {

@@ -95,7 +95,7 @@ async function rebuild(
 /** Lists the folder's chunks up to a commit: the newest commit first, and in it the last chunk. */
 async function candidates(archive: Archive, place: PartitionFolder, lastCommit: number) {
   const found: { name: string; sizeBytes: number; startOffset: Offset }[] = [];
-  for (const [name, sizeBytes] of await archive.sizesIn(place)) {
+  for (const [name, { sizeBytes }] of await archive.objectsIn(place)) {
     if (/^\d{12}-\w+\.log$/.test(name) && commitOf(name) <= lastCommit) {
       const range = { position: 0, length: RECORD_BATCH_HEADER_BYTES };
       const header = headerAt(await archive.readUnverified(place, name, range), 0);

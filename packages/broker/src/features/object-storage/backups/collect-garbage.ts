@@ -3,13 +3,7 @@
 // may hold two topics under one id. A former controller deletes less than the current one.
 
 import type { ClusterMetadata, MetadataImage } from "@millrace/controller";
-import {
-  copyOf,
-  type PartitionCopy,
-  readBarrier,
-  roundsOf,
-  runningRestores,
-} from "@millrace/controller/internal";
+import { copyOf, readBarrier, roundsOf, runningRestores } from "@millrace/controller/internal";
 import { assertInvariant } from "@millrace/runtime/internal";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import {
@@ -19,13 +13,20 @@ import {
   type PartitionFolder,
 } from "../archive/archive.js";
 import { readManifest } from "../archive/chunk-list.js";
-import type { ObjectRef, Snapshot } from "../archive/formats.js";
+import type { ObjectRef } from "../archive/formats.js";
 import { tiersOf } from "../archive/tiers.js";
 import { PARALLEL_TRANSFERS } from "../uploads/uploader.js";
+import {
+  byFolder,
+  type Copies,
+  copiesIn,
+  folderName,
+  type KeptCopies,
+  type PlacedCopy,
+  type SnapshotSteps,
+} from "./snapshot-steps.js";
 
 const SNAPSHOTS_MIN = 2;
-
-type PlacedCopy = PartitionCopy & PartitionFolder;
 
 /** One partition's folder in the store. */
 interface Folder {
@@ -33,15 +34,9 @@ interface Folder {
   readonly suspects: Map<string, ListedObject>;
   /** The manifests and pages that were followed. Copies share them, and each is read once. */
   readonly followed: Set<string>;
+  /** The commit number and size of each chunk that those list. */
+  readonly reachedChunks: Set<string>;
 }
-
-const folderName = ({ generation, partition, topicId }: PartitionFolder): string =>
-  `${generation}/${topicId}/${partition}`;
-
-const copiesIn = ({ partitions }: Snapshot): PlacedCopy[] =>
-  partitions.flatMap(({ copy, partition, topicId }) =>
-    copy === null ? [] : [{ ...copy, topicId, partition }],
-  );
 
 const livePartitions = ({ topicsById }: MetadataImage) =>
   [...topicsById.values()].flatMap(({ partitions }) => partitions);
@@ -52,15 +47,21 @@ const liveCopies = (image: MetadataImage): PlacedCopy[] =>
     return copy === undefined ? [] : [{ ...copy, topicId, partition }];
   });
 
+interface Collection {
+  readonly controller: ClusterMetadata;
+  readonly expiredBeforeMs: number;
+  readonly steps: SnapshotSteps;
+  /** Resolves when the backup round that runs at the call has ended. */
+  readonly whenRoundEnds: () => Promise<void> | undefined;
+}
+
 /**
  * Does nothing unless a snapshot from before `expiredBeforeMs` can go. A backup stays while a
- * topic is being restored from it.
+ * topic is being restored from it. Backup rounds may run meanwhile.
  * @throws MillraceError `CORRUPT_MESSAGE` for a damaged snapshot, which may reach any object
  */
-export async function collectGarbage(
-  archive: Archive,
-  { controller, expiredBeforeMs }: { controller: ClusterMetadata; expiredBeforeMs: number },
-): Promise<void> {
+export async function collectGarbage(archive: Archive, collection: Collection): Promise<void> {
+  const { controller, expiredBeforeMs } = collection;
   const older = (await archive.snapshots()).slice(0, -SNAPSHOTS_MIN);
   const inUse = runningRestores(controller.image).map(([, { snapshot }]) => snapshot.key);
   const firstKept = older.findIndex((it) => it.timeMs >= expiredBeforeMs || inUse.includes(it.key));
@@ -71,44 +72,66 @@ export async function collectGarbage(
   for (const { key } of expired) {
     await archive.store.delete(key);
   }
+  const garbage = await findGarbage(archive, collection);
+  await inParallel(garbage, ({ key }) => archive.store.delete(key), PARALLEL_TRANSFERS);
+}
+
+async function findGarbage(
+  archive: Archive,
+  { controller, steps, whenRoundEnds }: Collection,
+): Promise<ListedObject[]> {
   // The order matters: whatever is read after the listing knows every listed object that is in use.
   const folders = await listFolders(archive);
   await readBarrier(controller);
-  const generation = await archive.generation();
-  const live = liveCopies(controller.image);
   const partitions = livePartitions(controller.image);
+  // That round's snapshot may name a topic that has been deleted since.
+  await whenRoundEnds();
+  const generation = await archive.generation();
+  const names = await archive.snapshots();
+  await readBarrier(controller);
+  const live = byFolder(liveCopies(controller.image));
   const tiers = tiersOf(controller.image);
-  const kept = await archive.snapshots();
-  const last = kept.pop();
   // These states stop the rounds, and the snapshots may then not lead to the live tiers.
   const isForeign =
     tiers.some((tier) => tier.generation !== generation) ||
-    (tiers.length > 0 && (last?.number ?? 0) > roundsOf(controller.image).claimed);
-  if (generation === undefined || last === undefined || isForeign) {
-    return;
+    (tiers.length > 0 && (names.at(-1)?.number ?? 0) > roundsOf(controller.image).claimed);
+  if (generation === undefined || names.length === 0 || isForeign) {
+    return [];
   }
-  const newest = copiesIn(await archive.readSnapshot(last));
-  const oldest = copiesIn(await archive.readSnapshot(kept.shift() ?? last));
+  const kept = await steps.summarize(archive, names);
   const places = partitions.map(({ partition, topicId }) => ({ generation, topicId, partition }));
-  sparePending(folders, places, { live, oldest, newest });
-  await spareReached(archive, folders, [...live, ...oldest, ...newest]);
-  for (const name of kept) {
-    await spareReached(archive, folders, copiesIn(await archive.readSnapshot(name)));
+  sparePending(folders, places, { ...kept, live });
+  spareChains(folders, kept);
+  const ends = [live, kept.first, kept.last].flatMap((copies) => [...copies.values()]);
+  await spareReached(archive, folders, ends);
+  const doubtful = new Set([...kept.broken, ...foldersWithTwins(folders, kept.last)]);
+  for (const name of names) {
+    if ([...doubtful].some((folder) => (folders.get(folder)?.suspects.size ?? 0) > 0)) {
+      const copies = copiesIn(await archive.readSnapshot(name));
+      await spareReached(
+        archive,
+        folders,
+        [...doubtful].flatMap((it) => copies.get(it) ?? []),
+      );
+    }
   }
-  for (const copy of [...live, ...oldest, ...newest]) {
+  for (const copy of ends) {
     const isDoomed =
       copy.manifest && folders.get(folderName(copy))?.suspects.has(copy.manifest.name);
     assertInvariant(!isDoomed, "a manifest that is in use is no garbage", copy);
   }
-  const garbage = [...folders.values()].flatMap(({ suspects }) => [...suspects.values()]);
-  await inParallel(garbage, ({ key }) => archive.store.delete(key), PARALLEL_TRANSFERS);
+  return [...folders.values()].flatMap(({ suspects }) => [...suspects.values()]);
 }
 
 async function listFolders(archive: Archive): Promise<Map<string, Folder>> {
   const folders = new Map<string, Folder>();
   for await (const object of archive.objects()) {
     const name = folderName(object);
-    const folder: Folder = folders.get(name) ?? { suspects: new Map(), followed: new Set() };
+    const folder: Folder = folders.get(name) ?? {
+      suspects: new Map(),
+      followed: new Set(),
+      reachedChunks: new Set(),
+    };
     folder.suspects.set(object.name, object);
     folders.set(name, folder);
   }
@@ -122,11 +145,8 @@ async function listFolders(archive: Archive): Promise<Map<string, Folder>> {
 function sparePending(
   folders: ReadonlyMap<string, Folder>,
   places: readonly PartitionFolder[],
-  copies: Readonly<Record<"live" | "oldest" | "newest", readonly PlacedCopy[]>>,
+  { live, newest, oldest }: Readonly<Record<"live" | "oldest" | "newest", Copies>>,
 ): void {
-  const byFolder = (list: readonly PlacedCopy[]) => new Map(list.map((it) => [folderName(it), it]));
-  const live = byFolder(copies.live);
-  const [oldest, newest] = [byFolder(copies.oldest), byFolder(copies.newest)];
   for (const name of places.map(folderName)) {
     const suspects = folders.get(name)?.suspects;
     const [committed, saved] = [live.get(name)?.commit ?? 0, newest.get(name)?.commit ?? 0];
@@ -142,6 +162,37 @@ function sparePending(
   }
 }
 
+/** Spares the objects that were written between the ends of a chain, which its copies may reach. */
+function spareChains(
+  folders: ReadonlyMap<string, Folder>,
+  { broken, first, last }: KeptCopies,
+): void {
+  for (const [name, { commit: from }] of first) {
+    const suspects = broken.has(name) ? undefined : folders.get(name)?.suspects;
+    for (const object of suspects?.values() ?? []) {
+      if (object.commit > from && object.commit <= (last.get(name)?.commit ?? from)) {
+        suspects?.delete(object.name);
+      }
+    }
+  }
+}
+
+/**
+ * Returns the tiers' folders with a suspect that may equal a chunk in use. A repeated upload leaves
+ * such a twin, and a rebuilt manifest may have taken it into the middle of the chain.
+ */
+function foldersWithTwins(folders: ReadonlyMap<string, Folder>, last: Copies): string[] {
+  return [...folders].flatMap(([name, { reachedChunks, suspects }]) =>
+    last.get(name)?.tier !== undefined &&
+    [...suspects.values()].some((object) => reachedChunks.has(likenessOf(object)))
+      ? name
+      : [],
+  );
+}
+
+const likenessOf = ({ name, sizeBytes }: Pick<ObjectRef, "name" | "sizeBytes">): string =>
+  `${Number.parseInt(name, 10)} ${sizeBytes}`;
+
 /** Spares the objects that the copies reach. A manifest that cannot be read spares its folder. */
 async function spareReached(
   archive: Archive,
@@ -154,8 +205,10 @@ async function spareReached(
     }
     folder.followed.add(ref.name);
     const { chunks, pages } = await readManifest(archive, place, ref);
-    for (const { name } of [ref, ...chunks]) {
-      folder.suspects.delete(name);
+    folder.suspects.delete(ref.name);
+    for (const chunk of chunks) {
+      folder.suspects.delete(chunk.name);
+      folder.reachedChunks.add(likenessOf(chunk));
     }
     for (const page of pages) {
       await follow(folder, place, page);

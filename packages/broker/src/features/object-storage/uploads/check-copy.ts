@@ -13,7 +13,7 @@ import type { Log } from "@millrace/storage";
 import type { Partition } from "../../../partitions/partition.js";
 import { type Archive, isDamage, type PartitionFolder } from "../archive/archive.js";
 import { chunksOf } from "../archive/chunk-list.js";
-import { damaged } from "../archive/formats.js";
+import { archived, damaged } from "../archive/formats.js";
 import { findManifest } from "../archive/rebuild-manifest.js";
 import { Upload, type UploadContext } from "./upload.js";
 
@@ -28,14 +28,16 @@ interface Loss {
 
 /** Reads the manifests, and looks for their chunks in a listing. It downloads no chunk. */
 async function lossesOf(archive: Archive, copy: PartitionCopy & PartitionFolder): Promise<Loss[]> {
-  const sizes = await archive.sizesIn(copy);
+  const objects = await archive.objectsIn(copy);
   const losses: Loss[] = [];
   let offset = copy.startOffset;
   try {
     for await (const { endOffset, name, sizeBytes } of chunksOf(archive, copy)) {
-      if (endOffset > offset && sizes.get(name) !== sizeBytes) {
-        const problem = sizes.has(name) ? "is damaged" : "is missing";
-        losses.push({ offset, error: damaged(archive.keyOf(copy, name), problem) });
+      const [key, found] = [archive.keyOf(copy, name), objects.get(name)];
+      if (endOffset > offset && found?.sizeBytes !== sizeBytes) {
+        losses.push({ offset, error: damaged(key, found ? "is damaged" : "is missing") });
+      } else if (endOffset > offset && found?.isArchived === true) {
+        losses.push({ offset, error: archived(key) });
       }
       offset = Math.max(offset, endOffset);
     }

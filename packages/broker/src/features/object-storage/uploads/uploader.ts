@@ -28,6 +28,13 @@ const SETTLE_MS = 3_000;
 const SETTLE_POLL_MS = 20;
 const PROBLEM_LENGTH_MAX = 500;
 
+/** After this many partitions have met an outage, the others would each wait for the same failure. */
+const OUTAGES_MAX = PARALLEL_TRANSFERS;
+
+/** A refusal comes at once, and may concern only one object. */
+const isOutage = (error: unknown): error is ObjectStoreError =>
+  error instanceof ObjectStoreError && ["UNAVAILABLE", "STORAGE_FULL"].includes(error.code);
+
 export const problemText = (error: unknown): string => reasonOf(error).slice(0, PROBLEM_LENGTH_MAX);
 
 export interface BackupContext {
@@ -122,11 +129,11 @@ export class Uploader {
       return lookup.ok ? [{ index, ...lookup, target: lookup.partition.log.logEndOffset }] : [];
     });
     await this.#settle(led, cutId === null ? "lastStableOffset" : "highWatermark");
-    let storeFailure: ObjectStoreError | undefined;
+    const outages: ObjectStoreError[] = [];
     const upload = async ({ index, partition, target }: (typeof led)[number]): Promise<void> => {
       try {
-        if (storeFailure !== undefined) {
-          throw storeFailure;
+        if (outages.length >= OUTAGES_MAX) {
+          throw outages[0];
         }
         const highWatermark = await this.uploadInTurn(partition, { archive, generation, scope });
         const damage = this.#faults.damageOf(partition.wholeLog);
@@ -140,8 +147,9 @@ export class Uploader {
           broker.cuts.get(cutId)?.releasePartition(partition);
         }
       } catch (error) {
-        // The remaining partitions would each wait for the same failure.
-        storeFailure ??= error instanceof ObjectStoreError ? error : undefined;
+        if (isOutage(error)) {
+          outages.push(error);
+        }
         problems[index] = problemText(error);
       }
     };
