@@ -40,6 +40,25 @@ describe("the cluster's secret", () => {
     expect(Buffer.concat(sent).includes("horse")).toBe(false);
   });
 
+  it("is proved between the neighbouring steps of a rotation, and then refuses the old one", async () => {
+    const [old, next] = ["the old secret of the cluster", "the new secret of the cluster"];
+    const steps = [old, `${old}\n${next}`, `${next}\r\n${old}`, next];
+    for (const [index, step] of steps.slice(1).entries()) {
+      await secretOf(step)
+        .dial()
+        .run(answering(secretOf(steps[index])));
+      await secretOf(steps[index])
+        .dial()
+        .run(answering(secretOf(step)));
+    }
+    await expect(
+      secretOf(old)
+        .dial()
+        .run(answering(secretOf(next))),
+    ).rejects.toThrow("another secret");
+    expect(() => secretOf(`${old}\nshort`)).toThrow("at least 16");
+  });
+
   it("lets nobody in who has another", async () => {
     const dial = secretOf("another secret of some length").dial();
     await expect(dial.run(answering(secretOf()))).rejects.toThrow("has another secret");

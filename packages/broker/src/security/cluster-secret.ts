@@ -9,6 +9,8 @@
 // Over TLS the HMACs are also over what only the two ends of one TLS connection know. A node
 // therefore needs no trusted certificate: a man in the middle has two TLS connections, and a proof
 // for one is invalid on the other.
+//
+// During a rotation a node has several secrets. It dials with the first, and accepts each.
 
 import { isSame } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
@@ -56,12 +58,13 @@ const textBytes = (text: string): Uint8Array =>
   Uint8Array.from(text, (character) => character.charCodeAt(0));
 
 export class ClusterSecret {
-  readonly #key: Uint8Array;
+  readonly #keys: readonly [Uint8Array, ...Uint8Array[]];
   readonly #runtime: { readonly compute: ServerCompute; readonly random: Random };
   /** This node's own dials in progress. */
   readonly #dials = new Set<DialingProof>();
 
   /**
+   * @param secret one secret, or during a rotation one in each line
    * @throws MillraceError `INVALID_CONFIG_VALUE` for a secret that is too short or not of ASCII
    *   characters
    */
@@ -69,13 +72,16 @@ export class ClusterSecret {
     secret: string,
     runtime: { readonly compute: ServerCompute; readonly random: Random },
   ) {
-    if (!/^[\x21-\x7e]+$/.test(secret) || secret.length < SECRET_LENGTH_MIN) {
+    const [own = "", ...others] = secret.split(/[\r\n]+/);
+    if (
+      [own, ...others].some((it) => !/^[\x21-\x7e]+$/.test(it) || it.length < SECRET_LENGTH_MIN)
+    ) {
       throw new MillraceError(
         "INVALID_CONFIG_VALUE",
         `the cluster's secret must have at least ${SECRET_LENGTH_MIN} ASCII characters and no spaces; \`openssl rand -base64 32\` makes a good one`,
       );
     }
-    this.#key = textBytes(secret);
+    this.#keys = [textBytes(own), ...others.map(textBytes)];
     this.#runtime = runtime;
   }
 
@@ -85,7 +91,7 @@ export class ClusterSecret {
    */
   dial(binding = noBinding): DialingProof {
     const proof: DialingProof = new DialingProof(this.#nonce(), {
-      macOf: (...parts) => this.#macOf(binding, ...parts),
+      macOf: (...parts) => this.#macWith(this.#keys[0], binding)(...parts),
       onEnd: () => this.#dials.delete(proof),
     });
     this.#dials.add(proof);
@@ -114,27 +120,33 @@ export class ClusterSecret {
     return {
       nonce: own,
       answer: (mac) => {
-        if (!isSame(mac, this.#macOf(binding, "dialing", other, own))) {
+        const macOf = this.#keys
+          .map((key) => this.#macWith(key, binding))
+          .find((each) => isSame(mac, each("dialing", other, own)));
+        if (macOf === undefined) {
           throw failed("the other side has another secret");
         }
-        return this.#macOf(binding, "accepting", other, own);
+        return macOf("accepting", other, own);
       },
     };
   }
 
-  /** @internal Returns 32 bytes that all nodes share, and that are no proof of the secret. */
-  deriveKey(purpose: string): Uint8Array {
-    return this.#runtime.compute.hmacSha256(this.#key, textBytes(`millrace-key ${purpose}`));
+  /** @internal Returns 32 bytes for each secret, which all nodes share, and which are no proof of it. */
+  deriveKeys(purpose: string): Uint8Array[] {
+    const message = textBytes(`millrace-key ${purpose}`);
+    return this.#keys.map((key) => this.#runtime.compute.hmacSha256(key, message));
   }
 
   #nonce(): Uint8Array {
     return this.#runtime.random.fill(new Uint8Array(NONCE_BYTES));
   }
 
-  #macOf(binding: Uint8Array, ...[side, dialing, accepting]: Parameters<MacOf>): Uint8Array {
-    const text = textBytes(`millrace ${side} `);
-    const message = Uint8Array.of(...text, ...dialing, ...accepting, ...binding);
-    return this.#runtime.compute.hmacSha256(this.#key, message);
+  #macWith(key: Uint8Array, binding: Uint8Array): MacOf {
+    return (side, dialing, accepting) => {
+      const text = textBytes(`millrace ${side} `);
+      const message = Uint8Array.of(...text, ...dialing, ...accepting, ...binding);
+      return this.#runtime.compute.hmacSha256(key, message);
+    };
   }
 }
 

@@ -32,14 +32,17 @@ export class Keyring {
   readonly #options: KeyringOptions;
   /** In base64, oldest first. */
   readonly #stored: readonly string[];
+  /** The keys of the cluster secrets, of which there are several during a rotation. */
+  readonly #derived: readonly string[];
   #current: string | undefined;
   #saved: Promise<void> | undefined;
 
   private constructor(options: KeyringOptions, stored: readonly string[]) {
-    const derived = options.clusterSecret?.deriveKey(`keyring ${options.clusterId}`);
+    const derived = options.clusterSecret?.deriveKeys(`keyring ${options.clusterId}`) ?? [];
     this.#options = options;
     this.#stored = stored;
-    this.#current = derived === undefined ? stored.at(-1) : toBase64(derived);
+    this.#derived = derived.map((key) => toBase64(key));
+    this.#current = this.#derived[0] ?? stored.at(-1);
   }
 
   /** @throws FileError if the file exists and cannot be read */
@@ -60,8 +63,11 @@ export class Keyring {
   async save(): Promise<Uint8Array> {
     const { directory, runtime } = this.#options;
     this.#current ??= toBase64(runtime.random.fill(new Uint8Array(KEY_BYTES)));
-    if (!this.#stored.includes(this.#current)) {
-      const content = `${[...this.#stored, this.#current].join("\n")}\n`;
+    const unsaved = [...new Set([this.#current, ...this.#derived])].filter(
+      (key) => !this.#stored.includes(key),
+    );
+    if (unsaved.length > 0) {
+      const content = `${[...this.#stored, ...unsaved.reverse()].join("\n")}\n`;
       this.#saved ??= replaceFile(runtime.fileSystem, {
         directory,
         name: KEYRING_FILE,
@@ -95,14 +101,16 @@ export class Keyring {
   /** Returns undefined if no key fits. */
   open(sealed: string, context: string): { text: string; hasCurrentKey: boolean } | undefined {
     const bytes = fromBase64(sealed);
-    for (const key of this.#stored.concat(this.#current ?? [])) {
+    for (const key of this.#stored.concat(this.#current ?? [], this.#derived)) {
       const plain = this.#options.runtime.compute.aes256Gcm?.decrypt(bytes.subarray(NONCE_BYTES), {
         key: fromBase64(key),
         nonce: bytes.subarray(0, NONCE_BYTES),
         associatedData: encoder.encode(context),
       });
       if (plain !== undefined) {
-        return { text: decoder.decode(plain), hasCurrentKey: key === this.#current };
+        // Brokers differ in their first secret during a rotation, and would seal in turns for ever.
+        const hasCurrentKey = key === this.#current || this.#derived.includes(key);
+        return { text: decoder.decode(plain), hasCurrentKey };
       }
     }
     return undefined;
