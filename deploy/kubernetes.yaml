@@ -79,7 +79,7 @@ metadata:
     app.kubernetes.io/name: millrace
     app.kubernetes.io/instance: "millrace"
   annotations:
-    millrace/pod-settings: "e81ec9ff11fc0163"
+    millrace/pod-settings: "6f188f92a7618ee8"
 spec:
   serviceName: millrace-nodes
   replicas: 3
@@ -139,6 +139,8 @@ spec:
             # Empty where Kubernetes does not copy the machine's zone to its pods.
             - name: MILLRACE_RACK
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
+            # The kubelet probes the pod's address, which may be one of IPv6.
+            - { name: MILLRACE_HOST, value: "::" }
             - name: MILLRACE_NODE_URL
               value: ws://$(POD_NAME).millrace-nodes:9092
             - name: MILLRACE_ADVERTISE

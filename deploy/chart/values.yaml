@@ -24,7 +24,7 @@ stopWaitSeconds: 3600
 # Lets `helm upgrade` change the pods while one is not ready. Set it only for an upgrade that repairs that pod.
 upgradeWhileNotReady: false
 
-# The secret whose key `secret` holds the cluster secret. Empty: the StatefulSet's name.
+# The secret whose key `secret` holds the cluster secret, or two lines during a rotation. Empty: the StatefulSet's name.
 clusterSecret: ""
 
 # TLS, logins and ACLs. Name either a secret or an issuer.
@@ -51,6 +51,11 @@ resources:
 config: {}
 # Further environment variables of the brokers, in Kubernetes' format.
 env: []
+# Further volumes of the pods and their mounts, in Kubernetes' format.
+volumes: []
+volumeMounts: []
+# `::` is every address of IPv6 and IPv4, and needs no IPv6 on the machine.
+listenHost: "::"
 
 # Set this to false only for a trial on fewer machines than brokers.
 oneBrokerPerMachine: true

@@ -105,6 +105,8 @@ spec:
             # Empty where Kubernetes does not copy the machine's zone to its pods.
             - name: MILLRACE_RACK
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
+            # The kubelet probes the pod's address, which may be one of IPv6.
+            - { name: MILLRACE_HOST, value: {{ .Values.listenHost | default "::" | quote }} }
             - name: MILLRACE_NODE_URL
               value: {{ $scheme }}://$(POD_NAME).{{ $name }}-nodes:9092
             - name: MILLRACE_ADVERTISE
@@ -174,12 +176,22 @@ spec:
             - { name: data, mountPath: /var/lib/millrace }
             {{- if $isSecure }}
             - { name: tls, mountPath: /etc/millrace/tls, readOnly: true }
+            {{- end }}
+            {{- with .Values.volumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+      {{- if or $isSecure .Values.volumes }}
       volumes:
+        {{- with .Values.volumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+        {{- if $isSecure }}
         - name: tls
           secret:
             secretName: {{ include "millrace.certificateSecret" . | quote }}
             defaultMode: 288 # 0440: the broker reads it through fsGroup.
-            {{- end }}
+        {{- end }}
+      {{- end }}
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:

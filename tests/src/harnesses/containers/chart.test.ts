@@ -46,6 +46,23 @@ describe.skipIf(lacksTool(helm, "version"))("the chart", () => {
     expect(statefulSet({}).spec.selector).toEqual({ matchLabels: { app: "shop" } });
   });
 
+  test.each([{}, { secure: { enabled: true, certificateSecret: "tls" } }])(
+    "mounts further volumes, and listens on IPv6 too: %j",
+    (values) => {
+      const volume = { name: "keys", configMap: { name: "issuer-keys" } };
+      const mount = { name: "keys", mountPath: "/etc/millrace/keys" };
+      const { containers, volumes } = statefulSet({
+        ...values,
+        volumes: [volume],
+        volumeMounts: [mount],
+      }).spec.template.spec;
+      expect(volumes).toContainEqual(volume);
+      expect(containers[0].volumeMounts).toContainEqual(mount);
+      expect(containers[0].volumeMounts).toHaveLength(volumes.length + 1);
+      expect(containers[0].env).toContainEqual({ name: "MILLRACE_HOST", value: "::" });
+    },
+  );
+
   test("renders nothing when its parent turns it off", () => {
     expect(render({ enabled: false })).toEqual([]);
   });

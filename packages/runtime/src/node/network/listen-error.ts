@@ -29,7 +29,8 @@ export function bind(
       );
     };
     server.once("error", onError);
-    server.listen({ host, port, exclusive: true }, () => {
+    // Without a host, Node listens on `::`, or on 0.0.0.0 where the machine has no IPv6.
+    server.listen({ ...(host !== "::" && { host }), port, exclusive: true }, () => {
       server.off("error", onError);
       // Accepting may fail for a moment (too many open files): it goes on with the next connection.
       server.on("error", () => {});
