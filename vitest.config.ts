@@ -55,7 +55,7 @@ const longTests = [
   "tests/src/integration/bad-input/{data-directory,long-lists}.test.ts",
   "tests/src/integration/bullmq/**/*.test.ts",
   "tests/src/integration/cli/demo.test.ts",
-  "tests/src/integration/cluster/rolling-upgrade.test.ts",
+  "tests/src/integration/cluster/{rolling-upgrade,secret-rotation}.test.ts",
   "tests/src/integration/durability/kills.test.ts",
   "tests/src/integration/operating/remedies.test.ts",
   "tests/src/integration/properties/**/*.test.ts",

@@ -22,13 +22,14 @@ import { pageScenario } from "./page-scenario.js";
 import { proxyScenario } from "./proxy-scenario.js";
 import { queueScenario } from "./queue-scenario.js";
 import { Report } from "./report.js";
+import { tlsProxyScenario } from "./tls-proxy-scenario.js";
 
 const { others, proxies, quick } = commandOptions(
   "browser",
   "Tests the SDK and the dashboard in Chromium.",
   {
     quick: { kind: "flag", help: "only one page that sends and reads through a restart" },
-    proxies: { kind: "flag", help: "only the HTTP guide's examples, behind nginx and Caddy" },
+    proxies: { kind: "flag", help: "only the manual's configurations for nginx and Caddy" },
     others: { kind: "flag", help: "only the dashboard and the guide, in Firefox and WebKitGTK" },
   },
 );
@@ -75,9 +76,12 @@ async function inChromium(report: Report, folder: string): Promise<void> {
   const browser = await launchChromium();
   try {
     console.log(`browser: Chromium ${browser.version()}`);
-    await (proxies
-      ? proxyScenario({ browser, report, dataDirectory: folder })
-      : directScenarios(browser, report, folder));
+    if (proxies) {
+      await tlsProxyScenario({ browser, report, dataDirectory: folder });
+      await proxyScenario({ browser, report, dataDirectory: folder });
+    } else {
+      await directScenarios(browser, report, folder);
+    }
   } finally {
     await browser.close();
   }
