@@ -16,6 +16,7 @@ import {
   effectiveBrokerConfig,
   remoteStorageUrl,
   startUpValues,
+  withClusterClock,
 } from "@millrace/broker/internal";
 import { Controller, type OtherNodes } from "@millrace/controller";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
@@ -94,7 +95,7 @@ export async function startNode(options: StartNodeOptions): Promise<Node> {
   const config = withDefaults(options.config);
   const diskWatch = new DiskWatch(options.runtime.clock);
   const fileSystem = diskWatch.watch(options.runtime.fileSystem);
-  const runtime = withStallMonitor({ ...options.runtime, fileSystem });
+  const runtime = withStallMonitor(withClusterClock({ ...options.runtime, fileSystem }));
   try {
     return await assemble({ ...options, runtime, config }, { closings, diskWatch });
   } catch (error) {

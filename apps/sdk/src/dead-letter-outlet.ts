@@ -65,7 +65,10 @@ export function createOutlet(client: Clients): DeadLetterProducer {
       sourcesOf.set(topic, sources);
       return createTopic(client, topic, sources);
     },
-    async send(letter) {
+    async send(given) {
+      // With the time of a wrong clock, the letter would be refused, or deleted as old.
+      const timestamp = client.cluster.brokerClock?.timestampFor(given.timestamp);
+      const letter = { ...given, timestamp: timestamp ?? given.timestamp };
       try {
         return await write(letter);
       } catch (error) {

@@ -7,6 +7,7 @@ import type { StallMonitor } from "@millrace/runtime/internal";
 import type { LogManager } from "@millrace/storage";
 import type { BrokerConfig } from "./config/broker-config.js";
 import type { WorkLimits } from "./config/work-limits.js";
+import type { ClusterClock } from "./fitness/cluster-clock.js";
 import type { DiskWatch } from "./fitness/disk-watch.js";
 import type { BrokerMetrics, ProcessFigures } from "./monitoring/broker-metrics.js";
 import type { Health } from "./monitoring/health.js";
@@ -57,7 +58,7 @@ export interface BrokerOptions extends LoginSettings {
 }
 
 export interface MonitoredOptions extends BrokerOptions {
-  readonly runtime: ServerRuntime & { readonly stalls: StallMonitor };
+  readonly runtime: ServerRuntime & { readonly stalls: StallMonitor; readonly clock: ClusterClock };
   /** The broker's own start-up values. `config` has those in force. */
   readonly configuration: StartUpValues;
 }

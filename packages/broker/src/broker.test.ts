@@ -135,6 +135,16 @@ describe("a broker that stops", () => {
       expect(running.broker.status).toBe("stopped");
     }));
 
+  it("does not wait for ever for a periodic task, and names it", () =>
+    simulated(async (world) => {
+      const running = await world.start({ "log.retention.check.interval.ms": "1000" });
+      running.logs.applyRetention = () => new Promise(() => {});
+      await world.simulation.sleep(2000);
+      await Promise.race([running.stop(), world.simulation.sleep(10_000)]);
+      expect(running.broker.status).toBe("stopped");
+      expect(world.logLines.join()).toMatch(/timed out waiting for the periodic task .*retention/);
+    }));
+
   it("lets nobody in any more, and may be stopped twice", () =>
     simulated(async (world) => {
       const running = await world.start();

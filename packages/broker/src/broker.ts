@@ -12,6 +12,7 @@ import type { BrokerServices } from "./broker-services.js";
 import { effectiveBrokerConfig } from "./config/broker-config.js";
 import { configInForce, startUpValues } from "./config/config-in-force.js";
 import { type StartedFeatures, startFeatures } from "./features/start-features.js";
+import { withClusterClock } from "./fitness/cluster-clock.js";
 import { problemsOf } from "./handlers/cluster/describe-cluster.js";
 import { KafkaConnection } from "./kafka/connection.js";
 import { CaughtUp } from "./monitoring/caught-up.js";
@@ -23,6 +24,7 @@ import { clientUrls } from "./nodes/node-url.js";
 import { within } from "./util/within.js";
 import { auditPart } from "./wiring/audit.js";
 import { clientsPart } from "./wiring/clients.js";
+import { clocksPart } from "./wiring/clocks.js";
 import { createServices, type Registered, register } from "./wiring/create-services.js";
 import { fitnessPart } from "./wiring/fitness.js";
 import { groupsPart } from "./wiring/groups.js";
@@ -91,6 +93,7 @@ export class Broker {
       storagePart(context),
       membershipPart(context),
       fitnessPart(context),
+      clocksPart(context),
       partitionsPart(context),
       recordIdsPart(context),
       settingsPart(context),
@@ -107,7 +110,7 @@ export class Broker {
       ...given,
       config: configInForce(own, given.controller),
       configuration: { ...startUpValues(own), ...given.clusterFlags },
-      runtime: withStallMonitor(given.runtime),
+      runtime: withStallMonitor(withClusterClock(given.runtime)),
     };
     for (const change of stricterValues(given.controller.image, options.configuration)) {
       given.runtime.logger.warn(

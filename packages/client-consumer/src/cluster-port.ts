@@ -4,6 +4,6 @@
 import type { ClusterClient, MetadataCache } from "@millrace/client-core";
 
 export interface ClusterPort
-  extends Pick<ClusterClient, "runtime" | "request" | "close" | "idlePolls"> {
+  extends Pick<ClusterClient, "runtime" | "request" | "close" | "idlePolls" | "brokerClock"> {
   readonly metadata: Pick<MetadataCache, "topic" | "cachedTopic" | "refresh">;
 }

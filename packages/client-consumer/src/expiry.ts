@@ -1,4 +1,5 @@
-// Records with a `ttlMs` carry their expiry in a header. Consumers compare it with their own clock.
+// Records with a `ttlMs` carry their expiry in a header. A consumer skips one only when its own clock
+// and the brokers' have both passed it.
 
 import {
   type Offset,
@@ -49,16 +50,21 @@ export class Expiry {
   readonly reports: ExpiryReports;
   readonly #reportedTo = new Map<string, Offset>();
   readonly #clock: Pick<Clock, "nowMs">;
+  readonly #brokerClock: ReportingClient["brokerClock"];
   readonly #onExpired: (record: ExpiredRecord) => void;
 
   constructor(client: ReportingClient, onExpired: (record: ExpiredRecord) => void) {
     this.reports = new ExpiryReports(client);
     this.#clock = client.runtime.clock;
+    this.#brokerClock = client.brokerClock;
     this.#onExpired = onExpired;
   }
 
   hasExpired({ expiresAt }: Expiring): boolean {
-    return expiresAt !== undefined && expiresAt <= this.#clock.nowMs();
+    if (expiresAt === undefined) {
+      return false;
+    }
+    return expiresAt <= this.#clock.nowMs() + Math.min(0, this.#brokerClock?.aheadMs() ?? 0);
   }
 
   /** Counts a record that is not handed out. */

@@ -34,6 +34,7 @@ import { openRequest } from "./connection/open-request.js";
 import type { PendingRequest } from "./connection/pending-request.js";
 import { IdleTimer, isIdleTimeout } from "./idle-timeout.js";
 import type { Duration } from "./internal/duration-rule.js";
+import { BrokerClock } from "./metadata/broker-clock.js";
 import { MetadataCache } from "./metadata/metadata-cache.js";
 import type { Answer, RequestOptions, Target } from "./request.js";
 import { isWorthRetrying, type RetryOptions } from "./retry.js";
@@ -49,6 +50,8 @@ export class ClusterClient {
   readonly hasIdleTimeout?: boolean;
   /** @internal */
   readonly idlePolls?: IdlePolls;
+  /** @internal */
+  readonly brokerClock?: BrokerClock;
   readonly #config: ClusterClientConfig;
   readonly #bootstrapUrls: readonly string[];
   readonly #addresses: DialAddresses;
@@ -107,6 +110,9 @@ export class ClusterClient {
       onSilent: (nodeId) => void this.#onSilent(nodeId),
     });
     this.idlePolls = this.#pool.idlePolls;
+    // After a failure the former reading stays.
+    const renew = (): void => void this.metadata.refresh([]).catch(() => undefined);
+    this.brokerClock = new BrokerClock(this.runtime.clock, renew);
   }
 
   get isClosed(): boolean {
@@ -265,8 +271,10 @@ export class ClusterClient {
       (target: Target) =>
       async (signal: AbortSignalLike): Promise<ResponseOf<"metadata">> => {
         const request = { topics: names, topicIds: [] };
+        const read = this.brokerClock?.startReading();
         const { body } = await this.request(target, "metadata", request, { signal });
         this.#identity.check(body.clusterId, "a broker's metadata");
+        read?.(body.timeMs);
         return body;
       };
     const { clock } = this.runtime;

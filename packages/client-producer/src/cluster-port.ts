@@ -4,6 +4,9 @@
 import type { ClusterClient, MetadataCache } from "@millrace/client-core";
 
 export interface ClusterPort
-  extends Pick<ClusterClient, "runtime" | "request" | "retry" | "maxFrameBytes" | "close"> {
+  extends Pick<
+    ClusterClient,
+    "runtime" | "request" | "retry" | "maxFrameBytes" | "brokerClock" | "close"
+  > {
   readonly metadata: Pick<MetadataCache, "topic" | "cachedTopic" | "refresh" | "learnLeader">;
 }

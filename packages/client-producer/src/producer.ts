@@ -145,6 +145,7 @@ export class Producer implements AsyncDisposable {
     });
     this.#intake = new RecordIntake({
       clock: runtime.clock,
+      brokerClock: this.#client.brokerClock,
       accumulator: this.#accumulator,
       space: this.#space,
       partitioner: this.#partitioner,

@@ -199,7 +199,11 @@ interface Exchanges {
    * Many offsets take several steps: ask again until `isDone`.
    */
   readonly expireOffsets: [
-    { readonly logStarts?: LogStarts | undefined },
+    {
+      readonly logStarts?: LogStarts | undefined;
+      /** The time by which data may be deleted. Default: the present. */
+      readonly deletionMs?: number | undefined;
+    },
     {
       readonly expired: readonly {
         readonly groupId: string;

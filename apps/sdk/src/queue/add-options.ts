@@ -13,7 +13,7 @@ import {
 } from "@millrace/client-core";
 import { duration, millisecondsOf } from "@millrace/client-core/internal";
 import type { ProducerRecord } from "@millrace/client-producer";
-import { argumentError, UNIQUE } from "@millrace/client-producer/internal";
+import { argumentError, JOB, UNIQUE } from "@millrace/client-producer/internal";
 import {
   DELAY_MS_MAX,
   JOB_TOKEN_HEADER,
@@ -170,8 +170,8 @@ export function jobRecordOf<Data>(
   }
   const headers = withPriority(definition, headersOf(options), priority);
   return headers === undefined
-    ? Object.assign(rest, { recordId: id, value })
-    : Object.assign(rest, { headers, recordId: id, value });
+    ? Object.assign(rest, { recordId: id, value, [JOB]: true })
+    : Object.assign(rest, { headers, recordId: id, value, [JOB]: true });
 }
 
 const idHeaders = new Set([

@@ -184,7 +184,10 @@ export class ResultWriter<Result> implements ResultKeeper {
 
   #recordOf({ record, startedAtMs }: HeldJob, value: Uint8Array | string | null): ProducerRecord {
     const jobId = jobIdOf(record);
-    const { clock } = this.#parts.cluster.runtime;
+    const {
+      brokerClock,
+      runtime: { clock },
+    } = this.#parts.cluster;
     const nowMs = Math.floor(clock.nowMs());
     const tookMs = startedAtMs === undefined ? 0 : Math.floor(clock.monotonicMs() - startedAtMs);
     const run = { attempts: record.attempt, startedAt: nowMs - tookMs, finishedAt: nowMs };
@@ -195,7 +198,7 @@ export class ResultWriter<Result> implements ResultKeeper {
       key: jobId,
       value,
       // The search for a result begins at its job's time, whatever this machine's clock says.
-      timestamp: Math.max(nowMs, record.timestamp),
+      timestamp: Math.max(brokerClock?.timestampFor(nowMs) ?? nowMs, record.timestamp),
       headers: [
         // As a copy, the id takes no room in the index, and the result of a reused id is stored too.
         { key: RECORD_ID_HEADER, value: jobId },

@@ -1,22 +1,24 @@
 // Which other brokers this one reaches, and which reach it.
 //
 // Any response counts as a sign of life, so a cluster whose brokers replicate from each other sends
-// nothing extra. A broker gets a `probeBroker` request only if it is new, if it has been silent, or if
-// this broker has something to ask or to tell.
+// little extra. A broker gets a `probeBroker` request only if it is new, if it has been silent, or if
+// this broker has something to ask or to tell. A probe also reads the other broker's clock.
 
 import type { BrokerImage, ClusterMetadata } from "@millrace/controller";
 import { supports } from "@millrace/controller/internal";
-import { isMillraceError, MillraceError, type NodeId } from "@millrace/protocol";
+import { isMillraceError, MillraceError, type NodeId, type RequestOf } from "@millrace/protocol";
 import type { BrokerCondition, DiskCondition, LinkState } from "@millrace/protocol/internal";
-import { type Clock, DialError, type Logger } from "@millrace/runtime";
+import { DialError, type Logger } from "@millrace/runtime";
 import type { NodeRequests } from "../nodes/node-requests.js";
+import type { ClusterClock } from "./cluster-clock.js";
 
 /** A broker is probed after this part of the fault timeout, and doubted after the second. */
 const PROBE_PART = 1 / 4;
 const DOUBT_PART = 1 / 2;
+const READING_MS_MAX = 10_000;
 
 export interface LinkWatchOptions {
-  readonly clock: Pick<Clock, "monotonicMs">;
+  readonly clock: ClusterClock;
   readonly logger: Logger;
   readonly controller: Pick<ClusterMetadata, "image" | "nodeId">;
   readonly nodes: NodeRequests;
@@ -157,8 +159,22 @@ export class LinkWatch {
     return links.filter((_, index) => !responses[index]).map(({ nodeId }) => nodeId);
   }
 
-  /** Takes another broker's probe. */
-  probedBy(nodeId: NodeId, disk: DiskCondition): void {
+  probeAll(): void {
+    this.#followMetadata();
+    for (const link of this.#links.values()) {
+      void this.#probe(link);
+    }
+  }
+
+  /** Tells the clock which brokers there are. */
+  reviewClocks(): void {
+    const { clock, controller } = this.#options;
+    this.#followMetadata();
+    clock.review((nodeId) => controller.image.brokers.has(nodeId), [...this.#links.keys()]);
+  }
+
+  /** Takes another broker's probe. Its time is no reading, because its delay is unknown. */
+  probedBy({ disk, nodeId, timeMs }: RequestOf<"probeBroker">): void {
     this.#reachedBy.add(nodeId);
     this.#followMetadata();
     const link = this.#links.get(nodeId);
@@ -166,8 +182,8 @@ export class LinkWatch {
       return;
     }
     link.report = { ...link.report, disk, atMs: this.#options.clock.monotonicMs() };
-    if (!link.isConfirmed) {
-      // A broker that has just started is ready only when the others have reached it.
+    // A broker that has just started is ready only when the others have reached it.
+    if (!link.isConfirmed || (timeMs !== undefined && this.#options.clock.isNews(nodeId, timeMs))) {
       void this.#probe(link);
     }
   }
@@ -249,15 +265,25 @@ export class LinkWatch {
 
   async #send(link: Link): Promise<boolean> {
     const { clock, controller, nodes, faultTimeoutMs, readDisk } = this.#options;
-    const request = { nodeId: controller.nodeId, disk: readDisk() };
+    const request = {
+      nodeId: controller.nodeId,
+      disk: readDisk(),
+      timeMs: Math.floor(clock.machineMs()),
+    };
+    const sentAtMs = clock.monotonicMs();
     try {
       const options = { channel: "control", timeoutMs: faultTimeoutMs } as const;
       const { body } = await nodes.request(link.nodeId, "probeBroker", request, options);
       link.isConfirmed = true;
       link.report = { ...body, atMs: clock.monotonicMs() };
       this.#heard(link);
+      // A response that has waited through a pause of this process has an old time.
+      if (clock.monotonicMs() - sentAtMs <= READING_MS_MAX) {
+        clock.heard(link.nodeId, body.timeMs);
+      }
       return true;
     } catch (error) {
+      clock.missed(link.nodeId);
       const cause = isMillraceError(error) ? error.cause : undefined;
       // A broker that is still starting rejects the dial, and that is no fault.
       if (!link.isConfirmed && cause instanceof DialError && cause.code !== "REJECTED") {

@@ -16,9 +16,10 @@ import {
 } from "@millrace/controller/internal";
 import type { NodeId } from "@millrace/protocol";
 import type { BrokerCondition, BrokerFault, DiskCondition } from "@millrace/protocol/internal";
-import type { Clock, Logger } from "@millrace/runtime";
+import type { Logger } from "@millrace/runtime";
 import type { NodeRequests } from "../nodes/node-requests.js";
 import { type ConditionSource, HEARTBEATS_PER_SESSION } from "../nodes/registration.js";
+import type { ClusterClock } from "./cluster-clock.js";
 import { isImpaired } from "./disk-problems.js";
 import type { DiskTrial } from "./disk-trial.js";
 import { type DiskWatch, IDLE_DISK } from "./disk-watch.js";
@@ -30,7 +31,7 @@ const CUT_OFF_MS = 1_000;
 const DISCONNECT_PAUSE_MS_MAX = 30_000;
 
 export interface OwnFitnessOptions {
-  readonly runtime: { readonly clock: Clock; readonly logger: Logger };
+  readonly runtime: { readonly clock: ClusterClock; readonly logger: Logger };
   readonly controller: ClusterMetadata;
   readonly nodes: NodeRequests;
   /** Times the disk's operations. If it is undefined, the disk counts as idle. */
@@ -41,6 +42,7 @@ export interface OwnFitnessOptions {
 
 export class OwnFitness implements ConditionSource {
   readonly links: LinkWatch;
+  readonly clock: ClusterClock;
   /** A disk operation or a silent link counts as failed after this time. */
   readonly faultTimeoutMs: number;
   /** Closes all client connections. The broker sets it when it begins to serve. */
@@ -58,6 +60,7 @@ export class OwnFitness implements ConditionSource {
   constructor(options: OwnFitnessOptions) {
     const { controller, nodes, runtime, sessionTimeoutMs } = options;
     this.#options = options;
+    this.clock = runtime.clock;
     this.faultTimeoutMs = faultTimeoutOf(sessionTimeoutMs);
     this.links = new LinkWatch({
       clock: runtime.clock,

@@ -11,6 +11,7 @@ export { loadBackups } from "../features/object-storage/feature.js";
 export { RESTORE_PLAN_FILE } from "../features/object-storage/restore/plan-file.js";
 export type { RestoreReport } from "../features/object-storage/restore/restore.js";
 export { runAfter } from "../features/scheduling/recurring/recurrence.js";
+export { withClusterClock } from "../fitness/cluster-clock.js";
 export { DiskWatch } from "../fitness/disk-watch.js";
 export { verifierToKeep } from "../handlers/security/users.js";
 export { NodeAddresses } from "../nodes/node-addresses.js";

@@ -40,7 +40,10 @@ export class ReplicaCleaning {
     return { cleanedTo: partitions.map((question) => this.#answer(question)) };
   }
 
-  /** Asks the other replicas of all compacted logs. A broker that fails counts as not clean. */
+  /**
+   * Asks the other replicas of all compacted logs. A broker that fails counts as not clean.
+   * @param nowMs the time by which data may be deleted
+   */
   async survey(nodes: NodeRequests, nowMs: number): Promise<(log: Log) => OtherReplicas> {
     const { controller, logs, partitions } = this.#options;
     const cleanedTo = new Map<Log, number>();
@@ -72,6 +75,7 @@ export class ReplicaCleaning {
     return (log) => ({
       cleanedTo: cleanedTo.get(log) ?? UNKNOWN,
       requestedOffset: requested.get(log) ?? 0,
+      reachedMs: nowMs,
     });
   }
 

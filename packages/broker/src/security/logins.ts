@@ -29,6 +29,7 @@ import {
   printable,
   type ServerRuntime,
 } from "@millrace/runtime";
+import { machineTime } from "@millrace/runtime/internal";
 import { type BearerMessage, readBearerMessage, type TokenChecker } from "./bearer.js";
 import { certificateUser } from "./certificate-user.js";
 import { FailedLogins } from "./failed-logins.js";
@@ -40,6 +41,7 @@ import { ScramExchange, type Verifier } from "./scram-exchange.js";
 import { SCRAM_SHA_512_MECHANISM } from "./scram-hashes.js";
 import { userOfLink } from "./signed-links.js";
 import { credentialFor } from "./user-credentials.js";
+import { blameClock } from "./wrong-clock.js";
 
 /** The iteration count of `millrace users`, which is also reported for unknown users. */
 const USUAL_ITERATIONS = 10_000;
@@ -222,7 +224,7 @@ export class Logins {
    */
   isCurrent({ expiresAtMs, loginName, stored }: User): boolean {
     return (
-      this.#storedOf(loginName) === stored && this.#options.runtime.clock.nowMs() < expiresAtMs
+      this.#storedOf(loginName) === stored && machineTime(this.#options.runtime.clock) < expiresAtMs
     );
   }
 
@@ -350,8 +352,8 @@ export class Logins {
     const account = this.#accountOf(name);
     if (isRight && account !== undefined) {
       const { expiresAtMs, rights, user } = account;
-      if (expiresAtMs <= clock.nowMs()) {
-        throw failed("the token has ended: get a new one");
+      if (expiresAtMs <= machineTime(clock)) {
+        throw failed(`the token has ended: get a new one${blameClock(clock, expiresAtMs)}`);
       }
       this.#failed.remember(hostOf(visitor.remoteAddress), name, clock.monotonicMs());
       const stored = this.#storedOf(name);

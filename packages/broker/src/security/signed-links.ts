@@ -21,10 +21,11 @@ import {
 } from "@millrace/protocol";
 import { LINK_KEY_BYTES_MAX, LINK_KEYS_MAX } from "@millrace/protocol/internal";
 import type { ServerRuntime } from "@millrace/runtime";
-import { totalBytes } from "@millrace/runtime/internal";
+import { machineTime, totalBytes } from "@millrace/runtime/internal";
 import { fromBase64Url, toBase64Url } from "../util/base64url.js";
 import type { User } from "./login.js";
 import { coversKey, keyReadRights, permissionsOfToken } from "./permissions.js";
+import { blameClock } from "./wrong-clock.js";
 
 interface LinkServices {
   readonly controller: Pick<ClusterMetadata, "image">;
@@ -92,7 +93,7 @@ export function signLink(
       "a link cannot create links, which would outlast it: get the next one from your server",
     );
   }
-  const nowMs = Math.floor(broker.runtime.clock.nowMs());
+  const nowMs = Math.floor(machineTime(broker.runtime.clock));
   const expiresAtMs = Math.min(token.expiresAtMs, nowMs + lifetimeMs);
   const start = `${token.tokenId}.${expiresAtMs}`;
   if (keys === undefined) {
@@ -148,8 +149,8 @@ export async function userOfLink(broker: LinkServices, shown: ShownLink): Promis
   }
   // A token's holder can derive the signing key, so the claims count only within the token's limits.
   const expiresAtMs = Math.min(Number(expiry), token.expiresAtMs);
-  if (expiresAtMs <= runtime.clock.nowMs()) {
-    throw refused("the link has expired");
+  if (expiresAtMs <= machineTime(runtime.clock)) {
+    throw refused(`the link has expired${blameClock(runtime.clock, expiresAtMs)}`);
   }
   const { owner, rights, verifier } = token;
   const user = { name: owner, loginName: tokenId, stored: verifier.storedKey, expiresAtMs, rights };

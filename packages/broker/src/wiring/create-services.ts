@@ -105,6 +105,7 @@ export async function register(options: MonitoredOptions): Promise<Registered> {
     }),
   });
   await registration.begin();
+  fitness.links.reviewClocks();
   const lagMaxMs = config["replica.lag.time.max.ms"];
   const replication =
     nodes && new Replication({ runtime, controller, nodes, incarnationId, lagMaxMs });

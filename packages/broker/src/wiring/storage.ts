@@ -1,6 +1,6 @@
 // Retention, compaction and the metrics of the data directory.
 
-import { jobClock, Mutex } from "@millrace/runtime/internal";
+import { deletionTime, jobClock, Mutex } from "@millrace/runtime/internal";
 import type { CompactionReport, Log } from "@millrace/storage";
 import type { MetricsText } from "../monitoring/metrics-text.js";
 import type { Partition } from "../partitions/partition.js";
@@ -20,7 +20,7 @@ export function storagePart(broker: PartContext): Part {
       await cuts.whenBackedUp();
       const offsets = offsetsByLog(broker, ({ lastStableOffset }) => lastStableOffset);
       await partitions.undelivered.countDeleted(partitions, "retention", () =>
-        logs.applyRetention(runtime.clock.nowMs(), offsets),
+        logs.applyRetention(deletionTime(runtime.clock), offsets),
       );
     });
   return {
@@ -46,7 +46,7 @@ export function storagePart(broker: PartContext): Part {
         clock: jobClock(runtime.clock),
         async run() {
           const { cleaning } = partitions;
-          const otherReplicasOf = await cleaning.survey(broker.nodes, runtime.clock.nowMs());
+          const otherReplicasOf = await cleaning.survey(broker.nodes, deletionTime(runtime.clock));
           const reports = await logs.cleaner.clean({
             nowMs: runtime.clock.nowMs(),
             stableOffsetOf: offsetsByLog(broker, ({ holds, lastStableOffset, log }) =>

@@ -313,6 +313,13 @@ export class DeadLetterTopic {
     return letters.filter((letter) => groups.isJob(letter));
   }
 
+  /** @internal Returns the timestamp for a replay. A wrong clock would get it deleted or refused. */
+  replayTime(): number {
+    const { brokerClock, runtime } = this.#source.place.client;
+    const nowMs = Math.floor(runtime.clock.nowMs());
+    return brokerClock?.timestampFor(nowMs) ?? nowMs;
+  }
+
   /** @internal Returns the marks of the letters that a retry has found superseded. */
   supersededMarks(): DeadLetterMarks {
     return this.#source.marks.superseded();

@@ -20,7 +20,10 @@ export interface PlannedLetters {
 
 export interface ReplayOptions extends LockOptions {
   /** Needs a producer with `compressToFit`. */
-  readonly send: (record: ReturnType<typeof replayOf>, letter: FailedRecord) => Promise<unknown>;
+  readonly send: (
+    record: ReturnType<typeof replayOf> & { readonly timestamp: number },
+    letter: FailedRecord,
+  ) => Promise<unknown>;
   /** The topic for all records. Default: each letter's source. */
   readonly to?: string | undefined;
   /** The id of the one job, if a broker has told it. Default: the id that each letter shows. */
@@ -64,12 +67,15 @@ export async function replayLetters(
         isForAll: (letter) => to === undefined && verdicts.get(letter)?.recipients === "all",
         send: (letter, jobId) =>
           send(
-            replayOf(
-              letter,
-              to ?? letter.origin?.topic ?? "",
-              verdicts.get(letter),
-              knownId ?? jobId,
-            ),
+            {
+              ...replayOf(
+                letter,
+                to ?? letter.origin?.topic ?? "",
+                verdicts.get(letter),
+                knownId ?? jobId,
+              ),
+              timestamp: letters.replayTime(),
+            },
             letter,
           ),
       });

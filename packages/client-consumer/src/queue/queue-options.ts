@@ -55,7 +55,7 @@ export type QueueRunOptions<Time = number> = Omit<RunOptions<Time>, "orderBy" | 
 
 export type QueueClient = Pick<
   ClusterClient,
-  "idlePolls" | "metadata" | "request" | "retry" | "runtime"
+  "brokerClock" | "idlePolls" | "metadata" | "request" | "retry" | "runtime"
 >;
 
 /** The options of `new QueueConsumer`: those of the queue, and the client to use. */

@@ -15,10 +15,12 @@ import { type InContext, YoungMap } from "@millrace/runtime/internal";
 import type { Accumulator } from "../batches/accumulator.js";
 import { deliveryError } from "../batches/delivery-errors.js";
 import type { Freezes } from "../batches/freezes.js";
+import type { ClusterPort } from "../cluster-port.js";
 import { ANY_PARTITION, type BufferSpace, type SpaceWaiter } from "./buffer-space.js";
 import { choosePartition, isPlacedByKey, type Partitioner } from "./partitioner.js";
 import { makeFit } from "./record-marks.js";
 import { refuseAll, type SendCall, SingleCall } from "./send-calls.js";
+import { correctSlowClock } from "./slow-clock.js";
 import { exceedsMetadata } from "./stale-metadata.js";
 import type { TakenRecord } from "./taken-record.js";
 
@@ -29,6 +31,7 @@ const TIMER_MS_MAX = 1_000;
 
 export interface IntakeOptions {
   readonly clock: Clock;
+  readonly brokerClock?: ClusterPort["brokerClock"];
   readonly accumulator: Accumulator;
   readonly space: BufferSpace;
   readonly partitioner: Partitioner;
@@ -224,6 +227,7 @@ export class RecordIntake {
    */
   #nextBytes(call: SendCall, topic: TopicMetadata): number | undefined {
     for (let { record } = call; record !== undefined; { record } = call) {
+      correctSlowClock(record, this.#options.brokerClock);
       const bytes = RecordBatchBuilder.estimateBytes(record);
       const problem =
         bytes + RECORD_BATCH_HEADER_BYTES > topic.maxMessageBytes

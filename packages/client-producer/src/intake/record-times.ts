@@ -30,10 +30,10 @@ function durationOf(name: string, given: unknown, min: number): number {
   return Math.ceil(value);
 }
 
-function checkLimit(name: string, delayMs: number): void {
+function checkLimit(name: string, delayMs: number, since = ""): void {
   if (delayMs > DELAY_MS_MAX) {
     const days = Math.ceil(delayMs / 86_400_000);
-    throw new Misfit(name, `the record would wait ${days} days, and the limit is 366`);
+    throw new Misfit(name, `the record would wait ${days} days${since}, and the limit is 366`);
   }
 }
 
@@ -63,7 +63,7 @@ function scheduleOf(record: ProducerRecord<Duration>, nowMs: number): Schedule |
     throw new Misfit("deliverAt", `expected ${exactMs.expected}, got ${got}`);
   }
   const timeMs = Math.ceil(exactMs);
-  checkLimit("deliverAt", timeMs - nowMs);
+  checkLimit("deliverAt", timeMs - nowMs, " by this machine's clock");
   return { isDelay: false, timeMs };
 }
 

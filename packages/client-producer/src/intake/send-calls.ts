@@ -39,7 +39,7 @@ export function refuseAll(call: SendCall, error: MillraceError): void {
 /** One record. Its batch holds the call itself until it is acknowledged. */
 export class SingleCall implements SendCall {
   readonly topic: string;
-  readonly timestamp: number;
+  timestamp: number;
   readonly resolve: (metadata: RecordMetadata) => void;
   readonly reject: (error: MillraceError) => void;
   record: TakenRecord | undefined;
@@ -64,6 +64,8 @@ export class SingleCall implements SendCall {
   }
 
   appended(batch: ProducerBatch): void {
+    // The intake may have corrected a job's time.
+    this.timestamp = (this.record as TakenRecord).timestamp;
     this.record = undefined;
     this.delta = batch.recordCount - 1;
     this.#batch = batch;

@@ -25,6 +25,10 @@ export interface TakenRecord extends RecordInput {
   readonly recordId?: string | undefined;
   /** Present for a delayed record. */
   readonly schedule?: Schedule | undefined;
+  /** For a record with `ttlMs` and no delay: its expiry by the sender's clock. */
+  readonly expiresAtMs?: number | undefined;
+  /** For a job: its time by the sender's clock. */
+  readonly addedAtMs?: number | undefined;
   /** On the first record of a transaction's append: the version that its key must have. */
   readonly expect?: string | undefined;
   /** On the last record of such an append: its id, if it has one. */
@@ -36,6 +40,9 @@ export const IMPORTED: unique symbol = Symbol("imported");
 
 /** A replacement with this property is a unique job, which replaces nothing. */
 export const UNIQUE: unique symbol = Symbol("unique");
+
+/** A record with this property is a job. Retention must not take it for old because its sender's clock is behind. */
+export const JOB: unique symbol = Symbol("job");
 
 type Header = NonNullable<ProducerRecord<Duration>["headers"]>[number];
 
@@ -77,7 +84,7 @@ export function takeGuarded(
     const record = take(input, write.nowMs, write.warn, write);
     return write.expect === undefined || record.headers === undefined
       ? record
-      : { ...record, headers: withoutSteering(record.headers) };
+      : { ...record, headers: withoutSteering(record.headers), expiresAtMs: undefined };
   } catch (error) {
     throw refusal(error, index);
   }
@@ -114,7 +121,8 @@ function take(
     recordId === undefined
       ? taken && withInheritedId(taken, warn)
       : withRecordId(taken ?? [], recordId, { rule: "once" });
-  const record = { topic, key, value, partition, headers: all, timestamp, recordId };
+  const addedAtMs = JOB in input ? timestamp : undefined;
+  const record = { topic, key, value, partition, headers: all, timestamp, recordId, addedAtMs };
   // An append drops the marks of a replay.
   if (kept?.expect === undefined) {
     warnOfChangedReplay(record, warn);
@@ -146,7 +154,12 @@ function withTimes(
     ({ key, value }) =>
       schedule === undefined || key !== EXPIRY_HEADER || typeof value === "string",
   );
-  return { ...record, headers: [...headers, ...expiry], schedule };
+  return {
+    ...record,
+    headers: [...headers, ...expiry],
+    schedule,
+    expiresAtMs: schedule ? undefined : expiresAtMs,
+  };
 }
 
 /** Earlier releases ignored the field, so it has no effect where it makes no sense. */

@@ -9,6 +9,7 @@ export { withCopiedBytes } from "../intake/copied-bytes.js";
 export { RoundRobinPartitioner } from "../intake/partitioner.js";
 export {
   IMPORTED,
+  JOB,
   type TakenRecord,
   takeGuarded,
   takeRecord,

@@ -28,6 +28,7 @@ export const problemCodes = [
   "disk-full",
   "broker-down",
   "node-refused",
+  "wrong-clock",
   "stalled",
   "loading",
   "catching-up",

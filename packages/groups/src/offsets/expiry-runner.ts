@@ -3,6 +3,7 @@
 import type { Coordinator } from "@millrace/coordinator";
 import type { TopicId } from "@millrace/protocol";
 import type { Clock, Logger, Timer } from "@millrace/runtime";
+import { deletionTime } from "@millrace/runtime/internal";
 import type { AnswerOf, GroupAnswer, GroupCommand, LogStarts } from "../command.js";
 import type { GroupState } from "../state/group-state.js";
 import { idlePartitions } from "./expiry.js";
@@ -60,7 +61,11 @@ export class ExpiryRunner {
     const logStarts =
       findLogStarts && (await findLogStarts(idlePartitions(groups.state, clock.nowMs())));
     for (let isDone = false; !isDone && !this.#isStopped; ) {
-      const command = { kind: "expireOffsets", logStarts } as const;
+      const command = {
+        kind: "expireOffsets",
+        logStarts,
+        deletionMs: deletionTime(clock),
+      } as const;
       const answer = (await groups.submit(command)) as AnswerOf<"expireOffsets">;
       for (const { cause, groupId: group, offsetCount } of answer.expired) {
         logger.warn(

@@ -40,14 +40,14 @@ interface Expiry {
 
 export function expireOffsets(
   state: GroupState,
-  { logStarts }: CommandOf<"expireOffsets">,
+  { deletionMs, logStarts }: CommandOf<"expireOffsets">,
   { nowMs, monotonicMs }: Moment,
 ): GroupDecision<"expireOffsets"> {
   const known = state.clock.get("clock");
   const aheadMs = nowMs - monotonicMs;
   const isSteady = known !== undefined && Math.abs(aheadMs - known.aheadMs) <= JUMP_MS;
   const steadySinceMs = isSteady ? known.steadySinceMs : monotonicMs;
-  const beforeMs = nowMs - state.config.offsetsRetentionMs;
+  const beforeMs = Math.min(nowMs, deletionMs ?? nowMs) - state.config.offsetsRetentionMs;
   const mayExpire = monotonicMs - steadySinceMs >= STEADY_MS;
   const records: StateRecord[] = [];
   const expired: { groupId: string; cause: Cause; offsetCount: number }[] = [];

@@ -191,6 +191,7 @@ export {
   recordNames,
   requestName,
 } from "../record-batch/record-names.js";
+export { untimelyText } from "../record-batch/untimely.js";
 export { withMaxTimestamp } from "../record-batch/validate.js";
 export { wholeOperation } from "../right-text.js";
 export { usualLengths, variant } from "../schema.js";

@@ -14,6 +14,7 @@ import {
   type RecordNameCollector,
   readNameHeaders,
 } from "./record-names.js";
+import { tooOldText } from "./untimely.js";
 import { VarintReader } from "./varint.js";
 
 export interface RecordLimits {
@@ -105,7 +106,7 @@ export class RecordCheck {
         throw refuse("INVALID_RECORD", `has a record (${index}) with a wrong offset delta`);
       }
       if (keepsTimestamps && timestamp !== -1 && timestamp < Math.max(0, minTimestampMs)) {
-        throw refuse("INVALID_TIMESTAMP", `has a record (${index}) with an impossible timestamp`);
+        throw refuse("INVALID_TIMESTAMP", tooOldText(index, timestamp, minTimestampMs));
       }
       maxTimestamp = Math.max(maxTimestamp, timestamp);
       noteTimestamp(oldest, timestamp);

@@ -21,6 +21,7 @@ import {
 } from "./layout.js";
 import { isBatchCrcValid, patchMaxTimestamp, replaceUnusableTimestamps } from "./patch.js";
 import { RecordCheck, type RecordLimits, refuse } from "./record-check.js";
+import { untimelyText } from "./untimely.js";
 
 export interface ProducedBatchLimits extends RecordLimits {
   readonly compute: Compute;
@@ -157,7 +158,9 @@ function checkTimestamps(header: BatchHeader, limits: RecordLimits): void {
   if (header.maxTimestamp < -1 || header.baseTimestamp < -1) {
     throw refuse("INVALID_TIMESTAMP", "has a timestamp before 1970");
   }
-  if (header.maxTimestamp > (limits.maxTimestampMs ?? Number.MAX_SAFE_INTEGER)) {
-    throw refuse("INVALID_TIMESTAMP", "has a timestamp too far in the future");
+  const { maxTimestampMs = Number.MAX_SAFE_INTEGER } = limits;
+  if (header.maxTimestamp > maxTimestampMs) {
+    const cause = untimelyText(header.maxTimestamp, maxTimestampMs);
+    throw refuse("INVALID_TIMESTAMP", `has a timestamp too far in the future: ${cause}`);
   }
 }

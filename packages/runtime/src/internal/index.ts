@@ -13,6 +13,13 @@ export { splitPath } from "../files/split-path.js";
 export { assertInvariant } from "../invariant.js";
 export { isWindows } from "../platform.js";
 export { YoungMap, YoungSet } from "../pools/young-collections.js";
+export {
+  type CheckedClock,
+  deletionTime,
+  describeSkew,
+  machineTime,
+  steadyTime,
+} from "../timing/checked-clock.js";
 export { type ClockWithJobs, type JobClock, jobClock } from "../timing/job-clock.js";
 export { Mutex } from "../timing/mutex.js";
 export { RETRY_PAUSE_MS, type RetryReport, retry, stallReport } from "../timing/retry.js";

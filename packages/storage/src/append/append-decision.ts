@@ -10,6 +10,7 @@ import {
   readBatchHeader,
   type WireErrorName,
 } from "@millrace/protocol";
+import { untimelyText } from "@millrace/protocol/internal";
 import type { AppendOptions, AppendOutcome, AppendRefused } from "../log-types.js";
 import { type HeldBytes, Hold } from "../state/hold.js";
 import type { LogState } from "../state/log-state.js";
@@ -109,7 +110,14 @@ function batchProblem(
       (header.maxTimestamp - nowMs <= config.messageTimestampAfterMaxMs &&
         nowMs - header.maxTimestamp <= config.messageTimestampBeforeMaxMs);
     if (!isTimely) {
-      return refused("INVALID_TIMESTAMP", `timestamp ${header.maxTimestamp} is out of range`);
+      const boundMs =
+        header.maxTimestamp > nowMs
+          ? nowMs + config.messageTimestampAfterMaxMs
+          : nowMs - config.messageTimestampBeforeMaxMs;
+      return refused(
+        "INVALID_TIMESTAMP",
+        `timestamp ${untimelyText(header.maxTimestamp, boundMs)}`,
+      );
     }
   }
   return undefined;

@@ -29,12 +29,18 @@ export interface OtherReplicas {
   readonly cleanedTo: number;
   /** One of them waits until this log is clean up to here. */
   readonly requestedOffset: number;
+  /** The time that the brokers' clocks have reached. Default: the round's. */
+  readonly reachedMs?: number;
 }
 
 export interface Round {
   readonly nowMs: number;
   readonly others: OtherReplicas;
 }
+
+/** Returns the time by which a round removes records. New horizons count from its own, later time. */
+export const reachedMs = ({ nowMs, others }: Round): number =>
+  Math.min(nowMs, others.reachedMs ?? nowMs);
 
 export class CoordinatedLog {
   readonly #log: CompactedLog;
@@ -62,7 +68,7 @@ export class CoordinatedLog {
     if (entries !== this.#entries) {
       await this.#write(entries);
     }
-    return released(entries, question);
+    return released(entries, { ...question, nowMs: reachedMs(round) });
   }
 
   /**

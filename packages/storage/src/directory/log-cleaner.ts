@@ -16,7 +16,12 @@ import {
   planCompaction,
   type SealedSegment,
 } from "../compaction/compaction-plan.js";
-import { CoordinatedLog, type OtherReplicas, type Round } from "../compaction/coordinated-log.js";
+import {
+  CoordinatedLog,
+  type OtherReplicas,
+  type Round,
+  reachedMs,
+} from "../compaction/coordinated-log.js";
 import { CHUNK_BYTES, isFileError } from "../files/files.js";
 import type { PendingRemoval } from "../files/text-checkpoints.js";
 import type { Log } from "../log/log.js";
@@ -331,7 +336,7 @@ async function planOf(
     forcedOffset: coordination?.forcedOffset,
     removesOnly: coordination !== undefined,
     rules: { ...config, minCompactionLagMs: compactionLagMs(config) },
-    nowMs: options.nowMs,
+    nowMs: coordination ? reachedMs(coordination.round) : options.nowMs,
   });
 }
 

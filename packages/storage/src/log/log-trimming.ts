@@ -15,7 +15,7 @@ import { rewind } from "../segment/rewind.js";
 import { Segment } from "../segment/segment.js";
 import { SegmentDamage } from "../segment/segment-damage.js";
 import { SegmentIndexes } from "../segment/segment-indexes.js";
-import { type LogState, segmentLocation } from "../state/log-state.js";
+import { type LogState, logName, segmentLocation } from "../state/log-state.js";
 import { replayProducers } from "../state/producer-replay.js";
 import { removeSnapshotsBeyond, storeProducerSnapshot } from "../state/producer-snapshots.js";
 import type { ProducerEntries } from "../state/producer-state.js";
@@ -63,7 +63,14 @@ export async function trimByRetention(
     await roll(log);
   }
   const first = log.segments.all[count] as Segment;
-  return await trimFront(log, Math.max(marks.start, first.baseOffset));
+  const deleted = { log: logName(log.id), fromOffset: marks.start, toOffset: first.baseOffset };
+  const bytes = await trimFront(log, Math.max(marks.start, first.baseOffset));
+  // A tiered log has only freed its disk.
+  if (deleted.toOffset > deleted.fromOffset && !isTiered) {
+    const reasons = { retentionMs, retentionBytes, timeMs: nowMs };
+    log.runtime.logger.info({ ...deleted, bytes, ...reasons }, "retention has deleted records");
+  }
+  return bytes;
 }
 
 function spansTooLong({ config: { rollMs }, segments: { active } }: LogState): boolean {

@@ -154,7 +154,7 @@ it("a delivered record leaves the schedule within a day", () =>
       await simulation.sleep(40_000);
       await prod.admin.deleteTopic("mails");
       expect(onDisks(prod).join()).toContain("__millrace_scheduled");
-      prod.machines[0].jumpClock(DAY_MS);
+      prod.machines[0].clock.skip(DAY_MS);
       await prod.until(() => onDisks(prod).length === 0);
       await expectGoneFromStore(world);
     },

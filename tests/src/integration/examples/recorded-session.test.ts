@@ -25,6 +25,7 @@ import { RawClient } from "../../support/wire/raw-client.js";
 
 const file = new URL("../../../../packages/protocol/vectors/session.json", import.meta.url);
 const TOPIC_ID = "0194f3a2-5c1e-7b3a-9d42-0123456789ab";
+const TIME_MS = 1_767_225_600_000;
 const PRODUCER_ID = 4_294_967_296;
 /** Brokers list more APIs, and more with each version. */
 const APIS_SHOWN = 5;
@@ -86,7 +87,12 @@ class Recorder {
       return value.map((item) => this.#fix(item));
     }
     return typeof value === "object" && value !== null
-      ? Object.fromEntries(Object.entries(value).map(([name, item]) => [name, this.#fix(item)]))
+      ? Object.fromEntries(
+          Object.entries(value).map(([name, item]) => [
+            name,
+            name === "timeMs" ? TIME_MS : this.#fix(item),
+          ]),
+        )
       : value;
   }
 }

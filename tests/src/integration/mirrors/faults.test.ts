@@ -160,7 +160,7 @@ it("names a compacted topic whose tombstones may have expired while the mirror w
     await us.admin.mirrors.create("orders", { from: eu.address });
     await simulation.sleep(6_000);
     await us.admin.mirrors.pause("orders");
-    us.machines[0]?.jumpClock(25 * 3_600_000);
+    us.machines[0]?.clock.skip(25 * 3_600_000);
     await us.admin.mirrors.resume("orders");
     await expectNamed(sites, "diverged");
     await us.admin.mirrors.resume("orders");
@@ -172,7 +172,7 @@ it("names a compacted topic that lags for longer than its tombstones last", () =
     const { eu, simulation, us } = sites;
     const passDay = async () => {
       for (let step = 0; step < 7; step++) {
-        us.machines[0]?.jumpClock(4 * 3_600_000);
+        us.machines[0]?.clock.skip(4 * 3_600_000);
         await simulation.sleep(11_000);
       }
     };

@@ -19,10 +19,10 @@ function simulate(options: SiteOptions, test: (scene) => Promise<void>): Promise
     const site = await Site.start(simulation, "eu", { ...options, logger });
     const app = simulation.node("app");
     const connect = () => new Millrace({ runtime: app.runtime(), bootstrap: site.host.urls });
-    /** The clocks jump, and the brokers then run for a while. */
+    /** The days pass at once, and the brokers then run for a while. */
     const pass = async (days: number, runMs: number) => {
       for (const machine of [...site.machines, app, simulation.node("eu-client")]) {
-        machine.jumpClock(days * DAY_MS);
+        machine.clock.skip(days * DAY_MS);
       }
       await simulation.sleep(runMs);
     };

@@ -29,7 +29,10 @@ function simulate(test: (scene) => Promise<void>): Promise<void> {
     const send = (key: string, value: string | null) =>
       producer.send({ topic: "users", key, value });
     const pass = async (days: number) => {
-      for (const machine of [...site.machines, app, writer, simulation.node("eu-client")]) {
+      for (const machine of site.machines) {
+        machine.clock.skip(days * DAY_MS);
+      }
+      for (const machine of [app, writer, simulation.node("eu-client")]) {
         machine.jumpClock(days * DAY_MS);
       }
       await simulation.sleep(50_000);

@@ -41,7 +41,7 @@ it(
     expect([await scheduled.get(name), await scheduled.cancel(name)]).toEqual([undefined, false]);
     expect(await prod.admin.findRecord(name)).toMatchObject({ partition: 1, offset: 0 });
     expect(await send("within the window")).toEqual({ ...duplicate, partition: 1 });
-    jumpClocks(prod, HOUR_MS);
+    prod.machines[0].clock.skip(HOUR_MS);
     expect((await send("after the window")).duplicate).toBe(false);
     await simulation.sleep(10_000);
     expect(await valuesIn(prod)).toEqual(["first", "after the window"]);

@@ -4,6 +4,7 @@ import { AbortSource } from "@millrace/client-core";
 import { readBarrier, roundsOf } from "@millrace/controller/internal";
 import { MillraceError, type ResponseOf } from "@millrace/protocol";
 import type { Work } from "@millrace/runtime/internal";
+import { deletionTime } from "@millrace/runtime/internal";
 import { hasSlept } from "../../util/has-slept.js";
 import { Archive } from "./archive/archive.js";
 import { WatchedStore } from "./archive/watched-store.js";
@@ -182,7 +183,7 @@ export class BackupService {
     try {
       // The last complete backup stays, however many incomplete ones follow it.
       const { completeMs } = roundsOf(controller.image);
-      const expiredMs = clock.nowMs() - retentionMs;
+      const expiredMs = deletionTime(clock) - retentionMs;
       const expiredBeforeMs = completeMs < 0 ? expiredMs : Math.min(expiredMs, completeMs);
       await collectGarbage(this.#archive, {
         controller,

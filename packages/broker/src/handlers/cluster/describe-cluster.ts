@@ -16,6 +16,7 @@ import {
 } from "@millrace/controller/internal";
 import type { ResponseOf } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
+import { clockProblems } from "../../fitness/clock-problems.js";
 import { suspicions } from "../../fitness/suspicions.js";
 import { HiddenNames } from "../../security/hidden-names.js";
 import type { NativeOperation } from "../base/handler.js";
@@ -108,7 +109,8 @@ export function problemsOf(broker: Services, hidden?: HiddenNames): readonly Clu
     ...problem,
     message: hidden?.text(problem.message) ?? problem.message,
   }));
-  return outage === undefined ? [...problems, ...ofMirrors, ...balanceHints(image)] : problems;
+  const all = [...problems, ...clockProblems(broker.nodeId, broker.fitness.clock.report)];
+  return outage === undefined ? [...all, ...ofMirrors, ...balanceHints(image)] : all;
 }
 
 function lastControllerOf(quorum: QuorumStatus): number {

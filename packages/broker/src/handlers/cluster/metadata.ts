@@ -164,6 +164,7 @@ function answerOf(
     clusterId: broker.clusterId,
     controllerId: broker.controller.controllerId,
     brokers: brokerEntries(broker, call),
+    timeMs: Math.floor(broker.runtime.clock.nowMs()),
     topics: [],
   };
   return { body, items };

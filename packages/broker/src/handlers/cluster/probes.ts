@@ -7,9 +7,10 @@ export const probeBroker: NativeOperation<"probeBroker", Needs<"fitness" | "regi
   authorize: { callers: "nodes" },
   audit: "none",
   quota: "exempt",
-  handle({ fitness, registration }, { disk, nodeId }) {
-    fitness.links.probedBy(nodeId, disk);
-    return { body: { disk: fitness.disk, hasController: registration.hasController } };
+  handle({ fitness, registration }, request) {
+    fitness.links.probedBy(request);
+    const timeMs = Math.floor(fitness.clock.machineMs());
+    return { body: { disk: fitness.disk, hasController: registration.hasController, timeMs } };
   },
 };
 

@@ -2,6 +2,7 @@
 // and a login may be renewed; a web page is never a node.
 
 import { MillraceError } from "@millrace/protocol";
+import { machineTime } from "@millrace/runtime/internal";
 import type { Needs } from "../../broker-services.js";
 import { nodeAt } from "../../nodes/refused-nodes.js";
 import type { Caller } from "../../requests/caller.js";
@@ -28,7 +29,7 @@ export const authenticate: ConnectionOperation<"authenticate", Services> = {
         return { body: { authBytes: step.authBytes, sessionLifetimeMs: 0 } };
       }
       credentials.becomeUser(step.user);
-      const sessionLifetimeMs = lifetimeOf(step.user, broker.runtime.clock.nowMs());
+      const sessionLifetimeMs = lifetimeOf(step.user, machineTime(broker.runtime.clock));
       return { body: { authBytes: step.authBytes, sessionLifetimeMs } };
     };
     const step = credentials.login.step(mechanism, authBytes);

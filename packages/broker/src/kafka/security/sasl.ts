@@ -2,6 +2,7 @@
 // The users are those of all clients.
 
 import { errorCode, MillraceError } from "@millrace/protocol";
+import { machineTime } from "@millrace/runtime/internal";
 import type { Needs } from "../../broker-services.js";
 import type { Credentials } from "../../handlers/base/handler.js";
 import { type LoginStep, lifetimeOf } from "../../security/login.js";
@@ -58,7 +59,7 @@ export const saslAuthenticate: KafkaOperation<"saslAuthenticate", Services> = {
       if (step.user === undefined) {
         return answer;
       }
-      const nowMs = broker.runtime.clock.nowMs();
+      const nowMs = machineTime(broker.runtime.clock);
       return { ...answer, sessionLifetimeMs: lifetimeOf(step.user, nowMs) };
     } catch (error) {
       const problem = problemOf(error);

@@ -31,7 +31,7 @@ export class ExpiredBatches {
     }
     const remedy = looksLikeSeconds(oldestMs)
       ? "their timestamps look like seconds, so multiply them by 1000"
-      : "check their timestamps, or raise retention.ms";
+      : "check their timestamps and the sender's clock, or raise retention.ms";
     const reason = `records for ${topic} are older than its retention.ms (${retentionMs}) when they arrive, and can be deleted within minutes: ${remedy}`;
     const fields = { reason, topic, timestamp: oldestMs };
     this.#warnings.warn(this.#logger, fields, "stored records that have expired already");

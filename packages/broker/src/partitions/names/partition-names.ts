@@ -7,6 +7,7 @@
 
 import type { BatchHeader, Offset } from "@millrace/protocol";
 import { keyedRecordNames, recordNames } from "@millrace/protocol/internal";
+import { steadyTime } from "@millrace/runtime/internal";
 import type { Appended } from "@millrace/storage";
 import { deduplicationSlackMs, type NameIndex } from "@millrace/storage/internal";
 import type { WholeLog } from "../whole-log.js";
@@ -167,7 +168,7 @@ export class PartitionNames {
 
   #recentSinceMs(): number {
     const { deduplicationWindowMs: windowMs = 0 } = this.#partition.wholeLog.local.config;
-    return windowMs === 0 ? 0 : windowStartMs(this.#broker.runtime.clock.nowMs(), windowMs);
+    return windowMs === 0 ? 0 : windowStartMs(steadyTime(this.#broker.runtime.clock), windowMs);
   }
 
   #open(): NameIndex {

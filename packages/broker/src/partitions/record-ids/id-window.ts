@@ -3,7 +3,7 @@
 
 import { type BatchHeader, MillraceError, type Offset, reasonOf } from "@millrace/protocol";
 import { type FirstRecord, nameKinds } from "@millrace/protocol/internal";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget, steadyTime } from "@millrace/runtime/internal";
 import { deduplicationSlackMs, type NameIndex, type NameQuery } from "@millrace/storage/internal";
 import { windowStartMs } from "../names/partition-names.js";
 import type { WholeLog, WholeSlice } from "../whole-log.js";
@@ -103,7 +103,7 @@ export class IdWindow {
   }
 
   get #startMs(): number {
-    return windowStartMs(this.#broker.runtime.clock.nowMs(), this.windowMs);
+    return windowStartMs(steadyTime(this.#broker.runtime.clock), this.windowMs);
   }
 
   get #query(): NameQuery {

@@ -72,19 +72,31 @@ export const brokerFault = withOptional(
 );
 export type BrokerFault = Infer<typeof brokerFault>;
 
-export const probeBrokerRequest = map({
-  /** The sender. */
-  nodeId: int32,
-  /** The sender's disk. */
-  disk: diskCondition,
-});
+const machineTime = sparse<number | undefined>(safeInteger, undefined);
 
-export const probeBrokerResponse = map({
-  /** The receiver's disk. */
-  disk: diskCondition,
-  /** A controller responds to the receiver's heartbeats. */
-  hasController: boolean,
-});
+export const probeBrokerRequest = withOptional(
+  map({
+    /** The sender. */
+    nodeId: int32,
+    /** The sender's disk. */
+    disk: diskCondition,
+    /** The clock of the sender's machine. The receiver probes in return if that is news. */
+    timeMs: machineTime,
+  }),
+  "timeMs",
+);
+
+export const probeBrokerResponse = withOptional(
+  map({
+    /** The receiver's disk. */
+    disk: diskCondition,
+    /** A controller responds to the receiver's heartbeats. */
+    hasController: boolean,
+    /** The clock of the receiver's machine. */
+    timeMs: machineTime,
+  }),
+  "timeMs",
+);
 
 export const leaderEpochsRequest = map({ topicIds: array(topicId) });
 

@@ -70,13 +70,18 @@ export const topicMetadata = withOptional(
   "isReplaced",
 );
 
-export const metadataResponse = map({
-  clusterId: text(249),
-  /** The node that takes changes of topics and configurations; -1: none now. */
-  controllerId: int32,
-  brokers: array(brokerEntry),
-  topics: array(topicMetadata),
-});
+export const metadataResponse = withOptional(
+  map({
+    clusterId: text(249),
+    /** The node that takes changes of topics and configurations; -1: none now. */
+    controllerId: int32,
+    brokers: array(brokerEntry),
+    /** The broker's time, by which a client notices that its own clock is wrong. */
+    timeMs: sparse<number | undefined>(safeInteger, undefined),
+    topics: array(topicMetadata),
+  }),
+  "timeMs",
+);
 
 export const createTopicsRequest = map({
   topics: array(

@@ -44,6 +44,11 @@ export class MachineClock {
     this.#wallOffsetMs += deltaMs;
   }
 
+  /** Lets time pass at once on both clocks, which is no jump of the wall clock. Timers keep their delays. */
+  skip(deltaMs: number): void {
+    this.#baseLocalMs += deltaMs;
+  }
+
   /** From now on the clock runs fast (0.05: 5 %) or slow (-0.05). */
   setDrift(drift: number): void {
     this.#baseLocalMs = this.monotonicMs();

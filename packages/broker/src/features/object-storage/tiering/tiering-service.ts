@@ -4,6 +4,7 @@
 import type { TieredCopy } from "@millrace/controller/internal";
 import { MillraceError, type Offset } from "@millrace/protocol";
 import type { Work } from "@millrace/runtime/internal";
+import { deletionTime } from "@millrace/runtime/internal";
 import type { Leaderships, LeaderWork } from "../../../partitions/leaderships.js";
 import type { Partition } from "../../../partitions/partition.js";
 import type { RemoteLogs } from "../../../partitions/whole-log.js";
@@ -65,7 +66,7 @@ export class TieringService {
       (partition) => this.#lead(partition),
     );
     const retentionMs = config["log.retention.check.interval.ms"];
-    const nowMs = (): number => runtime.clock.nowMs();
+    const nowMs = (): number => deletionTime(runtime.clock);
     const { openArchive } = context;
     this.stopped = Promise.all([
       this.#every(TICK_MS, () => this.#tick()),
@@ -173,7 +174,7 @@ export class TieringService {
     const commit = partition.wholeLog.copy?.commit ?? 0;
     if (commit !== tier.evictedCommit && tier.evictAtMs <= clock.monotonicMs()) {
       const isDone = await this.#attempt(EVICTION, partition, () =>
-        partition.log.applyRetention(clock.nowMs(), partition.lastStableOffset),
+        partition.log.applyRetention(deletionTime(clock), partition.lastStableOffset),
       );
       if (isDone) {
         tier.evictedCommit = commit;
@@ -195,10 +196,18 @@ export class TieringService {
         await this.#attempt(operation, partition, async () => {
           const offset = Math.max(await expiredEnd(partition, copy), wholeLog.startOffset);
           if (partition.isLeading && partition.leaderEpoch === leaderEpoch) {
-            const { undelivered } = this.#context.broker.partitions;
+            const {
+              partitions: { undelivered },
+              runtime,
+            } = this.#context.broker;
+            const log = `${partition.topic}-${partition.partition}`;
+            const deleted = { log, fromOffset: wholeLog.startOffset, toOffset: offset };
             await undelivered.countDeleted([partition], "retention", () =>
               wholeLog.deleteBefore(offset),
             );
+            if (offset > deleted.fromOffset) {
+              runtime.logger.info(deleted, "retention has deleted records");
+            }
           }
         });
       }

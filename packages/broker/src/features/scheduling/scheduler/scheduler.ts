@@ -30,6 +30,7 @@ import { MillraceError, type Offset, type TopicId } from "@millrace/protocol";
 import { tokenOf } from "@millrace/protocol/internal";
 import type { Timer } from "@millrace/runtime";
 import { Budget, jobClock, RETRY_PAUSE_MS, retry, stallReport } from "@millrace/runtime/internal";
+import { ClusterClock } from "../../../fitness/cluster-clock.js";
 import type { Partition } from "../../../partitions/partition.js";
 import type { SchedulerContext } from "../context.js";
 import { ScheduleCopies } from "../copies/schedule-copies.js";
@@ -423,7 +424,8 @@ export class Scheduler {
       return;
     }
     const { clock } = this.#services.runtime;
-    const nowMs = clock.nowMs();
+    // A clock that is ahead at the start would deliver early, and with timestamps from the future.
+    const nowMs = clock instanceof ClusterClock && clock.isUnchecked ? 0 : clock.nowMs();
     const due: Offset[] = [];
     this.#clockCheck.look();
     for (let count = 0; count < STEP_RECORDS.limit; count++) {
