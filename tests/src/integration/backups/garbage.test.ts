@@ -2,6 +2,7 @@
 
 import { ObjectStoreError } from "@millrace/runtime";
 import { describe, expect, it } from "vitest";
+import { Site } from "../../harnesses/sim/site.js";
 import { quick, TOPIC, tiered, values, withHistory } from "../tiering/fixtures.js";
 import { numbered, valuesOf, World } from "./world.js";
 
@@ -43,6 +44,44 @@ describe("the garbage collection", () => {
       expect(await world.keysOf("orders", "manifest")).toHaveLength(4);
       expect(valuesOf(await (await world.restore()).site.read("orders"))).toEqual(numbered(5));
     }, options));
+
+  it.each(["mirrored", "deleted", "tiered"])(
+    "keeps an old object of a %s topic that only a backup in the middle reaches",
+    (kind) =>
+      World.run(async (world) => {
+        const { prod, simulation } = world;
+        const home = kind === "mirrored" ? await Site.start(simulation, "source", {}) : prod;
+        const config = kind === "tiered" ? { "remote.storage.enable": "true" } : {};
+        await home.admin.createTopic("orders", { partitions: 1, config });
+        if (home !== prod) {
+          await prod.admin.mirrors.create("orders", { from: home.address, once: true });
+          await prod.until(async () => (await prod.admin.mirrors.list()).length === 0);
+        }
+        const { topicId } = await prod.admin.describeTopic("orders");
+        await prod.admin.backups.create();
+        await simulation.sleep(KEEP_MS / 2);
+        await save(world, "v0");
+        // This backup becomes one of an earlier, empty topic, whose numbers the next backup overtakes.
+        const { archive, name, snapshot } = (await world.all()).at(-1);
+        const empty = { endOffset: 0, lastEpoch: -1, sizeBytes: 0, objectCount: 0, manifest: null };
+        const partitions = snapshot.partitions.map((it) =>
+          it.topicId === topicId
+            ? { ...it, cutOffset: 0, copy: { ...it.copy, ...empty, tier: undefined } }
+            : it,
+        );
+        await archive.writeSnapshot(name, { ...snapshot, partitions });
+        await save(world, "v1");
+        await prod.admin.backups.create({ full: true });
+        if (kind === "deleted") {
+          await prod.admin.deleteTopic("orders");
+        }
+        await simulation.sleep(KEEP_MS / 2 + 1_000);
+        await prod.admin.backups.create();
+        await simulation.sleep(5_000);
+        expect((await world.all())[0].name).toEqual(name);
+        expect(await world.damage()).toEqual([]);
+      }, options),
+  );
 
   it("keeps a partition's objects while its oldest kept manifest cannot be read", () =>
     World.run(async (world) => {

@@ -34,8 +34,6 @@ interface Folder {
   readonly suspects: Map<string, ListedObject>;
   /** The manifests and pages that were followed. Copies share them, and each is read once. */
   readonly followed: Set<string>;
-  /** The commit number and size of each chunk that those list. */
-  readonly reachedChunks: Set<string>;
 }
 
 const livePartitions = ({ topicsById }: MetadataImage) =>
@@ -98,20 +96,20 @@ async function findGarbage(
   if (generation === undefined || names.length === 0 || isForeign) {
     return [];
   }
-  const kept = await steps.summarize(archive, names);
+  const kept = await steps.summarize(archive, names, controller.image);
   const places = partitions.map(({ partition, topicId }) => ({ generation, topicId, partition }));
   sparePending(folders, places, { ...kept, live });
   spareChains(folders, kept);
   const ends = [live, kept.first, kept.last].flatMap((copies) => [...copies.values()]);
   await spareReached(archive, folders, ends);
-  const doubtful = new Set([...kept.broken, ...foldersWithTwins(folders, kept.last)]);
+  const doubtful = [...kept.broken];
   for (const name of names) {
-    if ([...doubtful].some((folder) => (folders.get(folder)?.suspects.size ?? 0) > 0)) {
+    if (doubtful.some((folder) => (folders.get(folder)?.suspects.size ?? 0) > 0)) {
       const copies = copiesIn(await archive.readSnapshot(name));
       await spareReached(
         archive,
         folders,
-        [...doubtful].flatMap((it) => copies.get(it) ?? []),
+        doubtful.flatMap((it) => copies.get(it) ?? []),
       );
     }
   }
@@ -127,11 +125,7 @@ async function listFolders(archive: Archive): Promise<Map<string, Folder>> {
   const folders = new Map<string, Folder>();
   for await (const object of archive.objects()) {
     const name = folderName(object);
-    const folder: Folder = folders.get(name) ?? {
-      suspects: new Map(),
-      followed: new Set(),
-      reachedChunks: new Set(),
-    };
+    const folder: Folder = folders.get(name) ?? { suspects: new Map(), followed: new Set() };
     folder.suspects.set(object.name, object);
     folders.set(name, folder);
   }
@@ -177,22 +171,6 @@ function spareChains(
   }
 }
 
-/**
- * Returns the tiers' folders with a suspect that may equal a chunk in use. A repeated upload leaves
- * such a twin, and a rebuilt manifest may have taken it into the middle of the chain.
- */
-function foldersWithTwins(folders: ReadonlyMap<string, Folder>, last: Copies): string[] {
-  return [...folders].flatMap(([name, { reachedChunks, suspects }]) =>
-    last.get(name)?.tier !== undefined &&
-    [...suspects.values()].some((object) => reachedChunks.has(likenessOf(object)))
-      ? name
-      : [],
-  );
-}
-
-const likenessOf = ({ name, sizeBytes }: Pick<ObjectRef, "name" | "sizeBytes">): string =>
-  `${Number.parseInt(name, 10)} ${sizeBytes}`;
-
 /** Spares the objects that the copies reach. A manifest that cannot be read spares its folder. */
 async function spareReached(
   archive: Archive,
@@ -205,10 +183,8 @@ async function spareReached(
     }
     folder.followed.add(ref.name);
     const { chunks, pages } = await readManifest(archive, place, ref);
-    folder.suspects.delete(ref.name);
-    for (const chunk of chunks) {
-      folder.suspects.delete(chunk.name);
-      folder.reachedChunks.add(likenessOf(chunk));
+    for (const { name } of [ref, ...chunks]) {
+      folder.suspects.delete(name);
     }
     for (const page of pages) {
       await follow(folder, place, page);

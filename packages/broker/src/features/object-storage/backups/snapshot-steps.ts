@@ -1,10 +1,18 @@
 // Summarizes the kept snapshots for the garbage collection. A partition's copies normally form one
 // chain, in which each builds on the one before, so an object that has left it never returns. The
 // first copy of a chain therefore decides about all older objects, and no later manifest is read.
+//
+// Numbers cannot prove a chain in two cases, so there the manifests are compared. An earlier release
+// could give a mirror's copy the id of a deleted topic, whose numbers it may overtake between two
+// snapshots. And a tier's rebuilt manifest may take up a chunk that a failed upload has left.
 
-import type { PartitionCopy } from "@millrace/controller/internal";
+import type { MetadataImage } from "@millrace/controller";
+import { mirroredTopics, type PartitionCopy } from "@millrace/controller/internal";
+import { inParallel } from "../../../partitions/in-parallel.js";
 import type { Archive, PartitionFolder, SnapshotName } from "../archive/archive.js";
 import type { Snapshot } from "../archive/formats.js";
+import { PARALLEL_TRANSFERS } from "../uploads/uploader.js";
+import { ManifestSteps } from "./manifest-steps.js";
 
 export type PlacedCopy = PartitionCopy & PartitionFolder;
 /** By the name of their folder. */
@@ -42,15 +50,40 @@ const continues = (before: PlacedCopy, after: PlacedCopy): boolean =>
       after.endOffset >= before.endOffset &&
       after.isOwn === before.isOwn;
 
-const stepBetween = (previousKey: string, before: Copies, after: Copies): Step => ({
-  previousKey,
-  added: [...after].flatMap(([name, copy]) => (before.has(name) ? [] : copy)),
-  removed: [...before].flatMap(([name, copy]) => (after.has(name) ? [] : copy)),
-  broken: [...after].flatMap(([name, copy]) => {
-    const previous = before.get(name);
-    return previous === undefined || continues(previous, copy) ? [] : name;
-  }),
-});
+/** The metadata forgets whether a deleted topic was a mirror's copy. */
+const needsProof = (image: MetadataImage, before: PlacedCopy, after: PlacedCopy): boolean =>
+  after.commit > before.commit &&
+  ((before.tier ?? after.tier) !== undefined ||
+    !image.topicsById.has(after.topicId) ||
+    mirroredTopics(image).has(after.topicId));
+
+/** Returns the function that compares the copies of two successive snapshots. */
+function comparer(archive: Archive, image: MetadataImage) {
+  const proofs = new Map<string, ManifestSteps>();
+  const isChain = async (name: string, before: PlacedCopy, after: PlacedCopy): Promise<boolean> => {
+    if (!needsProof(image, before, after)) {
+      return continues(before, after);
+    }
+    const proof = proofs.get(name) ?? new ManifestSteps(archive);
+    proofs.set(name, proof);
+    return await proof.buildsOn(before, after);
+  };
+  return async (before: Copies, after: Copies): Promise<Omit<Step, "previousKey">> => {
+    const broken: string[] = [];
+    const check = async ([name, copy]: readonly [string, PlacedCopy]): Promise<void> => {
+      const previous = before.get(name);
+      if (previous !== undefined && !(await isChain(name, previous, copy))) {
+        broken.push(name);
+      }
+    };
+    await inParallel([...after], check, PARALLEL_TRANSFERS);
+    return {
+      added: [...after].flatMap(([name, copy]) => (before.has(name) ? [] : copy)),
+      removed: [...before].flatMap(([name, copy]) => (after.has(name) ? [] : copy)),
+      broken,
+    };
+  };
+}
 
 export interface KeptCopies {
   readonly oldest: Copies;
@@ -70,9 +103,15 @@ export class SnapshotSteps {
 
   /**
    * @param kept oldest first, and not empty
+   * @param image no older than the last of `kept`
    * @throws MillraceError `CORRUPT_MESSAGE` for a damaged snapshot
    */
-  async summarize(archive: Archive, kept: readonly SnapshotName[]): Promise<KeptCopies> {
+  async summarize(
+    archive: Archive,
+    kept: readonly SnapshotName[],
+    image: MetadataImage,
+  ): Promise<KeptCopies> {
+    const compare = comparer(archive, image);
     let latest: { readonly key: string; readonly copies: Copies } | undefined;
     const read = async (name: SnapshotName): Promise<Copies> => {
       if (latest?.key !== name.key) {
@@ -92,7 +131,10 @@ export class SnapshotSteps {
     for (const name of kept.slice(1)) {
       let step = this.#steps.get(name.key);
       if (step?.previousKey !== previous.key) {
-        step = stepBetween(previous.key, await read(previous), await read(name));
+        step = {
+          previousKey: previous.key,
+          ...(await compare(await read(previous), await read(name))),
+        };
         this.#steps.set(name.key, step);
       }
       const returned = step.added.map(folderName).filter((folder) => first.has(folder));
