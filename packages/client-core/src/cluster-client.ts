@@ -267,20 +267,31 @@ export class ClusterClient {
   }
 
   async #fetchMetadata(names: readonly string[]): Promise<ResponseOf<"metadata">> {
+    const asked = new Set<NodeId | "any">();
     const ask =
-      (target: Target) =>
+      (node: NodeId | "any") =>
       async (signal: AbortSignalLike): Promise<ResponseOf<"metadata">> => {
+        const target = node === "any" ? node : { nodeId: node };
         const request = { topics: names, topicIds: [] };
         const read = this.brokerClock?.startReading();
-        const { body } = await this.request(target, "metadata", request, { signal });
+        asked.add(node);
+        const { body } = await this.request(target, "metadata", request, { signal }).finally(() =>
+          asked.delete(node),
+        );
         this.#identity.check(body.clusterId, "a broker's metadata");
         read?.(body.timeMs);
         return body;
       };
+    // A broker that was down may be back, while the request to another one waits for its timeout.
+    const spares = (): ReturnType<typeof ask>[] => {
+      const nodeIds = this.metadata.brokers.map(({ nodeId }) => nodeId);
+      const unasked = nodeIds.length > 1 ? nodeIds.filter((nodeId) => !asked.has(nodeId)) : [];
+      return shuffled(unasked, this.runtime.random).slice(0, 1).map(ask);
+    };
     const { clock } = this.runtime;
     try {
-      const attempts = [...this.#otherNodes().map((nodeId) => ask({ nodeId })), ask("any")];
-      const body = await inTurn(attempts, { clock, signal: this.#closing.signal });
+      const attempts = [...this.#otherNodes().map(ask), ask("any")];
+      const body = await inTurn(attempts, { clock, signal: this.#closing.signal, spares });
       this.#suspects.clear();
       return body;
     } catch (error) {

@@ -42,6 +42,18 @@ describe("attempts in turn", () => {
     expect(startedAtMs).toEqual([0, 100, 150]);
   });
 
+  it("try spares while the last one is silent, and ignore their failures", async () => {
+    const { simulation, runtime } = createSimRuntime();
+    const { clock } = runtime;
+    const spare = () =>
+      clock.monotonicMs() < 2_500 ? Promise.reject(new Error("down")) : Promise.resolve("back");
+    const options = { clock, signal: new AbortSource().signal, spares: () => [spare] };
+    await simulation.run(async () => {
+      expect(await inTurn([() => new Promise(() => {})], options)).toBe("back");
+      expect(Math.round(clock.monotonicMs())).toBe(3 * NEXT_ATTEMPT_DELAY_MS);
+    });
+  });
+
   it("begin the next one beside a silent one, and discard what comes too late", async () => {
     const { outcome, startedAtMs, discarded } = await run([5_000, 30, 10]);
     expect(outcome).toBe(1);

@@ -16,6 +16,11 @@ export interface InTurnOptions<T> {
   readonly signal: AbortSignalLike;
   /** Gets what succeeded too late. */
   readonly discard?: (value: T) => void;
+  /**
+   * Returns further attempts, again and again while the last ones are silent. Their failures do not
+   * count.
+   */
+  readonly spares?: () => readonly Attempt<T>[];
 }
 
 /** No attempt succeeded. */
@@ -35,7 +40,7 @@ export class AllFailed extends Error {
  */
 export async function inTurn<T>(
   attempts: readonly Attempt<T>[],
-  { clock, signal, discard = () => {} }: InTurnOptions<T>,
+  { clock, signal, discard = () => {}, spares }: InTurnOptions<T>,
 ): Promise<T> {
   const rest = [...attempts];
   const errors: unknown[] = [];
@@ -46,34 +51,42 @@ export async function inTurn<T>(
   try {
     return await new Promise<T>((resolve, reject) => {
       let running = 0;
+      const succeed = (value: T): void => {
+        if (isDecided) {
+          discard(value);
+        } else {
+          isDecided = true;
+          resolve(value);
+        }
+      };
+      const trySpares = (): void => {
+        watchSilence();
+        for (const spare of spares?.() ?? []) {
+          spare(linked.signal).then(succeed, () => {});
+        }
+      };
+      const watchSilence = (): void => {
+        const onSilence = rest.length > 0 ? next : spares && trySpares;
+        if (onSilence !== undefined && !linked.signal.aborted) {
+          timer = clock.setTimer(NEXT_ATTEMPT_DELAY_MS, onSilence);
+        }
+      };
       const next = (): void => {
         timer?.cancel();
         const attempt = linked.signal.aborted ? undefined : rest.shift();
-        if (attempt === undefined) {
-          if (running === 0) {
-            reject(new AllFailed(signal.aborted ? [abortedError(signal)] : errors));
-          }
+        if (attempt === undefined && running === 0) {
+          reject(new AllFailed(signal.aborted ? [abortedError(signal)] : errors));
           return;
         }
-        running++;
-        if (rest.length > 0) {
-          timer = clock.setTimer(NEXT_ATTEMPT_DELAY_MS, next);
-        }
-        attempt(linked.signal).then(
-          (value) => {
-            if (isDecided) {
-              discard(value);
-            } else {
-              isDecided = true;
-              resolve(value);
-            }
-          },
-          (error: unknown) => {
+        watchSilence();
+        if (attempt !== undefined) {
+          running++;
+          attempt(linked.signal).then(succeed, (error: unknown) => {
             running--;
             errors.push(error);
             next();
-          },
-        );
+          });
+        }
       };
       next();
     });
