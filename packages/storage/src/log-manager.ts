@@ -18,6 +18,7 @@ import { Scrubber, type ScrubTotals } from "./directory/scrubber.js";
 import { SpaceReserve } from "./directory/space-reserve.js";
 import { WriteBehind } from "./directory/write-behind.js";
 import { markCleanShutdown, takeCleanShutdownMark } from "./files/clean-shutdown-mark.js";
+import { readDoubt, removeDoubt } from "./files/doubt-marker.js";
 import { emptyDirectory } from "./files/files.js";
 import { forEachBounded } from "./files/for-each-bounded.js";
 import {
@@ -148,9 +149,27 @@ export class LogManager {
     }
   }
 
-  /** @internal Called when the broker has registered, and so has reported how it last stopped. */
-  markStopAsReported(): void {
+  /**
+   * @internal Called when the broker has registered, and so has reported how it last stopped and
+   *   which logs are doubtful.
+   */
+  async markStopAsReported(): Promise<void> {
     this.#hasUnreportedUncleanStop = false;
+    const doubtful = this.logs().filter(({ doubt }) => doubt !== undefined);
+    if (doubtful.length > 0) {
+      await forEachBounded(doubtful, LOGS_AT_ONCE_MAX, (log) => log.endDoubt());
+      await removeDoubt(this.#runtime.fileSystem, this.path);
+    }
+  }
+
+  /** @internal Quarantines each log whose last batch is damaged, before it can lead other replicas. */
+  verifyLastBatches(): Promise<void> {
+    return forEachBounded(this.logs(), this.#storage.recoveriesAtOnceMax, (log) =>
+      log.verifyLastBatch().catch((error: unknown) => {
+        const { directory } = log;
+        this.#runtime.logger.warn({ directory, error }, "the log could not be verified");
+      }),
+    );
   }
 
   /** @internal Where what is read from files lies. */
@@ -330,7 +349,13 @@ export class LogManager {
     await this.#reserve.open();
     await this.#reserve.useAll(() => replayJournal(this.#runtime, this.path));
     this.#checkpointer.loaded(offsets);
-    const where = { path: this.path, offsets, areNamesDurable: this.wasCleanShutdown };
+    const journalDoubt = await readDoubt(this.#runtime.fileSystem, this.path);
+    const where = {
+      path: this.path,
+      offsets,
+      areNamesDurable: this.wasCleanShutdown,
+      journalDoubt,
+    };
     let recoveredLogs = 0;
     await forEachBounded(names, this.#storage.recoveriesAtOnceMax, async (name) => {
       const log = await recoverFoundLog({ ...where, environment: this.#environment, name });

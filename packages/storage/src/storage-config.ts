@@ -83,11 +83,13 @@ export interface StorageConfig {
    */
   readonly producersMax: number;
   /**
-   * Sealed segments are verified in the background at this rate, to find bit rot while it can still
+   * The logs are verified in the background at this rate, to find bit rot while it can still
    * be repaired; 0: not at all. Default 1 MiB/s: a terabyte takes twelve days, and costs a
    * thousandth of a core.
    */
   readonly scrubBytesPerSecond: number;
+  /** @internal The rate rises so that a pass over all logs takes no longer. Default: it stays. */
+  readonly scrubPassMsMax?: number | undefined;
   /**
    * For tests: pooled memory is overwritten on release, which exposes a use after release. Default
    * false.
@@ -117,6 +119,7 @@ export const storageConfigDefaults: Required<StorageConfig> = Object.freeze({
   producersMax: 300_000,
   reserveBytes: 4 * 1024 * 1024,
   scrubBytesPerSecond: 1024 * 1024,
+  scrubPassMsMax: undefined,
   spoilsFreeMemory: false,
   recoveriesAtOnceMax: 4,
 });

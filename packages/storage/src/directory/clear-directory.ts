@@ -6,6 +6,7 @@ import {
   CLEANER_OFFSET_FILE,
   COMMITTED_OFFSET_FILE,
   DIRECTORY_METADATA_FILE,
+  DOUBT_FILE,
   isDeletedDirectory,
   LOG_START_OFFSET_FILE,
   PARTITION_METADATA_FILE,
@@ -13,16 +14,19 @@ import {
   parseSegmentFileName,
   RECOVERY_POINT_FILE,
   RESERVE_FILE,
+  SET_ASIDE_DIRECTORY,
   TEMPORARY_SUFFIX,
   TRIAL_DIRECTORY,
 } from "../files/segment-name.js";
 import { SCRUB_PLACE_FILE } from "./scrubber.js";
 
+const OWN_DIRECTORIES: readonly string[] = [SET_ASIDE_DIRECTORY, TRIAL_DIRECTORY];
 /** The directory's identity comes last, so that an interrupted deletion can be repeated. */
 const OWN_FILES: readonly string[] = [
   CLEAN_SHUTDOWN_FILE,
   CLEANER_OFFSET_FILE,
   COMMITTED_OFFSET_FILE,
+  DOUBT_FILE,
   LOG_START_OFFSET_FILE,
   RECOVERY_POINT_FILE,
   RESERVE_FILE,
@@ -69,7 +73,7 @@ export async function clearDataDirectory(
   for (const { kind, name } of await files.readDirectory(directory)) {
     if (kind !== "directory") {
       fileNames.add(name);
-    } else if (name === TRIAL_DIRECTORY || (await isLog(files, directory, name))) {
+    } else if (OWN_DIRECTORIES.includes(name) || (await isLog(files, directory, name))) {
       await files.removeDirectory(joinPath(directory, name));
     }
   }

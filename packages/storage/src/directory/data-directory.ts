@@ -30,6 +30,7 @@ import {
 } from "../files/text-checkpoints.js";
 import type { StorageRuntime } from "../storage-config.js";
 import type { DirectoryIdentity, IdentifyDirectory } from "./directory-identity.js";
+import { START_EMPTY } from "./remedies.js";
 
 /** Versions of the layout that docs/internals/formats.md describes; both ends count. */
 export interface FormatRange {
@@ -47,6 +48,8 @@ const FORMATS: FormatRange = { oldest: 1, newest: 1 };
 /** Absent: the node decides the metadata, too. */
 const ROLES_PROPERTY = "millrace.roles";
 const BROKER_ONLY = "broker";
+
+const IDENTITY_REMEDY = `If you have a copy of this broker's ${DIRECTORY_METADATA_FILE}, put that one file back; it never changes. ${START_EMPTY}`;
 
 export interface OpenDirectoryOptions {
   readonly runtime: StorageRuntime;
@@ -189,7 +192,7 @@ async function initialize(options: OpenDirectoryOptions): Promise<DirectoryIdent
   const entries = await runtime.fileSystem.readDirectory(path);
   if (entries.some(({ name, kind }) => kind === "directory" && parsePartitionDirectory(name))) {
     throw unusable(
-      `the data directory ${path} holds partitions but no ${DIRECTORY_METADATA_FILE}: it is not known whose they are`,
+      `the data directory ${path} holds partitions but no ${DIRECTORY_METADATA_FILE}: it is not known whose they are. ${IDENTITY_REMEDY}`,
     );
   }
   await syncAncestors(options);
@@ -270,7 +273,7 @@ function checkIdentity(options: OpenDirectoryOptions, text: string): DirectoryId
   const properties = decodeProperties(text);
   if (properties === undefined) {
     throw unusable(
-      `${path}/${DIRECTORY_METADATA_FILE} is damaged: it does not have its checksum. If you changed it yourself, remove the line millrace.crc32c; otherwise restore it from a backup`,
+      `${path}/${DIRECTORY_METADATA_FILE} is damaged: it does not have its checksum. If you changed it yourself, remove the line millrace.crc32c. ${IDENTITY_REMEDY}`,
     );
   }
   const clusterId = properties.get("cluster.id");
@@ -285,7 +288,9 @@ function checkIdentity(options: OpenDirectoryOptions, text: string): DirectoryId
     directoryId !== undefined &&
     /^[A-Za-z0-9_-]{22}$/.test(directoryId);
   if (!isWhole) {
-    throw unusable(`${path}/${DIRECTORY_METADATA_FILE} is damaged or not Millrace's`);
+    throw unusable(
+      `${path}/${DIRECTORY_METADATA_FILE} is damaged or not Millrace's. ${IDENTITY_REMEDY}`,
+    );
   }
   if (options.nodeId !== undefined && nodeId !== options.nodeId) {
     throw unusable(

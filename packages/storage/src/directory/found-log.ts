@@ -5,6 +5,7 @@ import { MillraceError } from "@millrace/protocol";
 import type { FileSystem } from "@millrace/runtime";
 import { isFileError, readTextIfPresent } from "../files/files.js";
 import {
+  METADATA_LOG,
   PARTITION_METADATA_FILE,
   type PartitionName,
   parsePartitionDirectory,
@@ -16,6 +17,7 @@ import { NIL_TOPIC_ID } from "../log/log.js";
 import { parseLogConfig } from "../log-config.js";
 import type { RecoveryReport } from "../log-types.js";
 import { type LogEnvironment, type RecoveredLog, recoverLog } from "../recovery/log-recovery.js";
+import { START_EMPTY } from "./remedies.js";
 
 export interface FoundLog {
   readonly environment: LogEnvironment;
@@ -24,6 +26,8 @@ export interface FoundLog {
   readonly name: string;
   readonly offsets: StoredOffsets;
   readonly areNamesDurable: boolean;
+  /** The evidence that the commit journal has lost records. */
+  readonly journalDoubt: string | undefined;
 }
 
 /**
@@ -58,14 +62,17 @@ export async function recoverFoundLog(found: FoundLog): Promise<RecoveredLog | u
     directory,
     config: parseLogConfig(),
   });
-  tell(environment, recovered.report);
+  const { parts, report } = recovered;
+  tell(environment, report, parts.doubt);
+  // The metadata log never uses the journal.
+  parts.doubt ??= name === METADATA_LOG ? undefined : found.journalDoubt;
   return recovered;
 }
 
 /** @throws MillraceError `KAFKA_STORAGE_ERROR` when the log in `directory` is gone */
 export async function assertLogIsThere(fileSystem: FileSystem, directory: string): Promise<void> {
   if (!(await hasFiles(fileSystem, directory))) {
-    const message = `${directory} is missing, and without it nothing is known about the other partitions. Nothing was changed. Put the directory back from a backup and start again. If \`millrace restore\` was interrupted here, delete the data directory and restore again`;
+    const message = `${directory} is missing, and without it nothing is known about the other partitions. Nothing was changed. ${START_EMPTY}. On a single broker, put the directory back from a backup and start again. If \`millrace restore\` was interrupted here, delete the data directory and restore again`;
     throw new MillraceError("KAFKA_STORAGE_ERROR", message, { retriable: false });
   }
 }
@@ -87,10 +94,16 @@ export async function hasFiles(fileSystem: FileSystem, directory: string): Promi
   }
 }
 
-function tell({ runtime }: LogEnvironment, report: RecoveryReport): void {
+function tell(
+  { runtime }: LogEnvironment,
+  report: RecoveryReport,
+  doubt: string | undefined,
+): void {
   const { topic, partition, cutBytes, cutReason, damage } = report;
   if (damage !== undefined) {
     runtime.logger.error({ topic, partition, damage }, "log quarantined");
+  } else if (doubt !== undefined) {
+    runtime.logger.error({ topic, partition, doubt }, "the log may have lost acknowledged records");
   } else if (cutBytes > 0) {
     runtime.logger.warn({ topic, partition, cutBytes, cutReason }, "torn tail cut");
   }

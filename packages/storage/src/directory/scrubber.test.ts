@@ -40,16 +40,16 @@ async function withSealedSegments(
   });
 }
 
-const sealedBytes = (node: SimNode): number => {
+const segmentBytes = (node: SimNode): number => {
   const paths = node.disk.paths().filter((path) => path.endsWith(".log"));
-  return paths.slice(0, -1).reduce((sum, path) => sum + node.disk.peek(path).length, 0);
+  return paths.reduce((sum, path) => sum + node.disk.peek(path).length, 0);
 };
 
 describe("the scrubber", () => {
-  it("verifies every sealed segment once in a pass, at the rate it is given", async () => {
+  it("verifies every segment once in a pass, at the rate it is given", async () => {
     const scrubBytesPerSecond = 1_000;
     await withSealedSegments({ scrubBytesPerSecond }, async ({ simulation, node, manager }) => {
-      const bytes = sealedBytes(node);
+      const bytes = segmentBytes(node);
       await simulation.sleep(MINUTE_MS + (bytes / scrubBytesPerSecond / 2) * 1_000);
       const half = manager.scrubTotals.verifiedBytes;
       expect(half).toBeGreaterThan(bytes / 4);
@@ -61,7 +61,7 @@ describe("the scrubber", () => {
 
   it("looks through all logs once in a pass, and passes over those that are deleted meanwhile", async () => {
     await withSealedSegments({ scrubBytesPerSecond: 0 }, async ({ simulation, node, manager }) => {
-      const verifiedBytes = sealedBytes(node);
+      const verifiedBytes = segmentBytes(node);
       const others = [1, 2, 3, 4, 5].map((partition) => createLog(manager, {}, partition));
       const last = (await Promise.all(others)).at(-1);
       let looks = 0;
@@ -149,11 +149,11 @@ describe("the scrubber", () => {
       const manager = await openManager({ runtime, config });
       for (const partition of [0, 1]) {
         const log = await createLog(manager, { "segment.bytes": "3000000" }, partition);
-        for (let index = 0; index < 13; index++) {
+        for (let index = 0; index < 12; index++) {
           await appendFlushed(log, { values: ["v".repeat(1_000_000)] });
         }
       }
-      // 12 MB are sealed in each: the first log is done, the second is begun.
+      // 12 MB are in each: the first log is done, the second is begun.
       await simulation.sleep(MINUTE_MS + 140_000);
       const before = manager.scrubTotals.verifiedBytes;
       expect(before).toBeGreaterThan(12_000_000);

@@ -1,14 +1,14 @@
-// Finds bit rot before a consumer needs the records: verifies the sealed segments of all logs
+// Finds bit rot before a consumer needs the records: verifies the synced records of all logs
 // continuously, at a low rate. One slice at a time, then a rest that keeps the rate: readers and
-// writers hardly notice. Where a pass stands is remembered over restarts, by the log it has come
-// to.
+// writers hardly notice. Where a pass stands is remembered over restarts, by the log and the segment
+// that it has come to.
 
 import type { Timer } from "@millrace/runtime";
 import { Budget } from "@millrace/runtime/internal";
 import { readTextIfPresent, replaceFile } from "../files/files.js";
 import { partitionDirectoryName } from "../files/segment-name.js";
 import type { Log } from "../log/log.js";
-import type { ScrubPlace } from "../log/segment-scrub.js";
+import { type ScrubPlace, scrubStart } from "../log/segment-scrub.js";
 import type { StorageConfig, StorageRuntime } from "../storage-config.js";
 
 /** Verified at a time: some 150 us of computing. */
@@ -20,25 +20,28 @@ const START_DELAY_MS = 60_000;
 /** After a log could not be read. */
 const RETRY_DELAY_MS = 1_000;
 /**
- * When a log is done and so much was verified since, the place is stored: what a restart repeats,
- * beside part of a log.
+ * When a segment is done and so much was verified since, the place is stored: what a restart repeats,
+ * beside part of a segment.
  */
 const STORE_INTERVAL_BYTES = 8 * 1024 * 1024;
 
-/** In the data directory: the last log that the present pass is done with. */
+/**
+ * In the data directory: the last log that the present pass is done with. A second line has the log
+ * that it has begun, and the base offset of the next segment there.
+ */
 export const SCRUB_PLACE_FILE = "scrub-place";
 
 export interface ScrubberOptions {
   readonly runtime: StorageRuntime;
   /** The data directory. */
   readonly path: string;
-  readonly storage: Pick<StorageConfig, "scrubBytesPerSecond">;
+  readonly storage: Pick<StorageConfig, "scrubBytesPerSecond" | "scrubPassMsMax">;
   readonly logs: () => Iterable<Log>;
 }
 
 /** Since the start. */
 export interface ScrubTotals {
-  /** How often every sealed segment was verified. */
+  /** How often all logs were verified. */
   readonly passes: number;
   readonly verifiedBytes: number;
   /** Damaged places found. */
@@ -59,7 +62,11 @@ export class Scrubber {
   #left: Log[] | undefined;
   #hasBegun = false;
   #place: ScrubPlace | undefined;
+  /** Verified since the end of a log was stored, and since any place was. */
   #bytesSinceStore = 0;
+  #bytesSinceSegment = 0;
+  /** The rate of the present pass. */
+  #bytesPerSecond = 0;
   #passBeganAtMs = 0;
   #timer: Timer | undefined;
   #running: Promise<void> | undefined;
@@ -105,13 +112,19 @@ export class Scrubber {
     const { runtime, path } = this.#options;
     this.#hasBegun = true;
     const text = await readTextIfPresent(runtime.fileSystem, `${path}/${SCRUB_PLACE_FILE}`);
-    this.#doneName = text?.trim() ?? "";
+    const [doneName = "", begun = ""] = text?.split("\n") ?? [];
+    const [begunName, baseOffset] = begun.split(" ");
+    this.#doneName = doneName.trim();
     this.#passBeganAtMs = runtime.clock.monotonicMs();
+    const log = Number(baseOffset) > 0 ? this.#unverified().at(-1) : undefined;
+    if (log !== undefined && nameOf(log) === begunName) {
+      this.#place = scrubStart(log.recoveryPoint, Number(baseOffset));
+    }
     return 0;
   }
 
   async #step(): Promise<number> {
-    this.#left ??= this.#unverified();
+    this.#left ??= this.#beginPass();
     const log = this.#left.at(-1);
     if (log === undefined) {
       return await this.#finishPass();
@@ -121,16 +134,28 @@ export class Scrubber {
     this.#totals.damages += damage === undefined ? 0 : 1;
     this.#bytesSinceStore += verifiedBytes;
     this.#place = next;
+    this.#bytesSinceSegment += verifiedBytes;
     if (next === undefined) {
       this.#finish(log);
-      if (this.#bytesSinceStore >= STORE_INTERVAL_BYTES) {
-        await this.#storePlace();
-      }
     }
-    return (verifiedBytes * 1_000) / this.#options.storage.scrubBytesPerSecond;
+    const unstoredBytes = next === undefined ? this.#bytesSinceStore : this.#bytesSinceSegment;
+    if (next?.segment === undefined && unstoredBytes >= STORE_INTERVAL_BYTES) {
+      await this.#storePlace();
+    }
+    return (verifiedBytes * 1_000) / this.#bytesPerSecond;
   }
 
-  /** Segments that a new log has sealed by then wait for the next pass. */
+  /** Sets the rate by the size of all logs, and returns those that are left. */
+  #beginPass(): Log[] {
+    const { logs, storage } = this.#options;
+    const { scrubBytesPerSecond, scrubPassMsMax } = storage;
+    const sizeBytes = (): number => [...logs()].reduce((sum, log) => sum + log.sizeBytes, 0);
+    const neededRate = scrubPassMsMax === undefined ? 0 : (sizeBytes() * 1_000) / scrubPassMsMax;
+    this.#bytesPerSecond = Math.max(scrubBytesPerSecond, neededRate);
+    return this.#unverified();
+  }
+
+  /** A log that is created later waits for the next pass. */
   #unverified(): Log[] {
     const named = Array.from(this.#options.logs(), (log) => ({ log, name: nameOf(log) }));
     return named
@@ -179,8 +204,11 @@ export class Scrubber {
 
   async #storePlace(): Promise<void> {
     const { runtime, path } = this.#options;
-    this.#bytesSinceStore = 0;
-    const content = `${this.#doneName}\n`;
+    this.#bytesSinceStore = this.#place === undefined ? 0 : this.#bytesSinceStore;
+    this.#bytesSinceSegment = 0;
+    const log = this.#left?.at(-1);
+    const begun = log && this.#place ? `${nameOf(log)} ${this.#place.baseOffset}\n` : "";
+    const content = `${this.#doneName}\n${begun}`;
     try {
       const { fileSystem } = runtime;
       await replaceFile(fileSystem, { directory: path, name: SCRUB_PLACE_FILE, content });

@@ -34,6 +34,8 @@ export const EPOCH_CHECKPOINT_FILE = "leader-epoch-checkpoint";
 export const REMOVAL_CHECKPOINT_FILE = "tombstone-removal-checkpoint";
 /** In a partition's directory: damage was found; see quarantine-marker.ts. */
 export const QUARANTINE_FILE = "quarantined";
+/** In a partition's directory, or in the data directory: see doubt-marker.ts. */
+export const DOUBT_FILE = "doubtful";
 /**
  * In a partition's directory: records are acknowledged before they are synced, so a power cut may
  * leave holes past the recovery point.
@@ -48,6 +50,8 @@ export const DIRECTORY_METADATA_FILE = "meta.properties";
 export const CLEAN_SHUTDOWN_FILE = ".millrace_cleanshutdown";
 /** Holds space that a full disk gives back: see space-reserve.ts. */
 export const RESERVE_FILE = ".millrace_reserve";
+/** Holds copies of records that this broker removed as a follower. */
+export const SET_ASIDE_DIRECTORY = "set-aside";
 /** Exists for a moment while the broker tests its disk. */
 export const TRIAL_DIRECTORY = ".millrace_trial";
 

@@ -6,8 +6,15 @@
 export { placeholderBatches } from "@millrace/protocol/internal";
 export type { OtherReplicas } from "../compaction/coordinated-log.js";
 export { clearDataDirectory, findFalsePartition } from "../directory/clear-directory.js";
+export { START_EMPTY } from "../directory/remedies.js";
 export { removeIfPresent, replaceFile, writeFully } from "../files/files.js";
-export { METADATA_LOG, parsePartitionDirectory, TRIAL_DIRECTORY } from "../files/segment-name.js";
+export {
+  METADATA_LOG,
+  parsePartitionDirectory,
+  SET_ASIDE_DIRECTORY,
+  segmentFileName,
+  TRIAL_DIRECTORY,
+} from "../files/segment-name.js";
 export { canonicalTopicConfigValue, deduplicationSlackMs } from "../log-config.js";
 export { hashAsKind, kindOf, NameHash } from "../names/entries.js";
 export { type NameIndex, PendingNames } from "../names/name-index.js";

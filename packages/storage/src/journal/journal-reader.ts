@@ -6,6 +6,7 @@ import { createTextDecoder, type FileHandle, type FileSystem } from "@millrace/r
 import { exists, isFileError, readFully } from "../files/files.js";
 import { LOG_SUFFIX, segmentBases, segmentFileName } from "../files/segment-name.js";
 import { decodeEpochCheckpoint, type EpochEntry } from "../files/text-checkpoints.js";
+import { isFlippedBit } from "../segment/single-bit-error.js";
 import type { StorageRuntime } from "../storage-config.js";
 import {
   decodeJournalEntries,
@@ -107,7 +108,14 @@ export async function* journalFrames(
     const bodyBytes = end - bodyAt;
     // A frame is written when the one before is on the disk: one that follows makes a bad one
     // damage.
-    const isTorn = entries === undefined && (await areCopies(runtime, journal, next));
+    const isTorn =
+      entries === undefined &&
+      (await areCopies(runtime, journal, next)) &&
+      !(
+        next === undefined &&
+        frame !== undefined &&
+        (await hasFlippedBit(runtime, journal, frame))
+      );
     yield { position, bodyAt, bodyBytes, entries, isTorn };
     position = next;
   }
@@ -136,6 +144,16 @@ async function areCopies(
     at = frame.end;
   }
   return true;
+}
+
+/** Whether the frame was written whole. A bit among its last zeros may never have been written. */
+async function hasFlippedBit(
+  { compute }: JournalRuntime,
+  { file, header }: OpenJournal,
+  { bodyAt, bodyCrc, end }: FoundFrame,
+): Promise<boolean> {
+  const body = await readFully(file, bodyAt, end - bodyAt);
+  return body !== undefined && isFlippedBit(body, compute.crc32c(body, header.salt) ^ bodyCrc);
 }
 
 interface FoundFrame {

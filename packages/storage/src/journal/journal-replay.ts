@@ -3,7 +3,9 @@
 // when all of them are synced. `removeJournal` keeps that true for a crash between its two files.
 
 import { createTextDecoder, type FileHandle, type FileSystem } from "@millrace/runtime";
+import { storeDoubt } from "../files/doubt-marker.js";
 import {
+  exists,
   readFully,
   readTextIfPresent,
   removeIfPresent,
@@ -14,7 +16,7 @@ import { storeQuarantine } from "../files/quarantine-marker.js";
 import { EPOCH_CHECKPOINT_FILE, LOG_SUFFIX, segmentFileName } from "../files/segment-name.js";
 import { decodeEpochCheckpoint } from "../files/text-checkpoints.js";
 import type { StorageRuntime } from "../storage-config.js";
-import { JOURNAL_FILES } from "./commit-journal-format.js";
+import { JOURNAL_FILES, JOURNAL_HEADER_BYTES } from "./commit-journal-format.js";
 import {
   collectExtents,
   type ExtentPlace,
@@ -45,10 +47,12 @@ export async function replayJournal(
   let currentPath: string | undefined;
   try {
     currentPath = await findCurrent(runtime, journals);
+    const damages = await filesWithoutHeader(runtime, path, journals);
+    // The frames after a damaged one are still replayed.
     const found = await collectExtents(runtime, journals, (file, position) => {
-      // Later frames may still be replayed.
-      runtime.logger.error({ path: file.path, position }, "commit journal damaged");
+      damages.push({ path: file.path, position });
     });
+    await noteDamage(options, damages);
     for (const [name, extents] of found) {
       bytes += await replayLog(options, name, extents);
     }
@@ -58,6 +62,46 @@ export async function replayJournal(
   await removeJournal(runtime.fileSystem, path, currentPath);
   if (bytes > 0) {
     runtime.logger.info({ path, bytes }, "commit journal replayed");
+  }
+}
+
+interface Damage {
+  readonly path: string;
+  readonly position: number;
+}
+
+/** Frames follow a header only when it is synced, and one of its two copies survives each rewrite. */
+async function filesWithoutHeader(
+  { fileSystem }: ReplayOptions["runtime"],
+  directory: string,
+  journals: readonly OpenJournal[],
+): Promise<Damage[]> {
+  const damages: Damage[] = [];
+  for (const path of JOURNAL_FILES.map((name) => `${directory}/${name}`)) {
+    const isUnread =
+      journals.every(({ file }) => file.path !== path) && (await exists(fileSystem, path));
+    if (isUnread && (await fileSystem.status(path)).size > JOURNAL_HEADER_BYTES) {
+      damages.push({ path, position: 0 });
+    }
+  }
+  return damages;
+}
+
+/** The damaged bytes may have held records of any log, so all logs become doubtful. */
+async function noteDamage(
+  { path, runtime }: ReplayOptions,
+  damages: readonly Damage[],
+): Promise<void> {
+  for (const damage of damages) {
+    runtime.logger.error({ ...damage }, "commit journal damaged");
+  }
+  const [first] = damages;
+  if (first !== undefined) {
+    await storeDoubt(
+      runtime.fileSystem,
+      path,
+      `${first.path} is damaged at byte ${first.position}`,
+    );
   }
 }
 

@@ -282,6 +282,7 @@ async function dropBegunSegment(log: LogState): Promise<void> {
 function forgetBehind(log: LogState, end: number, landed = end): void {
   log.truncations.cut();
   log.tail.clear();
+  log.lastBatchAtStart = undefined;
   log.marks.truncated(end, landed);
   log.dependent?.cutTo(end);
   // The records that replace them are not compacted, so a tombstone could otherwise be removed

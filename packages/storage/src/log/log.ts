@@ -7,11 +7,12 @@ import type { FileError } from "@millrace/runtime";
 import { decideAppend } from "../append/append-decision.js";
 import { roll } from "../append/commit-round.js";
 import type { CommitScheduler } from "../append/commit-scheduler.js";
-import { planEpochTruncation } from "../append/epoch-truncation.js";
+import { type EpochTruncation, planEpochTruncation } from "../append/epoch-truncation.js";
 import type { FlushWaiter } from "../append/flush-waiters.js";
 import { decideFollowerAppend } from "../append/follower-append.js";
 import { LogWriter } from "../append/log-writer.js";
 import type { CompactedLog } from "../compaction/compaction-pass.js";
+import { removeDoubt } from "../files/doubt-marker.js";
 import type { LogConfig } from "../log-config.js";
 import type {
   AppendOptions,
@@ -33,7 +34,7 @@ import { CommittedMark } from "./committed-mark.js";
 import { expiredEnd, startAgainAt, trimBack, trimByRetention, trimFront } from "./log-trimming.js";
 import { forecastRetention, type RetentionForecast } from "./retention-forecast.js";
 import type { RetentionRules } from "./retention-plan.js";
-import { type ScrubPlace, type ScrubStep, scrubSlice } from "./segment-scrub.js";
+import { type ScrubPlace, type ScrubStep, scrubSlice, verifyLastBatch } from "./segment-scrub.js";
 
 /**
  * The id of a log whose `partition.metadata` is lost; the first `createLog` for its partition
@@ -194,6 +195,20 @@ export class Log {
     return this.#parts.damage;
   }
 
+  /** @internal The evidence that the log has lost acknowledged records; undefined without any. */
+  get doubt(): string | undefined {
+    return this.#parts.doubt;
+  }
+
+  /** @internal Forgets that evidence, because the log's replicas have been told. */
+  async endDoubt(): Promise<void> {
+    const { directory, doubt, runtime } = this.#parts;
+    this.#parts.doubt = undefined;
+    if (doubt !== undefined) {
+      await removeDoubt(runtime.fileSystem, directory);
+    }
+  }
+
   /** -1: none. */
   get latestEpoch(): number {
     return this.#parts.epochs.latestEpoch;
@@ -341,7 +356,17 @@ export class Log {
     return this.#damage.found(new SegmentDamage(path, position, message));
   }
 
-  /** Verifies a slice of the sealed segments; damage quarantines the log. @internal */
+  /** @internal Verifies the last batch after a start; damage quarantines the log. */
+  verifyLastBatch(): Promise<void> {
+    return verifyLastBatch(this.#parts, this.#damage);
+  }
+
+  /** @internal The header of that batch, while the log has it. */
+  get lastBatchAtStart(): LogState["lastBatchAtStart"] {
+    return this.#parts.lastBatchAtStart;
+  }
+
+  /** Verifies a slice of the synced records; damage quarantines the log. @internal */
   scrub(place: ScrubPlace | undefined, maxBytes: number): Promise<ScrubStep> {
     return scrubSlice(this.#parts, { place, maxBytes, damage: this.#damage });
   }
@@ -381,10 +406,15 @@ export class Log {
    * the latest epoch that is left.
    */
   async truncateToEpochEnd(leaderEnd: EpochEnd): Promise<boolean> {
-    const { epochs, marks } = this.#parts;
-    const plan = planEpochTruncation({ epochs, endOffset: marks.end }, leaderEnd);
+    const plan = this.planTruncation(leaderEnd);
     await this.truncateTo(plan.offset);
     return plan.isFinal;
+  }
+
+  /** @internal Returns where `truncateToEpochEnd` would cut. */
+  planTruncation(leaderEnd: EpochEnd): EpochTruncation {
+    const { epochs, marks } = this.#parts;
+    return planEpochTruncation({ epochs, endOffset: marks.end }, leaderEnd);
   }
 
   /**

@@ -8,6 +8,9 @@
 //   damage     Bytes that were once synced, or a missing segment. Nothing is cut, because acknowledged
 //              records may follow. The log is *quarantined*: it serves what is intact, and takes no writes.
 //
+// A log is *doubtful* if it is whole, but there is evidence that it has lost its end: a damaged last
+// batch, or a stored high watermark beyond its end. It works, and the controller prefers other replicas.
+//
 // The steps are these, and a crash between any two only makes the next start repeat them:
 //   1. Finish or undo an interrupted compaction, and remove the leftovers of deletions.
 //   2. Load the leader epochs, or rebuild them from the batches.
@@ -47,6 +50,7 @@ import { LogTail, type TailCache } from "../state/tail-cache.js";
 import { Truncations } from "../state/truncations.js";
 import type { StorageConfig, StorageRuntime } from "../storage-config.js";
 import { mapDamaged, rebuildEpochs } from "./epoch-rebuild.js";
+import { Doubt, storeFinding } from "./findings.js";
 import { type ActiveRecovery, recoverActive, recoverSealed } from "./segment-recovery.js";
 
 /**
@@ -108,12 +112,15 @@ export async function recoverLog(options: RecoverLogOptions): Promise<RecoveredL
   const location = { fileSystem, compute, directory };
   const names = await finishSwaps(location);
   const { marked, storedEpochs, storedFlush } = await readNotes(location, names);
+  const doubt = await Doubt.load(options, names);
   const bases = await findSegments(options, names, storedEpochs);
   // Before anything is judged by them.
   const lost = storedEpochs === undefined ? await rebuildEpochs({ ...location, bases }) : undefined;
   const epochs = storedEpochs ?? lost?.epochs;
   const isAlone = names.every((name) => parseSegmentFileName(name) === undefined);
-  const found = await recoverSegments({ ...options, bases, epochs, marked, storedFlush, isAlone });
+  const known = { ...options, bases, doubt, epochs, isAlone, marked, storedFlush };
+  const found = await recoverSegments(known);
+  await checkCommitted(known, found);
   const { active, segments } = found;
   if (!options.areNamesDurable) {
     // A process that was killed may have left a segment's file whose name no power cut would spare.
@@ -171,6 +178,7 @@ export async function recoverLog(options: RecoverLogOptions): Promise<RecoveredL
     truncations: new Truncations(),
     isOffline: false,
     damage,
+    doubt: doubt.evidence,
     compaction: compactionAtStart(options.cleanedTo > logEnd ? 0 : options.cleanedTo),
   };
   if (damage === undefined) {
@@ -237,23 +245,15 @@ async function storeFoundEpochs(parts: LogState): Promise<void> {
  * without that file the next start might truncate the corruption as a torn tail.
  */
 async function durableDamage(
-  { environment, directory, marked }: RecoverLogOptions & Marked,
+  options: RecoverLogOptions & Marked,
   found: string | undefined,
 ): Promise<string | undefined> {
-  const { fileSystem, logger } = environment.runtime;
-  if (found === undefined || marked !== undefined) {
-    return found ?? marked;
+  const { directory, environment, marked } = options;
+  const { fileSystem } = environment.runtime;
+  if (found !== undefined && marked === undefined) {
+    await storeFinding(options, () => storeQuarantine(fileSystem, directory, found));
   }
-  try {
-    const { reserve } = environment.services;
-    await reserve.useAll(() => storeQuarantine(fileSystem, directory, found));
-  } catch (error) {
-    if (!isFileError(error, "STORAGE_FULL")) {
-      throw error;
-    }
-    logger.error({ directory, error }, "the next start must find the damage again");
-  }
-  return found;
+  return found ?? marked;
 }
 
 /**
@@ -319,6 +319,7 @@ interface Notes extends Marked {
 }
 
 interface SegmentsOptions extends RecoverLogOptions, Notes {
+  readonly doubt: Doubt;
   /** No segment has left anything. */
   readonly isAlone: boolean;
   readonly bases: readonly number[];
@@ -357,6 +358,7 @@ async function recoverSegments(options: SegmentsOptions): Promise<RecoveredSegme
     indexIntervalBytes,
     isQuarantined: options.marked !== undefined,
     isSizeDurable: options.areNamesDurable,
+    onDoubt: (evidence) => options.doubt.found(evidence),
   });
   damage ??= active.damage;
   const isBehindStart = active.segment.endOffset < (options.logStartOffset ?? 0);
@@ -371,6 +373,17 @@ async function recoverSegments(options: SegmentsOptions): Promise<RecoveredSegme
   }
   segments.push(active.segment);
   return { segments, active, damage };
+}
+
+/** With `flush=sync`, only synced records count as committed. */
+async function checkCommitted(
+  { committedOffset, directory, doubt, storedFlush }: SegmentsOptions,
+  { damage, segments }: RecoveredSegments,
+): Promise<void> {
+  const end = segments.at(-1)?.endOffset ?? 0;
+  if (damage === undefined && storedFlush === "sync" && committedOffset > end) {
+    await doubt.found(`${directory} ends at offset ${end}, and ${committedOffset} was committed`);
+  }
 }
 
 const untouched = { verifiedBytes: 0, cutBytes: 0, cutReason: undefined, damage: undefined };

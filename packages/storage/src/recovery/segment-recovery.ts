@@ -106,6 +106,8 @@ export interface ActiveRecoveryOptions {
    * file's age.
    */
   readonly isSizeDurable: boolean;
+  /** Stores the evidence that the tail, which is cut next, may have been acknowledged. */
+  readonly onDoubt: (evidence: string) => Promise<void>;
 }
 
 export async function recoverActive(
@@ -137,6 +139,11 @@ export async function recoverActive(
     });
     const { torn } = survey;
     const isDamaged = survey.damaged.length > 0 || (isQuarantined && torn !== undefined);
+    if (!isDamaged && torn?.isDoubtful === true) {
+      await options.onDoubt(
+        `${path}: the last batch, at byte ${torn.at}, is damaged: ${torn.problem}`,
+      );
+    }
     const to = isDamaged ? size : indexes.logBytes;
     await writeAgain(file, {
       from: trusted === undefined ? indexes.logBytes : from,

@@ -304,6 +304,15 @@ export class Segment {
     }
   }
 
+  /** As `reading`, but an active segment's file that is closed stays so: idle logs hold no file. */
+  async glancing<T>(use: (file: FileHandle) => Promise<T>): Promise<T> {
+    if (!this.#isActive || this.#file !== undefined) {
+      return await this.reading(use);
+    }
+    const file = await this.#location.fileSystem.open(this.path, "read");
+    return await use(file).finally(() => file.close());
+  }
+
   /** While a reader is in, the file is neither closed nor removed. Pair with `leave`. */
   enter(): void {
     this.#readers++;

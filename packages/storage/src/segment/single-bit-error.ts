@@ -27,3 +27,16 @@ export function isSingleBitError(actual: number, claimed: number, length: number
   }
   return false;
 }
+
+/**
+ * Whether one flipped bit explains the difference between the CRC of the bytes and the stored one.
+ * A bit among the zeros at their end does not count, because an interrupted write leaves such zeros.
+ */
+export function isFlippedBit(bytes: Uint8Array, difference: number): boolean {
+  const zeroBytes = bytes.length - 1 - bytes.findLastIndex((byte) => byte !== 0);
+  const isInCrc = isSingleBitError(difference, 0, 0);
+  return (
+    isSingleBitError(difference, 0, bytes.length) &&
+    (isInCrc || !isSingleBitError(difference, 0, zeroBytes))
+  );
+}

@@ -6,6 +6,7 @@ import type { Compute } from "@millrace/runtime";
 import type { ReadableFile } from "../files/files.js";
 import { type ScannedBatch, scanBatches } from "./batch-scanner.js";
 import { BatchSequence } from "./batch-sequence.js";
+import { judgeTail } from "./damaged-tail.js";
 import type { LeaderEpochs } from "./leader-epochs.js";
 import { type FoundBatch, nextBatch } from "./next-batch.js";
 import type { Segment, UndamagedRun } from "./segment.js";
@@ -33,10 +34,16 @@ export interface SegmentSurvey {
   readonly good: readonly UndamagedRun[];
   /** Was on the disk once, as far as can be told. */
   readonly damaged: readonly DamagedRange[];
-  /**
-   * An interrupted write begins here, and nothing of it was promised: the next start cuts the file.
-   */
-  readonly torn: { readonly at: number; readonly problem: string } | undefined;
+  /** The next start cuts the file here. */
+  readonly torn: TornTail | undefined;
+}
+
+/** The remains of an interrupted write, of which nothing was promised. */
+export interface TornTail {
+  readonly at: number;
+  readonly problem: string;
+  /** It looks more like a damaged last batch, which may have been acknowledged. */
+  readonly isDoubtful: boolean;
 }
 
 export interface SurveyOptions {
@@ -134,8 +141,8 @@ class Surveyor {
     let problem = await this.#goOn();
     while (problem !== undefined) {
       const next = await nextBatch(this.#location);
-      if (await this.#isTorn(next)) {
-        torn = { at: this.#position, problem };
+      torn = await this.#tornTail(problem, next);
+      if (torn !== undefined) {
         break;
       }
       this.#addDamage(problem, next);
@@ -171,22 +178,22 @@ class Surveyor {
     return end.problem;
   }
 
-  /**
-   * Returns whether the bad place and everything after it is a torn tail of unacknowledged writes.
-   */
-  async #isTorn(next: FoundBatch | undefined): Promise<boolean> {
-    const { isQuarantined, mayHaveHoles, nextSegment, recoveryPoint } = this.#options;
+  /** Returns the bad place and everything after it, if it is a torn tail. */
+  async #tornTail(problem: string, next: FoundBatch | undefined): Promise<TornTail | undefined> {
+    const { isQuarantined, mayHaveHoles = false, nextSegment, recoveryPoint } = this.#options;
     if (nextSegment !== undefined || this.#offset < recoveryPoint) {
-      return false;
+      return undefined;
     }
+    const torn = { at: this.#position, problem, isDoubtful: false };
     if (next === undefined) {
-      return true;
+      const tail = await judgeTail(this.#location);
+      const isDoubtful = tail === "damaged" && !mayHaveHoles;
+      return tail === "unknown epoch" ? undefined : { ...torn, isDoubtful };
     }
     const isKnownDamage = isQuarantined || this.#damaged.length > 0;
-    return (
-      !isKnownDamage &&
-      (mayHaveHoles === true || (await isInterruptedWrite(this.#location, next.position)))
-    );
+    const isTorn =
+      !isKnownDamage && (mayHaveHoles || (await isInterruptedWrite(this.#location, next.position)));
+    return isTorn ? torn : undefined;
   }
 
   get #location() {

@@ -73,7 +73,7 @@ function bitsIn(byte: number): number {
  * it. The last one may hold the next batch's first bytes, too: the zeros that most base offsets
  * begin with.
  */
-async function hasLostSector(bad: BadPosition, end: number): Promise<boolean> {
+export async function hasLostSector(bad: BadPosition, end: number): Promise<boolean> {
   let from = bad.position;
   let to = (Math.floor(from / SECTOR_BYTES) + 1) * SECTOR_BYTES;
   while (from < end) {

@@ -2,6 +2,7 @@
 // rules has an owner that asserts them at every change: marks, segments, epochs, truncations,
 // producers, tail. Each other field documents what sets it.
 
+import type { BatchHeader } from "@millrace/protocol";
 import type { BufferPool } from "@millrace/runtime";
 import type { SmallIo } from "../files/small-io.js";
 import type { DeferredWrite, WriteBehindFile } from "../files/write-behind-file.js";
@@ -127,6 +128,10 @@ export interface LogState {
    * log starts again.
    */
   damage: string | undefined;
+  /** The evidence that the log has lost its end, until the controller knows of it. */
+  doubt?: string | undefined;
+  /** The batch with which the log ended at its start, if it was verified. A truncation forgets it. */
+  lastBatchAtStart?: BatchHeader | undefined;
 }
 
 /** How far the log cleaner has come with a log. */
