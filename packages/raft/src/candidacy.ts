@@ -1,7 +1,8 @@
 // The votes for this node, and the question that asks for them.
 
 import type { LeaderEpoch } from "@millrace/protocol";
-import { includesVoter, isSameVoter, placeAt, votersOf } from "./log-view.js";
+import { isSameVoter, placeAt, votersOf } from "./log-view.js";
+import { type Response, Tally } from "./tally.js";
 import type { LogState, Message, Outgoing, Voter } from "./types.js";
 
 export type VoteRequest = Extract<Message, { kind: "vote" }>;
@@ -13,9 +14,9 @@ export class Candidacy {
    * this process has not asked for any. Votes for an earlier candidacy applied to the log of that
    * time.
    */
-  #votes: readonly Voter[] | undefined;
+  #votes: Tally | undefined;
   /** Promises for the next term. */
-  #promises: readonly Voter[] = [];
+  #promises = new Tally();
 
   constructor(self: Voter) {
     this.#self = self;
@@ -24,23 +25,23 @@ export class Candidacy {
   /** This node does not stand in this term any more. */
   clear(): void {
     this.#votes = undefined;
-    this.#promises = [];
+    this.#promises = new Tally();
   }
 
-  vote(from: Voter): void {
-    this.#votes = this.#votes && [...this.#votes, from];
+  vote(from: Voter, response: Response): void {
+    this.#votes?.add(from, response);
   }
 
-  promise(from: Voter): void {
-    this.#promises = [...this.#promises, from];
+  promise(from: Voter, response: Response): void {
+    this.#promises.add(from, response);
   }
 
   isElected(log: LogState): boolean {
-    return this.#votes !== undefined && isMajority(log, this.#votes);
+    return this.#votes?.isWon(log) === true;
   }
 
   wouldBeElected(log: LogState): boolean {
-    return isMajority(log, this.#promises);
+    return this.#promises.isWon(log);
   }
 
   /**
@@ -48,13 +49,14 @@ export class Candidacy {
    * not need disturbs none.
    */
   askAround(log: LogState, term: LeaderEpoch): Outgoing[] {
-    this.#promises = [this.#self];
+    this.#promises = new Tally();
+    this.promise(this.#self, { isGranted: true, isSetBack: false, mayBeAhead: false });
     return this.#ask(log, { term: term + 1, isPreVote: true, isTransfer: false });
   }
 
   askForVotes(log: LogState, term: LeaderEpoch, isTransfer: boolean): Outgoing[] {
-    this.#votes = [];
-    this.#promises = [];
+    this.#votes = new Tally();
+    this.#promises = new Tally();
     return this.#ask(log, { term, isPreVote: false, isTransfer });
   }
 
@@ -68,9 +70,4 @@ export class Candidacy {
       .filter((voter) => !isSameVoter(voter, this.#self))
       .map((to) => ({ to, message: { kind: "vote", ...question, log: end } }));
   }
-}
-
-function isMajority(log: LogState, votes: readonly Voter[]): boolean {
-  const voters = votersOf(log);
-  return voters.filter((voter) => includesVoter(votes, voter)).length * 2 > voters.length;
 }

@@ -3,6 +3,7 @@
 import type { VoteRequest } from "./candidacy.js";
 import { isSameVoter, isUpToDate, placeAt } from "./log-view.js";
 import type { State } from "./state.js";
+import type { Response } from "./tally.js";
 import type { Message, TermAndVote, Voter } from "./types.js";
 
 type VoteResponse = Extract<Message, { kind: "voteAnswer" }>;
@@ -11,7 +12,8 @@ export function answerVote(state: State, from: Voter, vote: VoteRequest): void {
   const isGranted = (vote.isTransfer || !hearsOther(state, from)) && grants(state, from, vote);
   const term = isGranted ? vote.term : state.term;
   const { isPreVote } = vote;
-  state.send(from, { kind: "voteAnswer", term, isPreVote, isGranted });
+  const log = placeAt(state.log, state.log.writtenOffset);
+  state.send(from, { kind: "voteAnswer", term, isPreVote, isGranted, log });
 }
 
 /** Other nodes must not start an election while this node has a live leader. */
@@ -74,18 +76,31 @@ export function stand(
 
 export function count(state: State, from: Voter, answer: VoteResponse): void {
   const { role, term, candidacy, log } = state;
-  if (role !== "candidate" || !answer.isGranted) {
+  if (role !== "candidate") {
     return;
   }
-  if (answer.isPreVote && answer.term === term + 1) {
-    candidacy.promise(from);
+  // A refusal has the voter's own term.
+  if (answer.isPreVote && (!answer.isGranted || answer.term === term + 1)) {
+    candidacy.promise(from, judge(state, from, answer));
     standIfWanted(state);
   } else if (!answer.isPreVote && answer.term === term) {
-    candidacy.vote(from);
+    candidacy.vote(from, judge(state, from, answer));
     if (candidacy.isElected(log)) {
       state.lead("a majority voted for this node");
     }
   }
+}
+
+/** Compares the voter's log with what this node's log says of it. */
+function judge(state: State, from: Voter, { isGranted, log }: VoteResponse): Response {
+  const storedOffset = state.log.storedOffsets?.get(from.directoryId) ?? -1;
+  const isSetBack = log !== undefined && log.endOffset < storedOffset;
+  if (isSetBack && isGranted && state.setBackVoters.get(from.nodeId) !== storedOffset) {
+    state.setBackVoters.set(from.nodeId, storedOffset);
+    state.effects.alarm = `the disk of node ${from.nodeId} is an old copy: it had the metadata log up to offset ${storedOffset}, and now up to ${log.endOffset}. Its vote counts only when all voters run, so start the others. Only if they are permanently lost, stop this node and run \`millrace cluster recover\` on its data directory.`;
+  }
+  const own = placeAt(state.log, state.log.writtenOffset);
+  return { isGranted, isSetBack, mayBeAhead: log === undefined || !isUpToDate(own, log) };
 }
 
 /** A candidate counts its own vote once the disk has it. */

@@ -77,6 +77,8 @@ export class State {
   owedOffset: Offset = 0;
   /** The leader whose snapshot this node must fetch, because that leader has deleted entries it lacks. */
   snapshotFrom: NodeId | undefined;
+  /** The voters whose old disk an alarm has named, each with the offset that it once had. */
+  readonly setBackVoters = new Map<NodeId, Offset>();
   /** The time of the last contact with any leader. */
   leaderHeardAtMs: number;
   /** The effects of the current step. */

@@ -50,6 +50,11 @@ export interface LogState {
    * yet.
    */
   readonly voters: readonly VotersEntry[];
+  /**
+   * By directory id: up to where that disk has stored committed entries, as this log's entries say.
+   * A voter that has less is on an old copy of its disk. Default: nothing is known.
+   */
+  readonly storedOffsets?: ReadonlyMap<string, Offset> | undefined;
 }
 
 /** One batch of an `append` message, as its header describes it. */
@@ -97,6 +102,8 @@ export type Message =
       readonly term: LeaderEpoch;
       readonly isPreVote: boolean;
       readonly isGranted: boolean;
+      /** Where the voter's log ends. Releases before 0.10.0 do not say. */
+      readonly log?: LogEnd | undefined;
     }
   | {
       /**

@@ -56,6 +56,10 @@ class Stage {
         this.#node(node).stored = { term: Number(term), votedFor: null };
       }
     },
+    /** knows 1 2 5: the log of node 1 says that node 2 once had five entries. */
+    knows: (node, other, offset) => {
+      this.#node(node).log.storedOffsets.set(this.#node(other).self.directoryId, Number(offset));
+    },
     start: (...nodes) => {
       for (const node of nodes) {
         this.#node(node).start(this.#nowMs);

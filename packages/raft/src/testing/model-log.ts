@@ -36,6 +36,8 @@ export function nextState(state: string, { epoch, value }: ModelBatch): string {
 }
 
 export class ModelLog {
+  /** By directory id: how far that disk had the log, as this log says. */
+  readonly storedOffsets: Map<string, number> = new Map();
   #snapshot: ModelSnapshot;
   #batches: readonly ModelBatch[] = [];
   #writtenOffset: Offset;
@@ -171,6 +173,7 @@ export class ModelLog {
       flushedOffset: this.#flushedOffset,
       epochs,
       voters: entries,
+      storedOffsets: this.storedOffsets,
     };
   }
 }
