@@ -187,6 +187,9 @@ export const apis = {
     balance.unpinPartitionsResponse,
   ),
   checkBrokers: forClients(1135, replicas.checkBrokersRequest, replicas.checkBrokersResponse),
+  listLosses: forClients(1136, replicas.listLossesRequest, replicas.listLossesResponse),
+  clearLosses: forClients(1137, replicas.clearLossesRequest, replicas.clearLossesResponse),
+  compareLogs: forNodes(1075, replicas.compareLogsRequest, replicas.compareLogsResponse),
   describeDisk: forNodes(1134, balance.describeDiskRequest, balance.describeDiskResponse),
   describeCleaning: forNodes(
     1074,

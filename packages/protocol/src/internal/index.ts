@@ -129,6 +129,7 @@ export {
   type DiskCondition,
   type LinkState,
 } from "../messages/cluster/fitness.js";
+export { recordLoss } from "../messages/cluster/replicas.js";
 export { GROUP_ID_LENGTH_MAX, type QueuePage } from "../messages/groups/groups.js";
 export { REPLACED_NOTE } from "../messages/keys.js";
 export { type ForwardedUser, forwardedUser } from "../messages/nodes.js";

@@ -100,8 +100,11 @@ export const brokerHeartbeatRequest = withOptional(
     metadataOffset: optional(safeInteger, -1),
     /** The facts by which the controller decides whether the broker is fit. */
     condition: sparse<BrokerCondition | undefined>(brokerCondition, undefined),
+    /** The node has stored records, and asks the controller to store `metadataOffset`. */
+    wantsMark: sparse<boolean | undefined>(boolean, undefined),
   }),
   "condition",
+  "wantsMark",
 );
 
 export const brokerHeartbeatResponse = withOptional(
@@ -146,8 +149,11 @@ export const raftRequest = withOptional(
     sentAtMs: sparse(safeInteger, 0),
     /** With `vote`: the sender's address, which may have changed since its last registration. */
     fromUrl: sparse<string | undefined>(text(2048), undefined),
+    /** With `voteAnswer`: `endOffset` and `epoch` are set, even if the log is empty. */
+    hasLogEnd: sparse<boolean | undefined>(boolean, undefined),
   }),
   "fromUrl",
+  "hasLogEnd",
 );
 
 export const raftResponse = map({});

@@ -1,7 +1,7 @@
 // Where replicas are, and who leads: what operators change.
 
 import { NAMES_MAX } from "../../limits.js";
-import { boolean, oneOf, text } from "../../schema.js";
+import { boolean, integer, oneOf, text } from "../../schema.js";
 import {
   array,
   count,
@@ -121,4 +121,78 @@ export const describeCleaningRequest = map({
 export const describeCleaningResponse = map({
   /** For each partition: the replica is compacted up to here; -1 without one in that epoch. */
   cleanedTo: array(safeInteger),
+});
+
+export const compareLogsRequest = map({
+  replicaId: int32,
+  /** The sender's broker epoch. */
+  replicaEpoch: safeInteger,
+  partitions: array(
+    map({
+      topicId,
+      partition: count,
+      currentLeaderEpoch: int32,
+      /** The logs are compared up to here. */
+      endOffset: safeInteger,
+      /** The sender's batch before `endOffset`; null if it has none. `crc` is -1 for a rewritten batch. */
+      lastBatch: nullable(
+        tuple({ baseOffset: safeInteger, leaderEpoch: int32, crc: integer(-1, 0xffffffff) }),
+      ),
+      /** The sender has further records, which the leader lacks, and offers to lead. */
+      hasMore: boolean,
+    }),
+    TOPIC_PARTITIONS_MAX,
+  ),
+});
+
+export const compareLogsResponse = map({
+  /** In the order of the request. */
+  partitions: array(
+    tuple({
+      /** "unknown": the leader has no batch of that epoch there. "handsOver": it takes the offer. */
+      verdict: oneOf("equal", "different", "unknown", "handsOver"),
+      errorCode: errorNumber,
+      errorMessage,
+    }),
+    TOPIC_PARTITIONS_MAX,
+  ),
+});
+
+const lossFields = {
+  /**
+   * "lost": a follower has removed committed records. "unconfirmed": it does not know whether they were committed. "damaged":
+   * the last complete replica may have lost its end.
+   */
+  kind: oneOf("lost", "unconfirmed", "damaged"),
+  /** The broker that had the records. */
+  nodeId: int32,
+  /** As text, because the metadata stores a loss as JSON. */
+  topicId: text(36),
+  partition: count,
+  firstOffset: safeInteger,
+  /** -1: not known. */
+  lastOffset: safeInteger,
+  /** When it was found, in milliseconds since 1970. */
+  atMs: safeInteger,
+  /** The copy on that broker's disk; null if there is none. */
+  file: nullable(text()),
+  /** The copy ends before this offset. */
+  copiedEndOffset: safeInteger,
+  /** When the broker erases the copy. */
+  erasesAtMs: safeInteger,
+};
+
+export const recordLoss = map(lossFields);
+
+export const listLossesRequest = map({ timeoutMs: milliseconds });
+
+export const listLossesResponse = map({
+  losses: array(map({ ...lossFields, topic: topicName })),
+});
+
+export const clearLossesRequest = map({ timeoutMs: milliseconds });
+
+/** The losses that were cleared. */
+export const clearLossesResponse = map({
+  losses: array(map({ ...lossFields, topic: topicName })),
 });
