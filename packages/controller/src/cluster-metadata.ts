@@ -26,6 +26,8 @@ export interface ClusterMetadata {
   readonly removalHistory?: Readonly<RemovalHistory>;
   /** @internal Resolves when this node can take no further part in the metadata. Never rejects. */
   readonly failed?: Promise<Error>;
+  /** @internal The brokers' epochs as this node's disk knew them at its start. */
+  readonly brokerEpochsAtStart?: ReadonlyMap<NodeId, number>;
   readonly quorum: QuorumStatus;
   /** How far this node's own disk has what is committed of the metadata log. */
   readonly storedOffset: Offset;

@@ -2,6 +2,7 @@
 // roles of leader and follower, which change while the node runs.
 
 import { MillraceError, type NodeId, type Offset } from "@millrace/protocol";
+import type { RoleChange } from "@millrace/raft";
 import {
   type AbortControllerLike,
   type AbortSignalLike,
@@ -58,6 +59,8 @@ export class Controller implements ClusterMetadata {
   readonly nodeId: NodeId;
   /** The requests that this node serves for the others. */
   readonly link: ControllerLink;
+  /** @internal */
+  readonly brokerEpochsAtStart: ReadonlyMap<NodeId, number>;
   #resolveFailed: (error: Error) => void = () => undefined;
   /** @internal Resolves when this node can take no further part in the metadata. Never rejects. */
   readonly failed: Promise<Error> = new Promise((resolve) => {
@@ -94,13 +97,13 @@ export class Controller implements ClusterMetadata {
     this.#eraser = new SecretEraser(common);
     this.#news = new Waiters(runtime.clock);
     this.#openedOffset = store.log.logEndOffset;
-    this.#brokerEpoch = store.nodes.registrations.get(nodeId)?.brokerEpoch ?? -1;
+    this.brokerEpochsAtStart = store.nodes.brokerEpochs();
+    this.#brokerEpoch = this.brokerEpochOf(nodeId);
     const quorum = new Quorum({
       ...common,
       onFailed: (error) => this.#fail(error),
       onRole: (change) => {
-        const { reason, ...fields } = change;
-        logger.info({ ...fields }, `metadata quorum: ${reason}`);
+        logRole(logger, change);
         this.#leader.changeRole(change);
         this.#follower.roleChanged();
         this.#tell();
@@ -372,9 +375,18 @@ export class Controller implements ClusterMetadata {
       await this.#store.log.whenFlushed(brokerEpoch);
       this.#brokerEpoch = brokerEpoch;
       this.#openedOffset = undefined;
-      this.#options.logs.markStopAsReported();
+      await this.#options.logs.markStopAsReported().catch((error: unknown) => {
+        this.#options.runtime.logger.warn(
+          { error },
+          "the next start reports the same damage again",
+        );
+      });
     }
   }
+}
+
+function logRole(logger: Logger, { reason, ...fields }: RoleChange): void {
+  logger.info({ ...fields }, `metadata quorum: ${reason}`);
 }
 
 const doubtsOf = (fitness: FitnessKeeper, quorum: Quorum): Doubts => ({

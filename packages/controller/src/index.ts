@@ -27,11 +27,11 @@ export type {
   BrokerIncarnation,
   ControlledShutdownResponse,
 } from "./commands/brokers/broker-session.js";
+export type { PartitionsOfTopic } from "./commands/brokers/disk-state.js";
 export type {
   RegisterBrokerRequest,
   RegisterBrokerResponse,
 } from "./commands/brokers/register-broker.js";
-export type { PartitionsOfTopic } from "./commands/brokers/returning-replicas.js";
 export type {
   CommandContext,
   CommandOutcome,

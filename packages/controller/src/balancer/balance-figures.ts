@@ -8,8 +8,9 @@ import {
   replicaBytes,
   usedPercent,
 } from "../partitions/disk-reports.js";
-import { goalOf, isMoving, without } from "../partitions/partition-state.js";
+import { goalOf, isMoving } from "../partitions/partition-state.js";
 import { pinnedPartitions } from "../partitions/pins.js";
+import { without } from "../partitions/replica-sets.js";
 import type { LayoutInput, Steps } from "./layout.js";
 import type { PlannedMove } from "./planner.js";
 

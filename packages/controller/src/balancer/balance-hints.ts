@@ -10,7 +10,7 @@ import { balancerMode } from "../partitions/balancer-mode.js";
 import { diskMaxPercent, neededMaxPercent, tightDisks } from "../partitions/disk-room.js";
 import { takesRecords } from "../partitions/fitness.js";
 import { brokerNames } from "../partitions/health-text.js";
-import { goalOf, without } from "../partitions/partition-state.js";
+import { goalOf } from "../partitions/partition-state.js";
 import { isPinned } from "../partitions/pins.js";
 import {
   keepsSpread,
@@ -21,6 +21,7 @@ import {
   sharing,
 } from "../partitions/placement.js";
 import type { Problem } from "../partitions/problem.js";
+import { without } from "../partitions/replica-sets.js";
 
 /** A broker with this share more replicas than another is worth a notice. */
 const UNEVEN = 0.2;

@@ -6,8 +6,9 @@ import { type Move, mayStart } from "../commands/replicas/balancing.js";
 import { clusterSetting } from "../image/cluster-settings.js";
 import type { MetadataImage, PartitionImage } from "../image/metadata-image.js";
 import { takesRecords } from "../partitions/fitness.js";
-import { isMoving, without } from "../partitions/partition-state.js";
+import { isMoving } from "../partitions/partition-state.js";
 import { type Location, least, locationOf } from "../partitions/placement.js";
+import { without } from "../partitions/replica-sets.js";
 import type { Steps } from "./layout.js";
 import { isUrgent, type PlannedMove } from "./planner.js";
 

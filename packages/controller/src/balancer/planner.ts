@@ -2,7 +2,8 @@
 
 import type { Move } from "../commands/replicas/balancing.js";
 import { clusterSetting } from "../image/cluster-settings.js";
-import { isEqual, without } from "../partitions/partition-state.js";
+import { isEqual } from "../partitions/partition-state.js";
+import { without } from "../partitions/replica-sets.js";
 import { evenBytes, evenLeaders, evenReplicas, evenTopicLeaders } from "./evenness-goals.js";
 import { Layout, type LayoutInput, type MoveReason, moveReasons, type Steps } from "./layout.js";
 import { relieveDisks, repair, spreadOverRacks } from "./safety-goals.js";

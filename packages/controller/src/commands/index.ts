@@ -35,6 +35,7 @@ import { alterPartition, confirmLogs } from "./replicas/alter-partition.js";
 import { requestRebalance, startMoves, unpinPartitions } from "./replicas/balancing.js";
 import { balanceLeaders, electLeaders } from "./replicas/elect-leaders.js";
 import { alterPartitionReassignments, growInternalTopics } from "./replicas/reassign-partitions.js";
+import { clearLosses, reportLosses } from "./replicas/report-losses.js";
 import { alterConfigs } from "./settings/alter-configs.js";
 import { reportConfiguration, settleConfiguration } from "./settings/configuration.js";
 import { createPartitions } from "./topics/create-partitions.js";
@@ -57,6 +58,8 @@ export const commands = {
   settleConfiguration,
   alterPartition,
   confirmLogs,
+  reportLosses,
+  clearLosses,
   electLeaders,
   balanceLeaders,
   alterPartitionReassignments,

@@ -110,7 +110,8 @@ export function metadataMachine({
       if ("error" in records) {
         return records;
       }
-      for (const election of uncleanElections(image, records)) {
+      // A leader hands over only to a replica that has all of its committed records.
+      for (const election of name === "alterPartition" ? [] : uncleanElections(image, records)) {
         logger?.warn(
           election,
           "unclean leader election: records that the new leader lacks are lost",

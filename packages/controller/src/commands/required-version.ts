@@ -20,6 +20,7 @@ import {
 } from "../image/metadata-version.js";
 import { reportedValues, valuesInForce } from "../image/start-up-values.js";
 import type { Requirement } from "../image/stored-table.js";
+import { losses } from "../partitions/losses.js";
 import { TIERING_KEY } from "./features/tiering.js";
 import { tableOf } from "./stored-tables.js";
 import { KEY_INDEX_KEY } from "./topics/key-index.js";
@@ -131,6 +132,7 @@ export function withRequiredVersion(
 export function missingVersionRecords(image: MetadataImage): readonly MetadataRecord[] {
   const topicPrefix = configResourceKey("topic", "");
   const harmless = [
+    losses,
     reportedValues,
     valuesInForce,
     ...retentionMarks.ids(image).map((id) => retentionMarks.of(id)),

@@ -22,6 +22,7 @@ import { schemaIds } from "../mirrors/schema-id-range.js";
 import { rebalanceRequest } from "../partitions/balancer-mode.js";
 import { tightDisks } from "../partitions/disk-room.js";
 import { removedBrokers, strandedReplicas } from "../partitions/former-disks.js";
+import { losses } from "../partitions/losses.js";
 import { pins } from "../partitions/pins.js";
 import { aclEnforcement, acls } from "../security/acls.js";
 import { quotas } from "../security/quotas.js";
@@ -43,6 +44,7 @@ const tables: readonly DeclaredTable[] = [
   indexedTopics,
   keyChecks,
   keyCheckProblems,
+  losses,
   queueObjects,
   mirroredTopicsTable,
   mirrorsTable,

@@ -29,7 +29,7 @@ export {
 export { balanceHints } from "../balancer/balance-hints.js";
 export { BALANCER_ROUND_MS, Balancer } from "../balancer/balancer.js";
 export { ConfigurationKeeper } from "../balancer/configuration-keeper.js";
-export type { LogEndsOfTopic } from "../commands/brokers/returning-replicas.js";
+export type { LogEndsOfTopic } from "../commands/brokers/disk-state.js";
 export type { AlterMirrorRequest } from "../commands/features/alter-mirror.js";
 export {
   changedQueue,
@@ -118,6 +118,7 @@ export {
 } from "../keys/catalogue.js";
 export type { ClusterSettingKey } from "../keys/running-keys.js";
 export { topicDefaultKeys, topicDefaultMeaning } from "../keys/topic-default-keys.js";
+export { VOTE_FILE } from "../log/vote-file.js";
 export { isHidden, revealedTopicOf, visibleTopic } from "../mirrors/hidden-topics.js";
 export {
   blankEntry,
@@ -153,6 +154,7 @@ export {
 } from "../partitions/fitness.js";
 export { isStrandedOn } from "../partitions/former-disks.js";
 export { brokerNames } from "../partitions/health-text.js";
+export { type Loss, losses, lossKey, namedLosses } from "../partitions/losses.js";
 export { problemCodes } from "../partitions/problem.js";
 export { hasReported } from "../partitions/reported-logs.js";
 export { stopObstacles } from "../partitions/stop-obstacles.js";

@@ -95,7 +95,7 @@ export const nodeKeys = {
   ),
   "log.scrub.bytes.per.second": number(
     { default: MIB, min: 0, unit: "bytes/s", example: 10 * MIB },
-    "The rate at which the broker verifies sealed segments in the background, so that it finds damage before a consumer needs the records. 0: not at all.",
+    "The rate at which the broker verifies its logs in the background, so that it finds damage before a consumer needs the records. Unless this key is set, the rate rises with the size of the logs, so that a pass takes less than two weeks. 0: not at all.",
   ),
   "metadata.log.max.record.bytes.between.snapshots": number(
     { default: 20 * MIB, min: 1, unit: "bytes", example: 5 * MIB },

@@ -12,6 +12,7 @@ export class KnownNodes {
   readonly #self: Voter;
   readonly #registrations = new Map<NodeId, Registration>();
   readonly #others = new Set<NodeId>();
+  readonly #storedOffsets = new Map<string, Offset>();
   #entries: readonly VotersEntry[];
 
   /** @param isFounder the node is the only voter as long as no record names any */
@@ -39,6 +40,16 @@ export class KnownNodes {
   /** Each node's newest one. */
   get registrations(): ReadonlyMap<NodeId, Registration> {
     return this.#registrations;
+  }
+
+  /** Returns the epoch of each node's newest registration. */
+  brokerEpochs(): ReadonlyMap<NodeId, number> {
+    return new Map(Array.from(this.#registrations, ([id, { brokerEpoch }]) => [id, brokerEpoch]));
+  }
+
+  /** By directory id: how far that disk had the metadata log at its last stored heartbeat. */
+  get storedOffsets(): ReadonlyMap<string, Offset> {
+    return this.#storedOffsets;
   }
 
   /**
@@ -71,6 +82,8 @@ export class KnownNodes {
         this.#entries = [...this.#entries, { offset, voters: body.voters }];
       } else if (kind === "registerBroker") {
         this.#register(body);
+      } else if (kind === "brokerRegistrationChange") {
+        this.#noteStored(body);
       } else if (kind === "unregisterBroker") {
         this.#others.delete(body.nodeId);
       }
@@ -88,8 +101,19 @@ export class KnownNodes {
     this.#entries = this.#entries.slice(Math.max(0, current));
   }
 
+  #noteStored({
+    heardMetadataOffset,
+    nodeId,
+  }: Pick<Registration, "heardMetadataOffset" | "nodeId">): void {
+    const directoryId = this.#registrations.get(nodeId)?.directoryId;
+    if (directoryId !== undefined) {
+      this.#storedOffsets.set(directoryId, heardMetadataOffset);
+    }
+  }
+
   #register(broker: Registration): void {
     this.#registrations.set(broker.nodeId, broker);
+    this.#noteStored(broker);
     if (broker.nodeId !== this.#self.nodeId) {
       this.#others.add(broker.nodeId);
     }

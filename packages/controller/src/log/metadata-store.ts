@@ -112,7 +112,10 @@ export class MetadataStore {
       // All that is left could be read. But a damaged log takes no records any more, and the
       // founder of a cluster whose log names no voters would take itself for the only one.
       const isCut = isFounder && mayForget !== undefined && store.#lacksVoters;
-      const damage = log.damage ?? (isCut ? `${log.directory} has lost its end` : undefined);
+      // A voter that may have lost entries could elect a leader that lacks them.
+      const doubt = mayForget && store.nodes.voters.length > 1 ? log.doubt : undefined;
+      const damage =
+        log.damage ?? doubt ?? (isCut ? `${log.directory} has lost its end` : undefined);
       if (damage !== undefined) {
         throw new MillraceError("CORRUPT_MESSAGE", damage);
       }
@@ -130,6 +133,7 @@ export class MetadataStore {
       await votes.store({ term, votedFor: null, hasLostLog: true });
       await store.snapshots.removeAll();
       await log.truncateFullyAndStartAt(0);
+      await log.endDoubt();
       return new MetadataStore(options, { log, votes });
     }
   }
@@ -173,6 +177,7 @@ export class MetadataStore {
       committedOffset: Math.min(this.#committedOffset, logEndOffset),
       epochs: epochStarts(this),
       voters: this.nodes.votersEntries,
+      storedOffsets: this.nodes.storedOffsets,
     };
   }
 

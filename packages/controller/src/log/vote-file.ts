@@ -14,6 +14,7 @@ import {
   type FileSystem,
 } from "@millrace/runtime";
 import { Mutex } from "@millrace/runtime/internal";
+import { START_EMPTY } from "@millrace/storage/internal";
 
 export const VOTE_FILE = "quorum-state";
 /** No write of one slot touches a disk's block with the other. */
@@ -61,7 +62,7 @@ export class VoteFile {
     if (newest === undefined && wasWritten) {
       throw new MillraceError(
         "KAFKA_STORAGE_ERROR",
-        `${path} is damaged: this node has lost its vote. Start it with an empty data directory: it rejoins as a new voter, and replicates everything from the others`,
+        `${path} is damaged: this node has lost its vote. ${START_EMPTY}`,
         { retriable: false },
       );
     }

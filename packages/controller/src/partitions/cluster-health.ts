@@ -15,9 +15,11 @@ import { configurationProblems } from "./configuration-problems.js";
 import { isFault, takesRecords } from "./fitness.js";
 import { strandedOn } from "./former-disks.js";
 import { allPartitions, brokerNames, examples, type Found } from "./health-text.js";
-import { goalOf, isMoving, without } from "./partition-state.js";
+import { lossProblems } from "./losses.js";
+import { goalOf, isMoving } from "./partition-state.js";
 import { replicasMax } from "./placement.js";
 import type { ClusterProblem, Problem } from "./problem.js";
+import { without } from "./replica-sets.js";
 import { stoppedDrain } from "./stop-obstacles.js";
 
 export type { ClusterProblem };
@@ -65,6 +67,7 @@ export function clusterProblems(
     ...belowMinimum(image, partitions, takesCommands),
     ...disksFull(image, partitions),
     ...brokersDown(image, partitions, takesCommands).map(warning("broker-down")),
+    ...lossProblems(image),
     ...refusals.map(warning("node-refused")),
     ...stalls,
     ...loads,

@@ -18,7 +18,13 @@ import {
 } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { type Fitness, fitnessLevels, fitnessOf } from "./fitness.js";
-import { hasReported, newestReported } from "./reported-logs.js";
+import { completeReplicas, without } from "./replica-sets.js";
+import {
+  hasReported,
+  newestReported,
+  reportsAfterChange,
+  reportsAfterElection,
+} from "./reported-logs.js";
 
 /**
  * The change that a command requests for a partition. An omitted field stays, or follows from the
@@ -34,8 +40,10 @@ export interface PartitionProposal {
   readonly lost?: readonly NodeId[];
   /** Replicas that counted as lost, and have returned with every committed record. */
   readonly regained?: readonly NodeId[];
-  /** The logs of restarted replicas. Default: each stays until its replica's standing changes. */
+  /** The logs of restarted replicas, when a broker registers. */
   readonly reportedLogs?: readonly ReportedLog[];
+  /** The partition's leader asks for the change, and has checked the replicas' logs. */
+  readonly isByLeader?: boolean;
   /** It leads if it may. */
   readonly leader?: NodeId;
   /** The leader gets a new epoch even if it stays: it is a new incarnation. */
@@ -97,15 +105,6 @@ export function* uncleanElections(
     }
   }
 }
-
-export const without = (nodes: readonly NodeId[], gone: readonly NodeId[]): readonly NodeId[] =>
-  gone.length === 0 ? nodes : nodes.filter((node) => !gone.includes(node));
-
-/** Returns the replicas that have every committed record. */
-export const completeReplicas = (partition: PartitionImage): readonly NodeId[] => [
-  ...partition.isr,
-  ...partition.eligibleLeaderReplicas,
-];
 
 /** Returns the ISR without its unfit replicas, as far as enough others remain. */
 export function withoutUnfit(
@@ -170,14 +169,15 @@ export function changedPartition(
   finishReassignment(rules, next);
   const members = [...completeReplicas(before), ...(proposed.regained ?? none)];
   next.eligibleLeaderReplicas = without(eligibleReplicas(rules, members, next), lost);
-  next.reportedLogs = proposed.reportedLogs ?? remainingReports(before, next);
+  next.reportedLogs =
+    proposed.reportedLogs ?? reportsAfterChange(before, next, proposed.isByLeader === true);
   elect(rules, next, proposed);
   // An unclean election may have made the last of the new replicas the only one in sync.
   if (finishReassignment(rules, next)) {
     next.eligibleLeaderReplicas = eligibleReplicas(rules, next.eligibleLeaderReplicas, next);
     elect(rules, next, {});
   }
-  next.reportedLogs = validReports(rules, next);
+  next.reportedLogs = reportsAfterElection(next, () => rules.minInsyncReplicas(next));
   const isNewLeader = next.leader !== before.leader || proposed.isNewLeadership === true;
   if (!isNewLeader && proposed.isNewEpoch !== true && isSame(before, next)) {
     return before;
@@ -186,30 +186,6 @@ export function changedPartition(
   next.partitionEpoch += 1;
   assertSound(next);
   return next;
-}
-
-/** A report ends when its replica becomes complete, or stops being so. */
-function remainingReports(
-  before: PartitionImage,
-  next: PartitionImage,
-): readonly ReportedLog[] | undefined {
-  return before.reportedLogs?.filter(
-    ({ nodeId }) =>
-      completeReplicas(before).includes(nodeId) === completeReplicas(next).includes(nodeId),
-  );
-}
-
-/** A report also ends when its replica goes, or leads and may commit alone. */
-function validReports(
-  rules: ReplicationRules,
-  next: PartitionImage,
-): readonly ReportedLog[] | undefined {
-  const mayCommitAlone = (nodeId: NodeId): boolean =>
-    nodeId === next.leader && next.isr.length === 1 && rules.minInsyncReplicas(next) <= 1;
-  const reports = next.reportedLogs?.filter(
-    ({ nodeId }) => next.replicas.includes(nodeId) && !mayCommitAlone(nodeId),
-  );
-  return reports?.length === 0 ? undefined : reports;
 }
 
 function assertSound(partition: PartitionImage): void {
@@ -336,7 +312,7 @@ function elect(rules: ReplicationRules, next: Draft, proposed: PartitionProposal
       : undefined);
   next.leader = other ?? -1;
   if (other !== undefined) {
-    next.reportedLogs = eligible.includes(other) ? next.reportedLogs : undefined;
+    next.reportedLogs = reportsAfterChange(next, next, !eligible.includes(other));
     next.isr = [other];
     next.eligibleLeaderReplicas = eligibleReplicas(rules, [...isr, ...eligible], next);
   }

@@ -24,6 +24,8 @@ export const problemCodes = [
   "no-controller",
   "offline",
   "replicas-lost",
+  "records-lost",
+  "records-set-aside",
   "below-minimum",
   "disk-full",
   "broker-down",

@@ -7,8 +7,9 @@ import { type MetadataImage, minInsyncReplicas } from "../image/metadata-image.j
 import { hasVoters } from "../image/metadata-version.js";
 import { isActive, isFault, isSound } from "./fitness.js";
 import { allPartitions, brokerNames, examples, type Found } from "./health-text.js";
-import { goalOf, without } from "./partition-state.js";
+import { goalOf } from "./partition-state.js";
 import { possibleVoters } from "./possible-voters.js";
+import { without } from "./replica-sets.js";
 
 export interface StopRequest {
   readonly nodeIds: readonly NodeId[];

@@ -400,7 +400,8 @@ describe("a node that decides alone by its own disk", () => {
       }
       disk.plant(file, disk.peek(file).slice(0, length));
       disk.loseFile("/data/recovery-point-offset-checkpoint");
-      await expect(world.start(0)).rejects.toThrow(/has lost its end/);
+      const waited = world.simulation.sleep(180_000).then(() => "waits");
+      expect(await Promise.race([world.start(0), waited])).toBe("waits");
       world.kill(0);
       await Promise.all([world.start(1), world.start(2)]);
       await world.start(0);
@@ -466,7 +467,7 @@ describe("a voter whose metadata are damaged", () => {
       expect(voterIds(world, 0)).toEqual([0, 1, 2]);
     }));
 
-  it("changes nothing while no others decide, and says what is missing", () =>
+  it("changes nothing while no others decide, and waits for them", () =>
     QuorumWorld.run(async (world) => {
       await three(world);
       await world.controller(1).submit("createTopics", newTopic("a"));
@@ -481,8 +482,15 @@ describe("a voter whose metadata are damaged", () => {
           .fileSystem.readFile(`${metadata}/00000000000000000000.log`);
       const before = await read();
       await world.start(1);
-      await expect(world.start(0)).rejects.toThrow(/metadata/);
-      expect(await read()).toEqual(before);
+      const started = world.start(0);
+      await world.simulation.sleep(180_000);
+      expect([world.nodes.get(0)?.controller.image.topicsById.size, await read()]).toEqual([
+        undefined,
+        before,
+      ]);
+      await world.start(2);
+      await started;
+      await world.until(() => topicsOn(world, 0).length === 1);
     }));
 
   it("has the only copy when it is alone", () =>

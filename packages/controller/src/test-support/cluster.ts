@@ -1,7 +1,7 @@
 // A cluster's metadata without a log: commands are decided and take effect at once, and time moves
 // on request. For tests.
 
-import type { DiskState } from "../commands/brokers/returning-replicas.js";
+import type { DiskState } from "../commands/brokers/disk-state.js";
 import type { CommandHandler, Doubts, MetadataCommand, TopicPolicy } from "../commands/command.js";
 import {
   type CommandName,

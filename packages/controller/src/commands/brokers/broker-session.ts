@@ -9,7 +9,8 @@ import type { BrokerImage, MetadataImage } from "../../image/metadata-image.js";
 import type { MetadataRecord } from "../../image/metadata-record.js";
 import { allBrokersSupport } from "../../image/metadata-version.js";
 import { RECOVERING } from "../../partitions/fitness.js";
-import { changePartitions, replicationRules, without } from "../../partitions/partition-state.js";
+import { changePartitions, replicationRules } from "../../partitions/partition-state.js";
+import { without } from "../../partitions/replica-sets.js";
 import {
   type CommandContext,
   type CommandOutcome,
@@ -33,6 +34,8 @@ export interface BrokerHeartbeatRequest extends BrokerIncarnation {
   readonly metadataOffset?: Offset;
   /** @internal The broker's disk and links. Earlier releases do not report them. */
   readonly condition?: BrokerCondition | undefined;
+  /** @internal The broker has stored records, so its offset is stored although nothing has changed. */
+  readonly wantsMark?: boolean | undefined;
 }
 
 export interface BrokerHeartbeatResponse {
@@ -47,7 +50,7 @@ export function brokerHeartbeat(
   request: BrokerHeartbeatRequest,
   context: CommandContext,
 ): CommandOutcome<BrokerHeartbeatResponse> {
-  const { metadataOffset = -1 } = request;
+  const { metadataOffset = -1, wantsMark = false } = request;
   const broker = incarnationOf(image, request);
   if ("error" in broker) {
     return broker;
@@ -58,7 +61,7 @@ export function brokerHeartbeat(
     ok: true,
     records: isFenced
       ? unfencingRecords(image, { ...broker, ...heard })
-      : image.brokers.size > 1 && isNews(broker, metadataOffset, context)
+      : image.brokers.size > 1 && (wantsMark || isNews(broker, metadataOffset, context))
         ? [brokerChange(broker, heard)]
         : [],
     response: { isFenced: false, ...(fault && { fault }) },

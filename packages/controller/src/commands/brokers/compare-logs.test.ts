@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { decodeMetadataRecord, encodeMetadataRecord } from "../../image/metadata-record.js";
 import { clusterProblems } from "../../partitions/cluster-health.js";
 import { RECOVERING } from "../../partitions/fitness.js";
-import { continues } from "../../partitions/reported-logs.js";
+import { continues } from "../../partitions/log-ends.js";
 import { TestCluster } from "../../test-support/cluster.js";
 
 const log = (endOffset: number, epoch = 0, epochStartOffset = 0) => ({

@@ -25,7 +25,8 @@ import {
 import { missingVersionRecords } from "../required-version.js";
 import { missingReplayBounds } from "../topics/replayed-topics.js";
 import { sessionTimer } from "./broker-session.js";
-import { type DiskState, returnChanges } from "./returning-replicas.js";
+import type { DiskState } from "./disk-state.js";
+import { returnChanges } from "./returning-replicas.js";
 
 const GROWTH_DELAY_MS = 1000;
 
@@ -115,7 +116,11 @@ export function registerBroker(
         }
       : { heardBrokerEpoch: -1, heardMetadataOffset: -1 }),
   };
-  const replicas = returnChanges(image, { broker, disk: request, policy: context.policy });
+  const replicas = returnChanges(
+    image,
+    { broker, disk: request, policy: context.policy },
+    context.nowMs,
+  );
   return {
     ok: true,
     records: [

@@ -12,14 +12,13 @@ import type { MetadataRecord } from "../../image/metadata-record.js";
 import { isSound, mayJoinIsr, takesRecords } from "../../partitions/fitness.js";
 import {
   changedPartition,
-  completeReplicas,
   partitionChanges,
   replicationRules,
-  without,
   withoutUnfit,
 } from "../../partitions/partition-state.js";
+import { completeReplicas, without } from "../../partitions/replica-sets.js";
 import { type BrokerIncarnation, incarnationOf } from "../brokers/broker-session.js";
-import type { PartitionsOfTopic } from "../brokers/returning-replicas.js";
+import type { PartitionsOfTopic } from "../brokers/disk-state.js";
 import {
   type CommandContext,
   type CommandOutcome,
@@ -42,8 +41,8 @@ export interface IsrProposal {
   readonly partitionEpoch: number;
   /**
    * The proposed in-sync replicas, each with the incarnation that caught up: a newer one may have lost
-   * what the older had (KIP-903). A leader with a damaged log leaves itself out, and one of the others
-   * is elected. An empty list elects an eligible replica.
+   * what the older had (KIP-903). A leader with a damaged or shorter log leaves itself out, and one of
+   * the others is elected. An empty list elects an eligible replica.
    */
   readonly isr: readonly BrokerIncarnation[];
   /**
@@ -87,8 +86,7 @@ export function alterPartition(
         isr: withoutUnfit(rules, partition, without(isr, lost)),
         lost,
         isNewEpoch: true,
-        // The logs follow this leader, so their reports are out of date.
-        reportedLogs: [],
+        isByLeader: true,
       };
       const after = changedPartition(rules, partition, proposed);
       changed.set(partition, after);

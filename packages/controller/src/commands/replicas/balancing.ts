@@ -20,7 +20,6 @@ import {
   partitionChanges,
   reassignmentTo,
   replicationRules,
-  without,
 } from "../../partitions/partition-state.js";
 import {
   isPinned,
@@ -28,6 +27,7 @@ import {
   pinnedPartitions,
   unpinRecords,
 } from "../../partitions/pins.js";
+import { without } from "../../partitions/replica-sets.js";
 import { type CommandContext, type CommandOutcome, refusal } from "../command.js";
 import { balanceTimer } from "./elect-leaders.js";
 

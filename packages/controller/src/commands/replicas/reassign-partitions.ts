@@ -19,10 +19,10 @@ import {
   type ReplicationRules,
   reassignmentTo,
   replicationRules,
-  without,
 } from "../../partitions/partition-state.js";
 import { isPinned, pinRecord } from "../../partitions/pins.js";
 import { Placement, placeableBrokers, replicasProblem } from "../../partitions/placement.js";
+import { without } from "../../partitions/replica-sets.js";
 import {
   type CommandContext,
   type CommandOutcome,

@@ -1,0 +1,74 @@
+// The losses of records that brokers have reported, and their lines in health. A loss stays until an
+// operator clears it.
+
+import type { Infer } from "@millrace/protocol";
+import { pasteable, recordLoss } from "@millrace/protocol/internal";
+import { counted } from "@millrace/runtime/internal";
+import type { MetadataImage } from "../image/metadata-image.js";
+import { json, storedTable } from "../image/stored-table.js";
+import { brokerNames } from "./health-text.js";
+import type { Problem } from "./problem.js";
+
+export type Loss = Infer<typeof recordLoss>;
+
+/** Further losses are only in the brokers' logs, and in their directories `set-aside`. */
+export const LOSSES_MAX = 1_000;
+const EXAMPLES_MAX = 3;
+
+/** Every release may ignore this table. */
+export const losses = storedTable({
+  needs: "firstRelease",
+  subject: "a loss of records",
+  isRestored: false,
+  resource: "losses",
+  rows: json(recordLoss),
+});
+
+export const lossKey = ({ atMs, firstOffset, nodeId, partition, topicId }: Loss): string =>
+  [topicId, partition, firstOffset, nodeId, atMs].join("/");
+
+/** Returns the losses in topics that still exist, each with its topic's name. */
+export function namedLosses(image: MetadataImage): (Loss & { readonly topic: string })[] {
+  return [...losses.all(image).values()].flatMap((loss) => {
+    const topic = image.topicsById.get(loss.topicId)?.name;
+    return topic === undefined ? [] : [{ ...loss, topic }];
+  });
+}
+
+export function* lossProblems(image: MetadataImage): Iterable<Problem> {
+  const all = namedLosses(image);
+  const describe = (kind: Loss["kind"]): { where: string; who: string } | undefined => {
+    const found = all.filter((loss) => loss.kind === kind);
+    const names = [...new Set(found.map(({ partition, topic }) => `${topic}-${partition}`))];
+    const examples = [
+      ...names.slice(0, EXAMPLES_MAX),
+      ...(names.length > EXAMPLES_MAX ? ["..."] : []),
+    ];
+    const least = losses.all(image).size >= LOSSES_MAX ? "at least " : "";
+    const where = `${least}${counted(names.length, "partition")} (${examples.join(", ")})`;
+    const who = brokerNames(
+      found.map(({ nodeId }) => nodeId),
+      "and",
+    );
+    return found.length === 0 ? undefined : { where, who };
+  };
+  const list = pasteable`millrace cluster losses`;
+  const clear = `Afterwards end this warning: ${list} --clear`;
+  const [lost, damaged, unconfirmed] = [
+    describe("lost"),
+    describe("damaged"),
+    describe("unconfirmed"),
+  ];
+  if (lost !== undefined) {
+    const message = `Acknowledged records are lost in ${lost.where}, as ${lost.who} found: list their offsets and their copies, and send them again (${list}). ${clear}`;
+    yield { code: "records-lost", severity: "warning", message };
+  }
+  if (damaged !== undefined) {
+    const message = `The newest records may be lost in ${damaged.where}, because the only complete replica, on ${damaged.who}, was damaged or out of date: list the offsets (${list}), and send again what is missing. ${clear}`;
+    yield { code: "records-lost", severity: "warning", message };
+  }
+  if (unconfirmed !== undefined) {
+    const message = `Records that the leader lacked after a restart are set aside for a day in ${unconfirmed.where}, on ${unconfirmed.who}. They were probably never acknowledged. If a disk was damaged or restored, look at them (${list}).`;
+    yield { code: "records-set-aside", severity: "notice", message };
+  }
+}
