@@ -162,7 +162,7 @@ describe("a node in the simulated world", () => {
         const start = startNode({ runtime: machine.runtime(), config });
         const failure = await start.catch((error: unknown) => error);
         expect(String(failure)).toMatch(
-          /\/data\/__cluster_metadata-0 is missing.*Put the directory back from a backup/,
+          /\/data\/__cluster_metadata-0 is missing.*put the directory back from a backup/,
         );
         expect(serverExitCodeOf(failure)).toBe(serverExitCodes.DATA_DIRECTORY);
         expect(machine.disk.paths().filter((path) => path.includes("-0/"))).toEqual(left);

@@ -31,6 +31,9 @@ import type { NodeConfig } from "./node-config.js";
 import { createFirstUser, type FirstUser } from "./security/first-user.js";
 import { applyTopics } from "./settings/topics-file.js";
 
+/** Twelve days, which leaves two for the reads themselves and for restarts. */
+const SCRUB_PASS_MS_MAX = 12 * 86_400_000;
+
 export interface StartNodeOptions {
   readonly runtime: ServerRuntime;
   readonly config: NodeConfig;
@@ -233,6 +236,10 @@ async function openController(
   logs: LogManager,
   nodes: OtherNodes | undefined,
 ): Promise<Controller> {
+  if (nodes !== undefined) {
+    // Before the controller waits for this broker's registration.
+    await logs.verifyLastBatches();
+  }
   try {
     return await Controller.open({
       runtime,
@@ -252,7 +259,7 @@ async function openController(
       throw error;
     }
     const { dataDirectory } = config;
-    const message = `${error.reason}. The broker cannot know its topics without this log, and nothing was changed. If other brokers vote on the metadata, start them: with a majority of them running, this one fetches everything again by itself. Else put ${dataDirectory}/${METADATA_LOG} back from a backup and start again; without a backup, \`${pasteable`millrace log repair ${dataDirectory} --topic-partition ${METADATA_LOG}`}\` shows what would be lost`;
+    const message = `${error.reason}. The broker cannot know its topics without this log, and nothing was changed. If it belongs to a cluster, start it with its --join and the cluster's secret: it then fetches everything again by itself. On a single broker, put ${dataDirectory}/${METADATA_LOG} back from a backup and start again; without a backup, \`${pasteable`millrace log repair ${dataDirectory} --topic-partition ${METADATA_LOG}`}\` shows what would be lost`;
     throw new MillraceError(error.code, message, { cause: error });
   }
 }
@@ -262,6 +269,7 @@ async function openLogs(
   { figures, identify }: { figures: BrokerMetrics; identify: LogManagerOptions["identify"] },
 ): Promise<LogManager> {
   const { runtime, config } = options;
+  const isRateChosen = config.broker.entries["log.scrub.bytes.per.second"] !== undefined;
   return await LogManager.open({
     runtime,
     createProducerState: options.createProducerState,
@@ -276,6 +284,7 @@ async function openLogs(
       synchronousBytesMax: config.broker["log.blocking.bytes"],
       reserveBytes: config.broker["log.reserve.bytes"],
       scrubBytesPerSecond: config.broker["log.scrub.bytes.per.second"],
+      scrubPassMsMax: isRateChosen ? undefined : SCRUB_PASS_MS_MAX,
       ...config.storage,
     },
     onProgress: ({ recoveredLogs, totalLogs, report }) => {

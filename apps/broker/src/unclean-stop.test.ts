@@ -148,7 +148,7 @@ it.each([1, 2, 3])(
         await append(client);
       }
       for (const machine of [leader, ...followers]) {
-        machine.crash({ powerLoss: machine === leader });
+        machine.crash({ powerLoss: machine === leader, model: "nothing" });
       }
       await startAll(followers);
       expect(warningsOf("may lack acknowledged records")).toEqual([]);

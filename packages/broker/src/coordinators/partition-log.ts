@@ -64,8 +64,15 @@ export class PartitionLog implements ReplicatedLog {
     return outcome;
   }
 
-  read(fromOffset: Offset): AsyncGenerator<Uint8Array, void, undefined> {
-    return readAll(this.#partition.log, fromOffset);
+  /** If the log is damaged and another replica takes over, clients are sent to look for that one. */
+  async *read(fromOffset: Offset): AsyncGenerator<Uint8Array, void, undefined> {
+    try {
+      yield* readAll(this.#partition.log, fromOffset);
+    } catch (cause) {
+      const message = "the coordinator's log is damaged, and another broker takes over";
+      const isReplaced = this.#partition.leader?.handsOver() === true;
+      throw isReplaced ? new MillraceError("NOT_COORDINATOR", message, { cause }) : cause;
+    }
   }
 
   subscribe(events: ReplicatedLogEvents): () => void {

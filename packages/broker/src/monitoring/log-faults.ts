@@ -10,7 +10,7 @@ interface Fault {
 }
 
 const QUARANTINED =
-  "its log is damaged and quarantined. Another replica refills it; without one, stop the broker and run millrace log repair";
+  "its log is damaged and quarantined. Another in-sync replica refills it; only without one, stop the broker and run millrace log repair";
 
 const faults: readonly Fault[] = [
   {

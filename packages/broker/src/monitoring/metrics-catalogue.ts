@@ -149,7 +149,7 @@ export const metricsCatalogue = {
   millrace_read_bytes_total: counter(
     "Bytes of records read for fetches: from memory or from disk.",
   ),
-  millrace_scrub_verified_bytes_total: counter("Bytes of sealed segments that were verified."),
+  millrace_scrub_verified_bytes_total: counter("Bytes of the logs that were verified."),
   millrace_scrub_damages_total: counter("Corruptions that the verification found."),
   millrace_record_ids: gauge("Record ids that this broker remembers."),
   millrace_record_ids_limit: gauge("The value of deduplication.ids.max."),

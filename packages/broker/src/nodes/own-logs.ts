@@ -29,7 +29,7 @@ export function missingLogs(
   return missing;
 }
 
-/** Returns the partitions whose logs are quarantined. One that lost its topic id is matched by name. */
+/** Returns the partitions whose logs are quarantined or doubtful. One that lost its topic id is matched by name. */
 export function damagedLogs(
   { image }: ClusterMetadata,
   logs: Pick<LogManager, "logs">,
@@ -37,7 +37,7 @@ export function damagedLogs(
   const topics = new Map<string, number[]>();
   for (const log of logs.logs()) {
     const topicId = log.isTopicIdLost ? image.topicsByName.get(log.topic)?.topicId : log.topicId;
-    if (log.damage !== undefined && topicId !== undefined) {
+    if ((log.damage ?? log.doubt) !== undefined && topicId !== undefined) {
       const partitions = topics.get(topicId) ?? [];
       partitions.push(log.partition);
       topics.set(topicId, partitions);
@@ -48,15 +48,16 @@ export function damagedLogs(
 
 /**
  * Returns the ends of the logs that could lead. It goes by the disk, because this node's metadata
- * may be out of date. A node that is alone has no logs to compare with.
+ * may be out of date. A node that is alone has no logs to compare with, and names only the doubtful.
  */
 export function logEnds(
   { image }: ClusterMetadata,
   logs: Pick<LogManager, "logs">,
 ): readonly LogEndsOfTopic[] {
   const topics = new Map<string, LogEndsOfTopic["partitions"][number][]>();
-  for (const log of image.brokers.size > 1 ? logs.logs() : []) {
-    if (log.state === "online" && log.topic !== METADATA_TOPIC) {
+  for (const log of logs.logs()) {
+    const isWanted = image.brokers.size > 1 || log.doubt !== undefined;
+    if (isWanted && log.state === "online" && log.topic !== METADATA_TOPIC) {
       const { epoch = -1, startOffset = -1 } = log.leaderEpochs.at(-1) ?? {};
       const partitions = topics.get(log.topicId) ?? [];
       const { logEndOffset: endOffset, partition } = log;
@@ -65,4 +66,10 @@ export function logEnds(
     }
   }
   return Array.from(topics, ([topicId, partitions]) => ({ topicId, partitions }));
+}
+
+/** Returns the number of records that the partitions' logs have ever got. */
+export function storedRecords(logs: Pick<LogManager, "logs">): number {
+  const partitions = logs.logs().filter(({ topic }) => topic !== METADATA_TOPIC);
+  return partitions.reduce((sum, { logEndOffset }) => sum + logEndOffset, 0);
 }

@@ -20,7 +20,8 @@ export function raftBody(
   fromUrl?: string,
 ): Body {
   const fields: Fields = message;
-  const { endOffset, epoch } = "log" in message ? message.log : noPlace;
+  const log = "log" in message ? message.log : undefined;
+  const { endOffset, epoch } = log ?? noPlace;
   return {
     from,
     to,
@@ -41,6 +42,7 @@ export function raftBody(
     // It goes back to the leader, who takes an earlier time for a longer silence.
     sentAtMs: Math.floor(fields.sentAtMs ?? 0),
     fromUrl,
+    hasLogEnd: message.kind === "voteAnswer" && log !== undefined ? true : undefined,
   };
 }
 
@@ -50,8 +52,10 @@ export function raftMessage(body: Body): Message {
   switch (kind) {
     case "vote":
       return { kind, term, log, isPreVote: body.isPreVote, isTransfer: body.isTransfer };
-    case "voteAnswer":
-      return { kind, term, isPreVote: body.isPreVote, isGranted: body.isGranted };
+    case "voteAnswer": {
+      const { hasLogEnd, isGranted, isPreVote } = body;
+      return { kind, term, isPreVote, isGranted, ...(hasLogEnd === true && { log }) };
+    }
     case "append": {
       const { fromOffset, previousEpoch, toOffset, committedOffset, acknowledgedOffset } = body;
       const range = { fromOffset, previousEpoch, toOffset, committedOffset, acknowledgedOffset };

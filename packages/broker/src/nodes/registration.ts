@@ -12,6 +12,7 @@ import type { BrokerCondition, BrokerFault } from "@millrace/protocol/internal";
 import type { Clock, Logger, Timer } from "@millrace/runtime";
 import type { StallMonitor } from "@millrace/runtime/internal";
 import { RETRY_PAUSE_MS, retry } from "@millrace/runtime/internal";
+import type { DiskMarks } from "./disk-marks.js";
 import { type NodeRequests, noNodes } from "./node-requests.js";
 
 /**
@@ -45,6 +46,7 @@ export interface RegistrationOptions {
   readonly stalls: StallMonitor;
   readonly sessionTimeoutMs: number;
   readonly fitness: ConditionSource;
+  readonly marks: DiskMarks;
   /** Builds the request from the current state. */
   readonly createRequest: () => CommandRequest<"registerBroker">;
 }
@@ -248,7 +250,7 @@ export class Registration {
   }
 
   async #sendHeartbeat(): Promise<void> {
-    const { controller, fitness, nodes, sessionTimeoutMs } = this.#options;
+    const { controller, fitness, marks, nodes, sessionTimeoutMs } = this.#options;
     const incarnation = this.#incarnation;
     if (incarnation === undefined) {
       await this.attempt();
@@ -258,13 +260,17 @@ export class Registration {
     const { nodeId, brokerEpoch } = incarnation;
     try {
       const { controllerId, storedOffset: metadataOffset } = controller;
-      const body = { nodeId, brokerEpoch, metadataOffset, condition: fitness.condition };
+      const mark = marks.isDue(metadataOffset) ? { wantsMark: true } : undefined;
+      const body = { nodeId, brokerEpoch, metadataOffset, condition: fitness.condition, ...mark };
       // The controller's own heartbeat tells its successor how far this disk was.
       const { fault } =
         controllerId === controller.nodeId
           ? await controller.submit("brokerHeartbeat", body)
           : (await nodes.request(controllerId, "brokerHeartbeat", body, options)).body;
       fitness.told(fault);
+      if (mark !== undefined) {
+        marks.marked(metadataOffset);
+      }
       this.#succeeded();
       this.#remindOfSpace(body.condition.disk.isFull === true);
     } catch (error) {

@@ -67,9 +67,7 @@ export class PartitionRole {
   /** A follower's truncation in progress. The next role must wait for it. It never rejects. */
   get truncation(): Promise<unknown> | undefined {
     const current = this.#current;
-    return current instanceof ReplicaFollower && !current.isAskingForStart
-      ? current.truncation
-      : undefined;
+    return current instanceof ReplicaFollower && !current.isAsking ? current.truncation : undefined;
   }
 
   /** The partition's entry in the metadata changed, or the topic's configuration. */

@@ -183,6 +183,11 @@ export class PartitionSet {
     return this.#options.replication?.moves;
   }
 
+  /** Absent on a node that is alone. */
+  get setAside(): Replication["setAside"] | undefined {
+    return this.#options.replication?.setAside;
+  }
+
   /** Hosted partitions that work. */
   *[Symbol.iterator](): IterableIterator<Partition> {
     for (const topic of this.#topics.values()) {

@@ -1,13 +1,18 @@
 // Sends this node's ISR changes to the controller: many partitions per command, one command at a
 // time.
 
-import type { ClusterMetadata, IsrProposal as WireProposal } from "@millrace/controller";
+import type {
+  ClusterMetadata,
+  MetadataImage,
+  IsrProposal as WireProposal,
+} from "@millrace/controller";
 import { mayJoinIsr } from "@millrace/controller/internal";
 import { MillraceError } from "@millrace/protocol";
 import type { Clock, Logger, Timer } from "@millrace/runtime";
 import type { StallMonitor, Work } from "@millrace/runtime/internal";
 import { RETRY_PAUSE_MS } from "@millrace/runtime/internal";
 import { within } from "../util/within.js";
+import type { IsrMember } from "./leadership.js";
 import type { ReplicaLeader } from "./replica-leader.js";
 
 /**
@@ -29,6 +34,16 @@ const workOf = ({ log }: ReplicaLeader): Work => ({
   operation: "changing the in-sync replicas",
   subject: `${log.topic}-${log.partition}`,
 });
+
+/** Whether the metadata has this incarnation of the follower, and allows it into the ISR. */
+export function mayJoin(
+  { brokers }: MetadataImage,
+  leader: ReplicaLeader,
+  { brokerEpoch, nodeId }: IsrMember,
+): boolean {
+  const broker = brokers.get(nodeId);
+  return broker?.brokerEpoch === brokerEpoch && mayJoinIsr(broker, !leader.hasEnoughReplicas);
+}
 
 export class IsrChanges {
   readonly #options: IsrChangesOptions;
@@ -139,11 +154,9 @@ export class IsrChanges {
   }
 
   #proposalOf(leader: ReplicaLeader): WireProposal | undefined {
-    const { brokers } = this.#options.controller.image;
-    const proposal = leader.propose(({ nodeId, brokerEpoch }) => {
-      const broker = brokers.get(nodeId);
-      return broker?.brokerEpoch === brokerEpoch && mayJoinIsr(broker, !leader.hasEnoughReplicas);
-    });
+    const { image } = this.#options.controller;
+    const { brokers } = image;
+    const proposal = leader.propose((follower) => mayJoin(image, leader, follower));
     if (proposal === undefined) {
       return undefined;
     }

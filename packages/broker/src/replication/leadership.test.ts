@@ -91,3 +91,39 @@ it.each([
     proposal,
   );
 });
+
+it("hands over to a longer log only until its own end is confirmed, and commits nothing meanwhile", () => {
+  const partition = {
+    replicas: [1, 2, 3],
+    isr: [1, 3],
+    eligibleLeaderReplicas: [],
+    leaderEpoch: 2,
+    partitionEpoch: 2,
+  };
+  const lead = () => {
+    const start = { startOffset: 10, highWatermark: 7, minInsyncReplicas: 2 };
+    const leadership = new Leadership({ nodeId: 1, partition, ...start });
+    leadership.ownLog({ flushedOffset: 12, endOffset: 12 });
+    return leadership;
+  };
+  const confirm = (leadership, offset) =>
+    leadership.fetched(
+      { nodeId: 3, brokerEpoch: 1, number: 1, order: 1 },
+      { offset, flushedOffset: offset },
+    );
+  const confirmed = lead();
+  expect([confirmed.mayHandOverAt(9), confirmed.mayHandOverAt(10)]).toEqual([false, true]);
+  confirm(confirmed, 10);
+  expect(confirmed.mayHandOverAt(10)).toBe(false);
+
+  const leadership = lead();
+  leadership.handOverTo({ nodeId: 2, brokerEpoch: 5 });
+  confirm(leadership, 12);
+  expect(leadership.propose(() => true).isr).toEqual([{ nodeId: 2, brokerEpoch: 5 }]);
+  // The successor is gone, but the controller may still take the proposal.
+  expect(leadership.propose(() => false).isr.map(({ nodeId }) => nodeId)).toEqual([1, 3]);
+  confirm(leadership, 12);
+  expect(leadership.highWatermark).toBe(7);
+  leadership.update({ ...partition, partitionEpoch: 3 });
+  expect(leadership.highWatermark).toBe(12);
+});

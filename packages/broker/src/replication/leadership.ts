@@ -4,6 +4,9 @@
 // Two rules keep acknowledged records. The high watermark counts each replica that the controller
 // may have in the ISR by now, not only those that it is known to have. And a replica joins the ISR
 // only when it holds all that this leader began with: an earlier leader may have acknowledged it.
+//
+// A restart may have cost the leader acknowledged records. So until the ISR has confirmed its log,
+// it hands over to a follower that has this log and more (ADR 63).
 
 import type { LeaderEpoch, NodeId, Offset } from "@millrace/protocol";
 
@@ -96,6 +99,10 @@ export class Leadership {
   #flushedOffset: Offset;
   #highWatermark: Offset;
   #isDamaged = false;
+  /** Enough replicas have had all that this leader began with, so clients may know that end. */
+  #isConfirmed = false;
+  /** The follower with a longer log. Nothing is committed until it leads, or is gone. */
+  #successor: FollowerSession | undefined;
 
   constructor(options: LeadershipOptions) {
     this.epoch = options.partition.leaderEpoch;
@@ -141,6 +148,17 @@ export class Leadership {
   /** The leader's own log is damaged: another replica in sync has to lead. */
   ownLogIsDamaged(): void {
     this.#isDamaged = true;
+  }
+
+  /** @internal Whether a follower that has this log up to `offset`, and further records, should lead. */
+  mayHandOverAt(offset: Offset): boolean {
+    return !this.#isConfirmed && offset >= Math.max(this.#highWatermark, this.#startOffset);
+  }
+
+  /** @internal The first of several followers is chosen. The others offer their logs to that one. */
+  handOverTo({ brokerEpoch, nodeId }: IsrMember): void {
+    // It has no fetch that counts yet.
+    this.#successor ??= { nodeId, brokerEpoch, number: 0, order: 0 };
   }
 
   configure(minInsyncReplicas: number): void {
@@ -245,6 +263,18 @@ export class Leadership {
    *   leader can tell
    */
   propose(isLive: (follower: FollowerSession) => boolean): IsrProposal | undefined {
+    const successor = this.#successor;
+    const { partitionEpoch, replicas } = this.#partition;
+    if (successor !== undefined && replicas.includes(successor.nodeId) && isLive(successor)) {
+      const { brokerEpoch, nodeId } = successor;
+      this.#proposed.add(nodeId);
+      return { partitionEpoch, isr: [{ nodeId, brokerEpoch }], damaged: [] };
+    }
+    this.#successor = undefined;
+    return this.#proposeIsr(isLive);
+  }
+
+  #proposeIsr(isLive: (follower: FollowerSession) => boolean): IsrProposal | undefined {
     const { isr, eligibleLeaderReplicas: eligible, partitionEpoch, replicas } = this.#partition;
     const damaged = [...isr, ...eligible].filter(
       (nodeId) => this.#isDamagedReplica(nodeId) || this.#wentBack(nodeId),
@@ -312,9 +342,13 @@ export class Leadership {
     if (isr.length < Math.min(this.#minInsyncReplicas, replicas.length)) {
       return;
     }
+    if (this.#successor !== undefined) {
+      return;
+    }
     const counted = this.#proposed.size === 0 ? isr : [...isr, ...this.#proposed];
     const least = counted.reduce(this.#lowerTo, Number.POSITIVE_INFINITY);
     this.#highWatermark = Math.max(this.#highWatermark, least);
+    this.#isConfirmed ||= least >= this.#startOffset;
   }
 
   readonly #lowerTo = (least: Offset, nodeId: NodeId): Offset =>

@@ -23,7 +23,7 @@ it("says once, and in words, that the leader is gone", async () => {
       onKeepingUp: () => undefined,
     });
     const log = { topicId: "t", partition: 0, flushedOffset: 0, subscribe: () => () => undefined };
-    const follower = { log } as unknown as ReplicaFollower;
+    const follower = { log, prepare: () => undefined } as unknown as ReplicaFollower;
     fetcher.add(follower);
     await simulation.sleep(5_000);
     fetcher.remove(follower);
@@ -55,6 +55,7 @@ it("asks first for a partition that an older leader has passed over", async () =
   };
   const followers = [0, 1, 2].map((partition) => ({
     log: { topicId: "t", partition, subscribe: () => () => undefined },
+    prepare: () => undefined,
     wanted: () => ({ partition }),
     take: ({ recordsLength }) => (recordsLength > 0 ? "ask" : "wait"),
   }));

@@ -346,7 +346,7 @@ export class ReplicaFetcher {
     for (const follower of this.#toAsk) {
       if (follower.truncation !== undefined) {
         void follower.truncation.then(() => this.#ask(follower));
-      } else if (follower.log.damage === undefined && !this.#isHeld(follower)) {
+      } else if (follower.log.damage === undefined && this.#isReady(follower)) {
         const entry = follower.wanted();
         wanted.push(entry);
         this.#flushed.delete(follower);
@@ -357,6 +357,15 @@ export class ReplicaFetcher {
     }
     this.#toAsk.clear();
     return wanted;
+  }
+
+  /** A follower that is not ready is asked for again when it is. */
+  #isReady(follower: ReplicaFollower): boolean {
+    const preparing = follower.prepare();
+    if (preparing !== undefined) {
+      this.#afterwards(follower, preparing);
+    }
+    return preparing === undefined && !this.#isHeld(follower);
   }
 
   #isHeld(follower: ReplicaFollower): boolean {

@@ -35,7 +35,7 @@ it("starts again, once, if its log would leave a hole behind the tier", async ()
 it("keeps its log if the leader changes while it asks where to start", async () => {
   const { follower, log } = following({ uploadedOffset: 7 });
   const step = follower.take(response, nothing);
-  expect(follower.isAskingForStart).toBe(true);
+  expect(follower.isAsking).toBe(true);
   follower.end();
   await step;
   expect(log.truncateFullyAndStartAt).not.toHaveBeenCalled();

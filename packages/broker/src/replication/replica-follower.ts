@@ -13,10 +13,10 @@ import {
   type ResponseOf,
   readBatchHeader,
 } from "@millrace/protocol";
-import type { Logger } from "@millrace/runtime";
 import { Budget } from "@millrace/runtime/internal";
 import type { Log } from "@millrace/storage";
 import type { ProducerEntries } from "@millrace/storage/internal";
+import type { Truncation, TruncationGuard } from "./comparing/truncation-guard.js";
 import { followerStep } from "./follower-step.js";
 import type { MoveGate } from "./move-gate.js";
 import type { ReturnedLog } from "./returned-log.js";
@@ -26,7 +26,6 @@ const FETCH_BYTES_MAX = new Budget("replica.partition.bytes", 1024 * 1024);
 
 export interface ReplicaFollowerOptions {
   readonly log: Log;
-  readonly logger: Logger;
   readonly leaderId: NodeId;
   readonly leaderEpoch: LeaderEpoch;
   /** As far as this node knew it before. */
@@ -38,6 +37,7 @@ export interface ReplicaFollowerOptions {
   /** Whether the replica should stay out of the ISR for now, although it copies the log. */
   readonly delaysJoin?: () => boolean;
   readonly history?: HistoryCheck;
+  readonly guard?: TruncationGuard;
 }
 
 /** Decides whether the log may continue with records that the leader has compacted. */
@@ -70,8 +70,8 @@ export class ReplicaFollower {
   /** Fetches beside those that are in sync, and not behind those that catch up. */
   isKeepingUp: boolean;
   /** Its truncation still waits for another node, so `end` cancels it before the log changes. */
-  isAskingForStart = false;
-  readonly #logger: Logger;
+  isAsking = false;
+  readonly #guard: TruncationGuard | undefined;
   readonly #askLocalStart: ReplicaFollowerOptions["askLocalStart"];
   readonly #delaysJoin: ReplicaFollowerOptions["delaysJoin"];
   readonly #history: HistoryCheck | undefined;
@@ -83,6 +83,12 @@ export class ReplicaFollower {
   /** The log's end after the last append, which a disk can refuse before the next fetch. */
   #appendedOffset: Offset = -1;
   #truncation: Promise<unknown> | undefined;
+  /**
+   * The comparison of the last batch with the leader's. It is `open` if the leader had no batch of
+   * that epoch there: the next fetch then truncates the log, and the comparison is due again.
+   */
+  #proof: "due" | "open" | "done";
+  #hasAgreed = false;
   #isDeleting = false;
   #isOver = false;
 
@@ -92,7 +98,8 @@ export class ReplicaFollower {
     this.leaderEpoch = options.leaderEpoch;
     this.gate = options.gate;
     this.isKeepingUp = options.isInSync;
-    this.#logger = options.logger;
+    this.#guard = options.guard;
+    this.#proof = options.guard?.needsProof === true ? "due" : "done";
     this.#askLocalStart = options.askLocalStart;
     this.#delaysJoin = options.delaysJoin;
     this.#history = options.history;
@@ -138,11 +145,16 @@ export class ReplicaFollower {
 
   /** Returns the flushed offset for the leader. A replica that confirms nothing cannot join the ISR. */
   confirmedOffset(): Offset {
-    if (this.#mayDelayJoin && this.#delaysJoin?.() === true) {
+    if (this.#proof !== "done" || (this.#mayDelayJoin && this.#delaysJoin?.() === true)) {
       return 0;
     }
     this.#mayDelayJoin &&= this.#truncation !== undefined;
     return this.log.flushedOffset;
+  }
+
+  /** Returns the work that must end before the next fetch, if there is any. */
+  prepare(): Promise<Next> | undefined {
+    return this.#proof === "due" ? this.#prove("open") : undefined;
   }
 
   wanted(): Wanted {
@@ -174,7 +186,12 @@ export class ReplicaFollower {
       asked: { leaderEpoch, endOffset: this.#askedOffset },
       now: { leaderEpoch, endOffset: log.logEndOffset },
     });
-    if ((step.kind === "append" || step.kind === "go on") && this.#wouldLeaveHole(answer)) {
+    const isMatching = step.kind === "append" || step.kind === "go on";
+    if (isMatching && this.#proof !== "done") {
+      // The leader has written that place since, and the epochs agree.
+      return this.#prove("done");
+    }
+    if (isMatching && this.#wouldLeaveHole(answer)) {
       return this.#cut(() => this.#startAgain(answer.logStartOffset));
     }
     switch (step.kind) {
@@ -187,10 +204,13 @@ export class ReplicaFollower {
       case "truncate":
         // The leader has no epochs before its local start, so the logs may differ there too.
         return log.uploadedOffset !== undefined && step.leaderEnd.endOffset <= answer.logStartOffset
-          ? this.#cutToLeader(answer, () => this.#startAgain(answer.logStartOffset))
-          : this.#cutToLeader(answer, () => log.truncateToEpochEnd(step.leaderEnd));
+          ? this.#startAgainAt(answer.logStartOffset)
+          : this.#cutToLeader(
+              { ...log.planTruncation(step.leaderEnd), leaderStartOffset: answer.logStartOffset },
+              () => log.truncateToEpochEnd(step.leaderEnd),
+            );
       case "start again":
-        return this.#cutToLeader(answer, () => this.#startAgain(step.offset));
+        return this.#startAgainAt(step.offset);
       case "append": {
         if (this.#history?.returned.missesRecords(records, answer.highWatermark) === true) {
           return this.#takeCompacted(this.#history, answer, records);
@@ -207,22 +227,64 @@ export class ReplicaFollower {
     }
   }
 
-  /** Removes the records that the leader does not have, and warns if some were committed. */
-  #cutToLeader(answer: PartitionResponse, work: () => Promise<unknown>): Promise<Next> {
-    const { highWatermark, leaderId, log } = this;
-    // Earlier records were deleted on purpose, or are in the tier.
-    const start = Math.max(log.logStartOffset, answer.logStartOffset);
-    return this.#cut(work, () => {
-      const { logEndOffset, partition, topic } = log;
-      const firstOffset = Math.max(logEndOffset, start);
-      if (firstOffset < highWatermark) {
-        this.#logger.warn(
-          { topic, partition, leaderId, firstOffset, lastOffset: highWatermark - 1 },
-          "committed records are lost: the leader lacks them, so this replica has removed them too",
-        );
+  #startAgainAt(offset: Offset): Promise<Next> {
+    const place = { offset, isFinal: offset === 0, leaderStartOffset: offset };
+    return this.#cutToLeader(place, () => this.#startAgain(offset));
+  }
+
+  /** Removes the records that the leader does not have, unless it lets this replica lead instead. */
+  #cutToLeader(
+    place: Omit<Truncation, "highWatermark">,
+    work: () => Promise<unknown>,
+  ): Promise<Next> {
+    const guard = this.#guard;
+    const truncation = { ...place, highWatermark: this.highWatermark };
+    this.#proof = this.#proof === "done" ? "done" : "due";
+    if (guard?.applies(truncation) !== true) {
+      return this.#cut(work);
+    }
+    let isTaken = false;
+    const guarded = async (): Promise<void> => {
+      const mayLead = this.#history?.returned.mayBeStale !== true;
+      isTaken = mayLead && (await this.#asking(guard.offer(truncation)));
+      if (!isTaken && !this.#isOver) {
+        await guard.keep(truncation);
+        await work();
       }
-      return "ask";
+    };
+    const refusal = "the leader lacks records of this replica, and is handing over to it";
+    return this.#cut(guarded, () => (isTaken ? { refusal } : "ask"));
+  }
+
+  /**
+   * Compares the last batch with the leader's. An epoch that was used twice has other records from
+   * its first one on, so all of them are removed.
+   */
+  #prove(ifUnknown: "open" | "done"): Promise<Next> {
+    const { log } = this;
+    const guard = this.#guard;
+    return this.#cut(async () => {
+      const verdict = guard?.needsProof === true ? await this.#asking(guard.prove()) : "equal";
+      if (verdict !== "different") {
+        this.#proof = verdict === "equal" ? "done" : ifUnknown;
+      } else if (!this.#isOver) {
+        const offset = Math.max(log.leaderEpochs.at(-1)?.startOffset ?? 0, log.logStartOffset);
+        const { highWatermark } = this;
+        await guard?.keep({ offset, isFinal: false, leaderStartOffset: 0, highWatermark });
+        await log.truncateTo(offset);
+        this.#proof = "due";
+      }
     });
+  }
+
+  /** Waits for another node. The next role need not wait meanwhile, so check `#isOver` afterwards. */
+  async #asking<Result>(answer: Promise<Result>): Promise<Result> {
+    this.isAsking = true;
+    try {
+      return await answer;
+    } finally {
+      this.isAsking = false;
+    }
   }
 
   /** The missing records may include tombstones, unless the replicas have waited for this log. */
@@ -238,12 +300,7 @@ export class ReplicaFollower {
     const kept = Uint8Array.from(records);
     let isStale = false;
     const check = async (): Promise<void> => {
-      this.isAskingForStart = true;
-      try {
-        await refresh;
-      } finally {
-        this.isAskingForStart = false;
-      }
+      await this.#asking(Promise.resolve(refresh));
       isStale = returned.mayBeStale;
       if (isStale) {
         await this.#startAgain(answer.logStartOffset);
@@ -272,12 +329,7 @@ export class ReplicaFollower {
   async #startAgain(leaderStart: Offset): Promise<void> {
     let start: LocalStart = { offset: leaderStart, producers: [] };
     if (this.log.uploadedOffset !== undefined) {
-      this.isAskingForStart = true;
-      try {
-        start = await this.#askLocalStart();
-      } finally {
-        this.isAskingForStart = false;
-      }
+      start = await this.#asking(this.#askLocalStart());
     }
     // This node may lead by now.
     if (!this.#isOver) {
@@ -353,6 +405,10 @@ export class ReplicaFollower {
   #heard({ highWatermark, logStartOffset }: PartitionResponse): void {
     this.#leaderHighWatermark = Math.max(this.#leaderHighWatermark, highWatermark);
     this.#leaderStartOffset = logStartOffset;
+    if (!this.#hasAgreed) {
+      this.#hasAgreed = true;
+      this.#guard?.agreed();
+    }
     this.remember();
   }
 

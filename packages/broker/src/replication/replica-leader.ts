@@ -16,6 +16,7 @@ import { FollowerStarts } from "./follower-starts.js";
 import { divergence, type FollowerEnd, mustStartAgain } from "./follower-step.js";
 import {
   type FollowerSession,
+  type IsrMember,
   type IsrProposal,
   Leadership,
   type ReplicatedPartition,
@@ -212,6 +213,16 @@ export class ReplicaLeader {
       this.#options.onIsrDue(this);
     }
     return this.log.damage !== undefined && this.#partition.isr.length > 1;
+  }
+
+  /** Whether a follower that has this log up to `offset`, and further records, should lead. */
+  mayHandOverAt(offset: Offset): boolean {
+    return this.#leadership.mayHandOverAt(offset);
+  }
+
+  handOverTo(follower: IsrMember): void {
+    this.#leadership.handOverTo(follower);
+    this.#options.onIsrDue(this);
   }
 
   /** To be called now and then: finds replicas that are late, and damage of the log itself. */

@@ -6,9 +6,13 @@ import { readBarrier } from "@millrace/controller/internal";
 import { MillraceError, type NodeId, type Offset } from "@millrace/protocol";
 import type { Logger, ServerRuntime, Timer } from "@millrace/runtime";
 import { SharedRun } from "@millrace/runtime/internal";
-import type { Log } from "@millrace/storage";
+import type { Log, LogManager } from "@millrace/storage";
 import { decodeProducerSnapshot } from "@millrace/storage/internal";
 import type { NodeRequests } from "../nodes/node-requests.js";
+import { Comparisons } from "./comparing/comparisons.js";
+import { MissedRestarts } from "./comparing/missed-restarts.js";
+import { SetAside } from "./comparing/set-aside.js";
+import { type GuardServices, TruncationGuard } from "./comparing/truncation-guard.js";
 import { IsrChanges } from "./isr-changes.js";
 import { MoveLimits } from "./move-limits.js";
 import { ReplicaFetcher, type ReplicaFetcherOptions } from "./replica-fetcher.js";
@@ -18,7 +22,11 @@ import type { ReturnedLog } from "./returned-log.js";
 import { WatermarkMonitor } from "./watermark-monitor.js";
 
 export interface ReplicationOptions {
-  readonly runtime: Pick<ServerRuntime, "clock" | "compute" | "random" | "logger" | "stalls">;
+  readonly runtime: Pick<
+    ServerRuntime,
+    "clock" | "compute" | "fileSystem" | "random" | "logger" | "stalls"
+  >;
+  readonly logs: LogManager;
   readonly controller: ClusterMetadata;
   readonly nodes: NodeRequests;
   /** Drawn at this start: what an earlier one led it leads no more. */
@@ -39,6 +47,8 @@ const CURRENT_MS = 1_000;
 
 export class Replication {
   readonly moves: MoveLimits;
+  readonly setAside: SetAside;
+  readonly #guards: GuardServices;
   readonly #options: ReplicationOptions;
   readonly #logger: Logger;
   readonly #isrChanges: IsrChanges;
@@ -50,8 +60,11 @@ export class Replication {
   #refreshedMs = Number.NEGATIVE_INFINITY;
   readonly #refresh = new SharedRun(() => this.#refreshOnce());
 
+  readonly #brokerEpoch = (): number =>
+    this.#options.controller.image.brokers.get(this.nodeId)?.brokerEpoch ?? -1;
+
   constructor(options: ReplicationOptions) {
-    const { runtime, controller, lagMaxMs } = options;
+    const { runtime, controller, lagMaxMs, logs, nodes } = options;
     const { clock, stalls } = runtime;
     this.#options = options;
     this.moves = new MoveLimits(clock, controller);
@@ -64,6 +77,14 @@ export class Replication {
       logger: this.#logger,
     });
     this.#watermarks = new WatermarkMonitor({ clock, stalls });
+    this.setAside = new SetAside(options);
+    const { nodeId } = controller;
+    this.#guards = {
+      controller,
+      comparisons: new Comparisons({ clock, nodes, nodeId, brokerEpoch: this.#brokerEpoch }),
+      restarts: new MissedRestarts(controller, logs),
+      setAside: this.setAside,
+    };
   }
 
   get nodeId(): NodeId {
@@ -126,7 +147,7 @@ export class Replication {
     const askLocalStart = () => this.#askLocalStart(partition);
     const follower = new ReplicaFollower({
       log,
-      logger: this.#logger,
+      guard: new TruncationGuard(this.#guards, { log, leaderId, leaderEpoch }),
       leaderId,
       leaderEpoch,
       highWatermark,
@@ -157,6 +178,7 @@ export class Replication {
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
+    this.#guards.restarts.close();
     this.#isrChanges.close();
     this.#watermarks.close();
     for (const follower of [...this.#followers]) {
@@ -244,7 +266,7 @@ export class Replication {
       nodeId,
       leaderId,
       channel,
-      brokerEpoch: () => controller.image.brokers.get(nodeId)?.brokerEpoch ?? -1,
+      brokerEpoch: this.#brokerEpoch,
       onKeepingUp: (follower) => {
         this.#fetchers.get(`${leaderId} ${channel}`)?.remove(follower);
         this.#fetcherOf(follower).add(follower);

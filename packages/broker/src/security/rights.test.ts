@@ -103,6 +103,7 @@ type NodeApi =
   | "takeCut"
   | "findDuplicates"
   | "followSchedule"
+  | "compareLogs"
   | "describeCleaning"
   | "describeLocalStart"
   | "coordinateTxn"
@@ -399,6 +400,8 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
   spreadTopic: () => ({ topic: "none", timeoutMs }),
   unpinPartitions: () => ({ topic: "none", partitions: null, timeoutMs }),
   checkBrokers: () => ({ nodeIds: [0], goal: "stop", timeoutMs }),
+  listLosses: () => ({ timeoutMs }),
+  clearLosses: () => ({ timeoutMs }),
   drainBroker: () => ({ nodeId: 0, isDraining: false, timeoutMs }),
   unregisterBroker: () => ({ nodeId: 9, timeoutMs }),
   alterVoters: () => ({ voters: [9], timeoutMs }),
@@ -797,7 +800,7 @@ describe("the rights of the native protocol", () => {
         const { error } = await admin.exchange(name, 9, [frame]);
         expect(error, name).toBe("CLUSTER_AUTHORIZATION_FAILED");
       }
-      expect(forNodes).toHaveLength(31);
+      expect(forNodes).toHaveLength(32);
     }));
 });
 

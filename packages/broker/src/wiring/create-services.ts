@@ -24,9 +24,10 @@ import { NodeStats } from "../monitoring/node-stats.js";
 import type { Connections } from "../network/connections.js";
 import { AllNodes } from "../network/own-node.js";
 import { BrokerWatch } from "../nodes/broker-watch.js";
+import { DiskMarks } from "../nodes/disk-marks.js";
 import { FreshMetadata } from "../nodes/fresh-metadata.js";
 import { noNodes } from "../nodes/node-requests.js";
-import { damagedLogs, logEnds, missingLogs } from "../nodes/own-logs.js";
+import { damagedLogs, logEnds, missingLogs, storedRecords } from "../nodes/own-logs.js";
 import { RefusedNodes } from "../nodes/refused-nodes.js";
 import { Registration } from "../nodes/registration.js";
 import { PartitionSet } from "../partitions/partition-set.js";
@@ -83,6 +84,7 @@ export async function register(options: MonitoredOptions): Promise<Registered> {
     stalls: runtime.stalls,
     sessionTimeoutMs,
     fitness,
+    marks: new DiskMarks(runtime.clock, () => storedRecords(logs)),
     createRequest: () => ({
       nodeId: logs.nodeId,
       incarnationId,
@@ -108,7 +110,7 @@ export async function register(options: MonitoredOptions): Promise<Registered> {
   fitness.links.reviewClocks();
   const lagMaxMs = config["replica.lag.time.max.ms"];
   const replication =
-    nodes && new Replication({ runtime, controller, nodes, incarnationId, lagMaxMs });
+    nodes && new Replication({ runtime, controller, logs, nodes, incarnationId, lagMaxMs });
   const extensions: Extensions = {};
   const partitions = await PartitionSet.open({
     runtime,

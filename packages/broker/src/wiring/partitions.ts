@@ -1,12 +1,14 @@
 // Topics and their replicas: retries for logs that could not be created, and their metrics.
 
 import { minInsyncReplicas, type TopicImage } from "@millrace/controller";
+import { deletionTime } from "@millrace/runtime/internal";
 import { logFaultReporter } from "../monitoring/log-faults.js";
 import type { MetricsText } from "../monitoring/metrics-text.js";
 import type { PartitionSet } from "../partitions/partition-set.js";
 import type { Part, PartContext } from "./part.js";
 
 const RETRY_INTERVAL_MS = 2_000;
+const SET_ASIDE_INTERVAL_MS = 5_000;
 
 export const partitionsPart = (broker: PartContext): Part => ({
   timers: [
@@ -19,6 +21,11 @@ export const partitionsPart = (broker: PartContext): Part => ({
       name: "faults of logs",
       intervalMs: RETRY_INTERVAL_MS,
       run: logFaultReporter(broker.partitions, broker.runtime.stalls),
+    },
+    {
+      name: "reporting and erasing records that were set aside",
+      intervalMs: SET_ASIDE_INTERVAL_MS,
+      run: () => broker.partitions.setAside?.tend(deletionTime(broker.runtime.clock)),
     },
   ],
   metrics(text, { withPartitions }) {

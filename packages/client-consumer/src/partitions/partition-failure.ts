@@ -12,7 +12,7 @@ import {
 /** How the user goes on after an error, where that is not plain. */
 const ways: Partial<Record<ErrorName, string>> = {
   PARTITION_QUARANTINED:
-    "seek() past the corruption to continue, or, if it is on a broker's disk, run millrace log repair there",
+    "seek() past the corruption to continue, or, if it is on a broker's disk and no other replica is in sync, run millrace log repair there",
 };
 
 /** Returns the error that ends the loop at the next position. */

@@ -6,11 +6,17 @@ import { encodeProducerSnapshot } from "@millrace/storage/internal";
 import type { Needs } from "../../broker-services.js";
 import { REPLICA_SESSION_ID, ReplicaSession } from "../../fetching/replica-session.js";
 import { chunksOf } from "../../fetching/slice-chunks.js";
-import type {
-  CallConnection,
-  ConnectionCall,
-  ConnectionOperation,
-  HandlerResponse,
+import { answerComparison } from "../../replication/comparing/answer-comparison.js";
+import type { Question, Verdict } from "../../replication/comparing/comparisons.js";
+import { mayJoin } from "../../replication/isr-changes.js";
+import { allSliced } from "../../requests/slices.js";
+import { wireErrorOf } from "../../util/wire-error.js";
+import {
+  type CallConnection,
+  type ConnectionCall,
+  type ConnectionOperation,
+  type HandlerResponse,
+  wireResult,
 } from "../base/handler.js";
 
 type Services = Needs<"newestReplicaSession" | "partitions" | "replicaSessions" | "runtime">;
@@ -39,6 +45,30 @@ export const describeCleaning: ConnectionOperation<"describeCleaning", Services>
   audit: "none",
   quota: "exempt",
   handle: ({ partitions }, request) => ({ body: partitions.cleaning.describe(request) }),
+};
+
+export const compareLogs: ConnectionOperation<"compareLogs", Services & Needs<"controller">> = {
+  authorize: { callers: "nodes" },
+  audit: "none",
+  quota: "exempt",
+  async handle({ controller, partitions }, request, { caller }) {
+    const member = { nodeId: request.replicaId, brokerEpoch: request.replicaEpoch };
+    const verdictOn = async (question: Question): Promise<Verdict> => {
+      const { leader } = partitions.led(question.topicId, question.partition);
+      if (leader?.epoch !== question.currentLeaderEpoch) {
+        throw new MillraceError("NOT_LEADER_OR_FOLLOWER");
+      }
+      const follower = { ...member, mayJoin: mayJoin(controller.image, leader, member) };
+      return await answerComparison(leader, follower, question);
+    };
+    const answers = await allSliced(request.partitions, caller, (question) =>
+      verdictOn(question).then(
+        (verdict) => ({ verdict, errorCode: 0, errorMessage: null }),
+        (cause: unknown) => ({ verdict: "unknown" as const, ...wireResult(wireErrorOf(cause)) }),
+      ),
+    );
+    return { body: { partitions: answers } };
+  },
 };
 
 export const replicaProgress: ConnectionOperation<"replicaProgress", Services> = {

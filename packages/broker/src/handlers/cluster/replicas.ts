@@ -1,13 +1,15 @@
 // Where replicas are, and who leads: what operators change. The controller decides; this node's
 // metadata shows it when the answer leaves.
 
-import { readBarrier, stopObstacles } from "@millrace/controller/internal";
-import { MillraceError } from "@millrace/protocol";
+import type { MetadataImage } from "@millrace/controller";
+import { losses, namedLosses, readBarrier, stopObstacles } from "@millrace/controller/internal";
+import { MillraceError, type ResponseOf } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { findUnreliable } from "../../fitness/suspicions.js";
 import { askDisks } from "../../nodes/ask-disks.js";
 import { topicText } from "../../requests/audit-texts.js";
 import { onCluster } from "../../requests/authorization.js";
+import type { Access } from "../../security/access.js";
 import { HiddenNames } from "../../security/hidden-names.js";
 import { within } from "../../util/within.js";
 import { type NativeOperation, wireResult } from "../base/handler.js";
@@ -113,3 +115,36 @@ export const unregisterBroker: NativeOperation<"unregisterBroker", Services> = {
     return { body: {} };
   },
 };
+
+export const listLosses: NativeOperation<"listLosses", Services> = {
+  authorize: onCluster("describe"),
+  audit: "none",
+  quota: "time",
+  async handle({ controller, runtime }, { timeoutMs }, { access }) {
+    await within(runtime.clock, timeoutMs, readBarrier(controller));
+    return { body: { losses: shownLosses(controller.image, access) } };
+  },
+};
+
+export const clearLosses: NativeOperation<"clearLosses", Services> = {
+  authorize: onCluster("alter"),
+  audit: () => ["all"],
+  quota: "time",
+  async handle({ controller, runtime }, { timeoutMs }, { access }) {
+    const clear = async (): Promise<ResponseOf<"clearLosses">> => {
+      await readBarrier(controller);
+      const cleared = shownLosses(controller.image, access);
+      await controller.submit("clearLosses", { keys: losses.keys(controller.image) });
+      return { losses: cleared };
+    };
+    return { body: await within(runtime.clock, timeoutMs, clear()) };
+  },
+};
+
+/** A copy's path has the name of its topic too. */
+function shownLosses(image: MetadataImage, access: Access): ResponseOf<"listLosses">["losses"] {
+  const masked = new HiddenNames(image, access).maskedImage();
+  return namedLosses(masked).map((loss) =>
+    image.topicsByName.has(loss.topic) ? loss : { ...loss, file: null },
+  );
+}

@@ -1,0 +1,62 @@
+// A broker that restarts may have lost records, and may then lead. So a log is compared before it is
+// truncated, if another replica has restarted since the log's last append.
+
+import type { ClusterMetadata } from "@millrace/controller";
+import type { NodeId, Offset } from "@millrace/protocol";
+import type { Log, LogManager } from "@millrace/storage";
+
+export class MissedRestarts {
+  /** Stops following the metadata. */
+  readonly close: () => void;
+  readonly #controller: ClusterMetadata;
+  readonly #logs: Pick<LogManager, "logs">;
+  /** Each log's end at the last restart of another replica. */
+  readonly #ends = new WeakMap<Log, Offset>();
+  readonly #unproven = new WeakSet<Log>();
+
+  constructor(controller: ClusterMetadata, logs: Pick<LogManager, "logs">) {
+    const { brokerEpochsAtStart, image } = controller;
+    this.#controller = controller;
+    this.#logs = logs;
+    const restarted = [...image.brokers.values()].filter(
+      ({ brokerEpoch, nodeId }) => brokerEpoch !== brokerEpochsAtStart?.get(nodeId),
+    );
+    for (const log of this.#note(restarted.map(({ nodeId }) => nodeId))) {
+      this.#unproven.add(log);
+    }
+    this.close = controller.subscribe((records) => {
+      const registered = records.filter((record) => record.kind === "registerBroker");
+      this.#note(registered.map(({ body }) => body.nodeId));
+    });
+  }
+
+  has(log: Log): boolean {
+    return (this.#ends.get(log) ?? -1) >= log.logEndOffset;
+  }
+
+  /** Whether the restart came while this broker was down. The metadata may then have been set back. */
+  needsProof(log: Log): boolean {
+    return this.#unproven.has(log) && this.has(log);
+  }
+
+  /** The log is the beginning of its leader's. */
+  agreed(log: Log): void {
+    this.#ends.delete(log);
+    this.#unproven.delete(log);
+  }
+
+  /** Returns the logs with records that have a replica on one of these brokers. */
+  #note(nodeIds: readonly NodeId[]): readonly Log[] {
+    const { image, nodeId } = this.#controller;
+    const others = nodeIds.filter((other) => other !== nodeId);
+    const isConcerned = ({ logEndOffset, logStartOffset, partition, topicId }: Log): boolean => {
+      const replicas = image.topicsById.get(topicId)?.partitions[partition]?.replicas ?? [];
+      return logEndOffset > logStartOffset && replicas.some((other) => others.includes(other));
+    };
+    const logs = others.length === 0 ? [] : this.#logs.logs().filter(isConcerned);
+    for (const log of logs) {
+      this.#ends.set(log, log.logEndOffset);
+    }
+    return logs;
+  }
+}

@@ -1,0 +1,122 @@
+// What a follower does before it removes records on its leader's word (ADR 63). It offers to lead if
+// it has the leader's log and more. Otherwise it keeps a copy of what may have been acknowledged.
+
+import type { ClusterMetadata } from "@millrace/controller";
+import { mirroredTopics } from "@millrace/controller/internal";
+import type { LeaderEpoch, NodeId, Offset } from "@millrace/protocol";
+import type { Log } from "@millrace/storage";
+import { printBefore } from "./batch-prints.js";
+import type { Comparisons, Verdict } from "./comparisons.js";
+import type { MissedRestarts } from "./missed-restarts.js";
+import type { SetAside } from "./set-aside.js";
+
+export interface GuardServices {
+  readonly controller: Pick<ClusterMetadata, "image">;
+  readonly comparisons: Comparisons;
+  readonly restarts: MissedRestarts;
+  readonly setAside: SetAside;
+}
+
+export interface GuardedFollower {
+  readonly log: Log;
+  readonly leaderId: NodeId;
+  readonly leaderEpoch: LeaderEpoch;
+}
+
+/** The records that a follower is told to remove. */
+export interface Truncation {
+  readonly offset: Offset;
+  /** The epochs show that the records before it are the leader's. */
+  readonly isFinal: boolean;
+  /** Earlier records were deleted on purpose, or are in the tier. */
+  readonly leaderStartOffset: Offset;
+  /** As far as the follower knows it. */
+  readonly highWatermark: Offset;
+}
+
+export class TruncationGuard {
+  readonly #services: GuardServices;
+  readonly #follower: GuardedFollower;
+
+  constructor(services: GuardServices, follower: GuardedFollower) {
+    this.#services = services;
+    this.#follower = follower;
+  }
+
+  /** Whether the log's last batch must be compared before the leader counts on it. */
+  get needsProof(): boolean {
+    const { log } = this.#follower;
+    return log.logEndOffset > log.logStartOffset && this.#services.restarts.needsProof(log);
+  }
+
+  agreed(): void {
+    this.#services.restarts.agreed(this.#follower.log);
+  }
+
+  /** Compares the last batch with the leader's. */
+  prove(): Promise<Verdict> {
+    return this.#ask(this.#follower.log.logEndOffset, false);
+  }
+
+  /** Whether the records may have been acknowledged, so that the next two steps are due. */
+  applies(truncation: Truncation): boolean {
+    return this.#kindOf(truncation) !== undefined;
+  }
+
+  /** Returns whether the leader lets this replica lead, so that the records stay. */
+  async offer(truncation: Truncation): Promise<boolean> {
+    const { isFinal, leaderStartOffset, offset } = truncation;
+    const { log } = this.#follower;
+    const isWhole = isFinal && leaderStartOffset <= offset && offset <= log.flushedOffset;
+    if (!isWhole || this.#mayBeMirrors(offset) || !this.#services.restarts.has(log)) {
+      return false;
+    }
+    // As the leader, this replica must not bring deleted records back.
+    await log.deleteRecordsBefore(Math.max(leaderStartOffset, 0));
+    return (await this.#ask(offset, true)) === "handsOver";
+  }
+
+  /** Copies the records aside, and reports them. */
+  async keep(truncation: Truncation): Promise<void> {
+    const { leaderId, log } = this.#follower;
+    const kind = this.#kindOf(truncation);
+    if (kind !== undefined) {
+      const { highWatermark } = truncation;
+      const firstOffset = this.#firstOffsetOf(truncation);
+      await this.#services.setAside.keep(log, { firstOffset, highWatermark, kind, leaderId });
+    }
+  }
+
+  #firstOffsetOf({ leaderStartOffset, offset }: Truncation): Offset {
+    return Math.max(offset, leaderStartOffset, this.#follower.log.logStartOffset);
+  }
+
+  #kindOf(truncation: Truncation): "lost" | "unconfirmed" | undefined {
+    const { log } = this.#follower;
+    const firstOffset = this.#firstOffsetOf(truncation);
+    if (firstOffset >= log.logEndOffset) {
+      return undefined;
+    }
+    if (firstOffset < truncation.highWatermark && !this.#mayBeMirrors(truncation.offset)) {
+      return "lost";
+    }
+    // The stored high watermark lags by seconds.
+    return this.#services.restarts.has(log) ? "unconfirmed" : undefined;
+  }
+
+  /** A mirror truncates its copy on purpose, until the promotion and at its cut. */
+  #mayBeMirrors(offset: Offset): boolean {
+    const { partition, topicId } = this.#follower.log;
+    const entry = mirroredTopics(this.#services.controller.image).get(topicId);
+    const isOwn = entry?.phase === "writable" || entry?.phase === "blocked";
+    return entry !== undefined && (!isOwn || offset <= (entry.cuts[partition] ?? -1));
+  }
+
+  async #ask(endOffset: Offset, hasMore: boolean): Promise<Verdict> {
+    const { leaderEpoch: currentLeaderEpoch, leaderId, log } = this.#follower;
+    const { partition, topicId } = log;
+    const lastBatch = await printBefore(log, endOffset);
+    const question = { topicId, partition, currentLeaderEpoch, endOffset, lastBatch, hasMore };
+    return await this.#services.comparisons.ask(leaderId, question);
+  }
+}
