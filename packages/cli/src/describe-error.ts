@@ -46,7 +46,7 @@ const hints: Partial<Record<ErrorName, string>> = {
   INVALID_CONFIG: "`millrace config describe WORD` finds a key, and says what it means.",
   STORAGE_FULL: "Free space on the broker's disk; it recovers automatically.",
   PARTITION_QUARANTINED:
-    "For damage on a broker's disk, run `millrace log verify DATA_DIRECTORY` there, then `millrace log repair`. For damage in the object store, `millrace backup verify` lists the offsets, and `millrace consume --skip-corrupt` leaves them out.",
+    "For damage on a broker's disk, run `millrace log verify DATA_DIRECTORY` there. An in-sync replica on another broker replaces the damaged one; only without one, run `millrace log repair`. For damage in the object store, `millrace backup verify` lists the offsets, and `millrace consume --skip-corrupt` leaves them out.",
   UNSUPPORTED_VERSION: "The broker and this command are of different versions; update the older.",
 };
 

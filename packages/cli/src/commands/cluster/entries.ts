@@ -19,6 +19,11 @@ export const clusterEntries: readonly CatalogueEntry[] = [
     load: async () => (await import("./cluster-health.js")).clusterHealthCommand,
   },
   {
+    path: ["cluster", "losses"],
+    summary: "list lost records and their copies, or clear those reports",
+    load: async () => (await import("./cluster-losses.js")).clusterLossesCommand,
+  },
+  {
     path: ["cluster", "rebalance"],
     summary: "even out replicas, leaders and disk use over the brokers",
     load: async () => (await import("./cluster-rebalance.js")).clusterRebalanceCommand,

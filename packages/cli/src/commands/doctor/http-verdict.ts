@@ -159,7 +159,7 @@ export function describeHealth(health: BrokerHealth): string | undefined {
   }
   if (quarantined.length > 0) {
     words.push(
-      `Partitions are quarantined: ${quarantined.join(", ")}. Run \`millrace log verify\`, then \`millrace log repair\` on the broker's machine.`,
+      `Partitions are quarantined: ${quarantined.join(", ")}. An in-sync replica on another broker refills each. Without one, run \`millrace log verify\`, then \`millrace log repair\` on the broker's machine.`,
     );
   }
   if (uncleanable.length > 0) {

@@ -18,4 +18,9 @@ export const logEntries: readonly CatalogueEntry[] = [
     summary: "set corrupt ranges aside and end the quarantine; offsets stay",
     load: async () => (await import("./log-repair.js")).logRepairCommand,
   },
+  {
+    path: ["log", "resend"],
+    summary: "send the records that a broker has set aside to their partition again",
+    load: async () => (await import("./log-resend.js")).logResendCommand,
+  },
 ];

@@ -1,12 +1,16 @@
 // `millrace log repair DIR --topic-partition T-P`: shows what of a damaged log would be set aside;
 // `--apply` does it.
 
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { VOTE_FILE } from "@millrace/controller/internal";
 import { silentLogger } from "@millrace/runtime";
 import { counted } from "@millrace/runtime/internal";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { rememberOwner } from "@millrace/server/internal";
 import { type RepairedRange, type RepairReport, repairLog } from "@millrace/storage";
 import { InvalidArgumentError } from "commander";
+import { CliError } from "../../cli-error.js";
 import type { Definition, OutputOptions } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";
@@ -28,6 +32,7 @@ interface RepairCommandOptions extends OutputOptions {
   readonly topicPartition: TopicPartition;
   readonly apply?: boolean;
   readonly yes?: boolean;
+  readonly onlyCopy?: boolean;
 }
 
 /** The last dash separates: topic names may hold dashes. */
@@ -66,7 +71,23 @@ function printWithoutDamage({ terminal }: CommandContext, report: RepairReport):
 function warnOfMetadata({ terminal }: CommandContext, { topic, ranges }: RepairReport): void {
   if (topic === METADATA_TOPIC && ranges.length > 0) {
     terminal.note(
-      "These offsets hold the topics themselves. The broker will not know those that were created there, and renames the directories of their partitions to end in -stray. Put the log back from a backup if there is one.",
+      "These offsets hold the topics themselves. The broker will not know those that were created there, and renames the directories of their partitions to end in -stray. In a cluster, start the brokers instead, and this one fetches the metadata again. On a single broker, put the log back from a backup if there is one.",
+    );
+  }
+}
+
+/** Raft compares only offsets and epochs, so it would take the repaired log for the others' equal. */
+function assertNoOtherVoters(
+  path: string,
+  { onlyCopy, topicPartition }: RepairCommandOptions,
+): void {
+  const hasVoted = existsSync(join(path, `${METADATA_TOPIC}-0`, VOTE_FILE));
+  if (topicPartition.topic === METADATA_TOPIC && hasVoted && onlyCopy !== true) {
+    throw new CliError(
+      "This broker belongs to a cluster. A repair would give it other metadata than the other brokers have, and that can delete records on all of them. Nothing was changed.",
+      {
+        hint: "Start this broker and the others: it fetches the metadata again by itself. Only if no other voter exists, or all are permanently lost, repeat the command with --only-copy.",
+      },
     );
   }
 }
@@ -118,6 +139,9 @@ async function repair(
     repairLog({ runtime, path, ...options.topicPartition, apply }).finally(restoreOwner);
   const plan = await run(false);
   const isWanted = options.apply === true && isDue(plan);
+  if (isWanted) {
+    assertNoOtherVoters(path, options);
+  }
   if (options.json !== true) {
     warnOfMetadata(context, plan);
   }
@@ -145,6 +169,7 @@ export const logRepairCommand: Definition = (command) =>
     .argument("<dir>", "the data directory; with --apply its broker must be stopped")
     .requiredOption("--topic-partition <name>", "which log: orders-0", parseTopicPartition)
     .option("--apply", "do it; without this the command only shows what would be done")
+    .option("--only-copy", "repair a cluster's metadata, because no other voter has them")
     .option("-y, --yes", "do not ask")
     .jsonOption()
     .examples([

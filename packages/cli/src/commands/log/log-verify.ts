@@ -108,7 +108,7 @@ function printVerdict({ terminal }: CommandContext, { damaged, warnings }: Verif
     "Copy the directory before anything else touches it; records outside the damage are readable.",
   );
   terminal.out(
-    "`millrace log repair` then sets the damage aside, so that the partition serves again.",
+    "If another broker has an in-sync replica, just start this one: it is refilled. Otherwise `millrace log repair` sets the damage aside, so that the partition serves again.",
   );
 }
 
