@@ -24,6 +24,7 @@ const harnesses = new Map([
   ["failover", ["failover/main.js", "times each kind of failover"]],
   ["pauses", ["pauses/main.js", "times the pauses beside a broker that half works"]],
   ["fitness", ["fitness/main.js", "fills the volumes of real brokers, and saturates them"]],
+  ["disks", ["disks/main.js", "damages the files of one of three real brokers"]],
   ["kubernetes", ["containers/kubernetes.js", "operates the pods of the Helm chart under load"]],
   ["memory", ["containers/memory.js", "loads a broker that has a memory limit"]],
   ["balance", ["balance/main.js", "grows, shrinks and repairs a loaded cluster"]],

@@ -3,6 +3,7 @@
 import { brokerSuite } from "./broker-suite.js";
 import { withDrawnBudgets } from "./budgets.js";
 import { clusterSuite } from "./cluster/cluster-suite.js";
+import { disksSuite } from "./disks/disks-suite.js";
 import { everythingSuite, shortEverythingSuite } from "./everything/everything-suite.js";
 import { groupsSuite } from "./groups/groups-suite.js";
 import { handlersSuite } from "./handlers/handlers-suite.js";
@@ -29,6 +30,7 @@ export const suites: readonly Suite[] = [
   raftSuite,
   clusterSuite,
   livenessSuite,
+  disksSuite,
   transactionsSuite,
   transactionRulesSuite,
   queuesSuite,

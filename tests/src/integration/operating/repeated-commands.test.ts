@@ -349,9 +349,9 @@ const steps = [
 
 /** The commands that change no cluster. */
 const readers =
-  /^(\S+ (list|describe|get|check|show|health|verify|dump|jobs?|keys|safe-to-\w+)|top|consume|audit|doctor|complet\w+|profile \w+|keys (read|version))$/;
+  /^(\S+ (list|describe|get|check|show|health|verify|dump|jobs?|keys|safe-to-\w+)|cluster losses|top|consume|audit|doctor|complet\w+|profile \w+|keys (read|version))$/;
 /** Each of these runs adds something by design, or starts brokers. */
-const adders = /^(produce|tokens create|bench \w+|start|dev|cluster start)$/;
+const adders = /^(produce|log resend|tokens create|bench \w+|start|dev|cluster start)$/;
 /** These work on a stopped broker's directory, and the crash tests interrupt them. */
 const offline = /^(restore|log repair|cluster recover)$/;
 
