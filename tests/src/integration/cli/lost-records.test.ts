@@ -1,11 +1,12 @@
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { RecordBatchBuilder, transactionMarker } from "@millrace/protocol";
+import { createNodeRuntime } from "@millrace/runtime/node";
 import { Millrace } from "millrace";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { millrace } from "../../support/cli/millrace.js";
 import { scratchFolder } from "../../support/command/scratch.js";
 import { BrokerProcess } from "../../support/process/broker-process.js";
-import { until } from "../../support/process/until.js";
 
 const SEGMENT = "00000000000000000000.log";
 const root = scratchFolder("lost-records");
@@ -27,26 +28,38 @@ async function read(topic) {
   return lines;
 }
 
+/** A plain record, then a committed and an aborted transaction, each with its marker. */
+function segment() {
+  const { compute } = createNodeRuntime();
+  const batch = (value, timestamp, producer) => {
+    const builder = new RecordBatchBuilder();
+    builder.append({ key: null, value, timestamp });
+    return builder.build({ compute, ...producer });
+  };
+  const transaction = (value, producerId, isCommit) => {
+    const producer = { producerId, producerEpoch: 0 };
+    return [
+      batch(value, producerId, { ...producer, isTransactional: true, baseSequence: 0 }),
+      transactionMarker({ ...producer, isCommit, timestampMs: 9, coordinatorEpoch: 0 }, compute),
+    ];
+  };
+  const batches = [
+    batch("plain", 1),
+    ...transaction("committed", 2, true),
+    ...transaction("aborted", 3, false),
+  ].map((bytes) => Buffer.from(bytes));
+  for (const [offset, bytes] of batches.entries()) {
+    bytes.writeBigInt64BE(BigInt(offset));
+  }
+  return Buffer.concat(batches);
+}
+
 beforeAll(async () => {
   broker = await BrokerProcess.start({ dataDirectory: data });
   client = new Millrace(broker.url);
-  const config = { "retention.ms": -1 };
-  await client.admin().createTopic("source", { partitions: 1, config });
-  await client.admin().createTopic("orders", { partitions: 2, config });
-  const record = (value, timestamp) => ({ topic: "source", value, timestamp });
-  await client.producer().send(record("plain", 1));
-  await client.transaction((it) => void it.send(record("committed", 2)));
-  const aborted = client.transaction(async (it) => {
-    await it.send(record("aborted", 3));
-    throw new Error("no");
-  });
-  await expect(aborted).rejects.toThrow("no");
-  // Each transaction has a record and a marker.
-  const end = async () =>
-    (await client.admin().describeTopic("source")).partitions[0].highWatermark;
-  await until("the markers", async () => (await end()) === 5, { timeoutMs: 20_000 });
+  await client.admin().createTopic("orders", { partitions: 2, config: { "retention.ms": -1 } });
   mkdirSync(join(root, "copy"));
-  cpSync(join(data, "source-0", SEGMENT), file);
+  writeFileSync(file, segment());
 }, 120_000);
 
 afterAll(async () => {
