@@ -17,6 +17,7 @@ import type { ListenOptions } from "../../network.js";
 import { clearTimeout, setTimeout } from "../real-time.js";
 import { securityOf } from "../tls/tls-security.js";
 import { toHttpRequest } from "./http-answers.js";
+import { lingerOnClose } from "./lingering-close.js";
 
 export interface HttpExchangesOptions extends Pick<ListenOptions, "limits" | "onHttpRequest"> {
   /** Returns whether the socket may count as a connection, and reports it otherwise. */
@@ -65,6 +66,11 @@ export class HttpExchanges {
   /** Serves one request. Never rejects: a handler that fails gives 500 and is reported. */
   async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { socket } = request;
+    if (socket.writableEnded) {
+      // The connection lingers after its last response, so this request could get none.
+      socket.destroy();
+      return;
+    }
     const abort = new AbortController();
     response.once("close", () => response.writableFinished || abort.abort());
     const pipeline = response.socket === null ? this.#pipelineOf(socket).add(abort) : undefined;
@@ -276,12 +282,16 @@ function writeWhole(
 ): void {
   const { complete, headers: sent } = response.req;
   const hasBody = sent["transfer-encoding"] !== undefined || Number(sent["content-length"]) > 0;
+  const isBodyUnread = hasBody && !complete;
+  if (isBodyUnread) {
+    lingerOnClose(response.req);
+  }
   response.writeHead(status, {
     ...defaultHeaders,
     ...(stream === undefined && { "content-length": Buffer.byteLength(body) }),
     ...headers,
     // Keeping the connection would mean reading the rest of a body of any size.
-    ...(hasBody && !complete && { connection: "close" }),
+    ...(isBodyUnread && { connection: "close" }),
   });
   response.end(body);
 }

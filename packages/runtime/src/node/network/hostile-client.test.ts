@@ -236,6 +236,38 @@ describe("a listener and a hostile client", () => {
     expect(client.text()).toContain("HTTP/1.1 200");
   });
 
+  it("lets a client finish sending a refused body, and serves nothing behind it", async () => {
+    let requests = 0;
+    const onHttpRequest: typeof readsBody = (request) => {
+      requests++;
+      return readsBody(request);
+    };
+    const { listener } = await listen({}, { onHttpRequest });
+    const send = (data: string) =>
+      new Promise((resolve, reject) => {
+        const socket = connect({ port: listener.port, host: "127.0.0.1", allowHalfOpen: true });
+        socket.on("error", reject).write(post(`Content-Length: ${8 * MEBIBYTE}`));
+        socket.once("data", (answer) => {
+          socket.on("close", () => resolve(String(answer))).end(data);
+        });
+      });
+    const body = "a".repeat(8 * MEBIBYTE);
+    for (const data of [body, body.slice(1), body + post("Content-Length: 0")]) {
+      expect(await send(data)).toContain("HTTP/1.1 413");
+    }
+    await listener.close(0);
+    expect([requests, violations]).toEqual([3, []]);
+  });
+
+  it("cuts a client that goes on sending a refused body", async () => {
+    const { listener } = await listen({ handshakeTimeoutMs: 60_000 });
+    const socket = connect({ port: listener.port, host: "127.0.0.1", allowHalfOpen: true });
+    socket.on("error", () => {}).write(post("Content-Length: 99999999"));
+    const trickle = setInterval(() => socket.write("a"), 50);
+    open.push(() => clearInterval(trickle));
+    await expect.poll(() => socket.destroyed, { timeout: 10_000 }).toBe(true);
+  });
+
   it("invites a body only when it is within the limit", async () => {
     const { listener } = await listen({}, { onHttpRequest: readsBody });
     const small = rawClient(listener, post("Expect: 100-continue\r\nContent-Length: 2"));

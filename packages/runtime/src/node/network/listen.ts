@@ -194,8 +194,8 @@ class NodeListener implements Listener {
     this.#server.on("upgrade", (request, socket, head) => this.#onUpgrade(request, socket, head));
     this.#server.on("clientError", (error, socket) => {
       const { status, reason } = malformedRequest(error);
-      // A reset is no violation; it happens.
-      if ("code" in error && error.code !== "ECONNRESET") {
+      // A reset is no violation; it happens. Nor is a body that ends early after its response.
+      if ("code" in error && error.code !== "ECONNRESET" && !socket.writableEnded) {
         this.#report(socket, `${reason}: ${error.message}`);
       }
       refuse(socket, status, reason);
