@@ -187,6 +187,12 @@ describe("a failed produce", () => {
     }
   });
 
+  it("skips blank lines between JSON lines that have keys", async () => {
+    const { error, pairs } = await produce('{"id":1}\r\n\r\n \n{"id":2}\r\n', "--key-field id");
+    expect(error).toBeUndefined();
+    expect(pairs.map(([key]) => key)).toEqual(["1", "2"]);
+  });
+
   it("lists the lines that the broker refused", async () => {
     const { error, pairs } = await produce("a\nb\n", "", { "cleanup.policy": "compact" });
     expect(pairs).toEqual([]);

@@ -95,7 +95,9 @@ class Oddities {
       // The encoder skips and reports such a line.
       return;
     }
-    if (bytes.length === 0) {
+    if (options.keyField !== undefined && isBlank(bytes)) {
+      this.#add("blank and skipped", line);
+    } else if (bytes.length === 0) {
       this.#add("empty", line);
     } else if (keySeparator !== undefined && record.key === null) {
       this.#add("without the key separator, sent without a key", line);
@@ -165,7 +167,7 @@ export async function* readLines(
       yield chunk;
     }
   }
-  const nextInput = (bytes: Buffer): InputRecord => {
+  const nextInputs = (bytes: Buffer): InputRecord[] => {
     line += 1;
     if (line === 1 && isGuessed) {
       checkFirstLine(bytes, hasLineFeed, options, note);
@@ -175,9 +177,14 @@ export async function* readLines(
       throw lineError(line, "The line has a quoted field, as in CSV.", CSV_HINT);
     }
     oddities.count(input, bytes, options);
-    // The encoder skips and reports a blank line.
-    const isSkipped = options.shapes?.value !== undefined && isBlank(bytes);
-    return keyField === undefined || isSkipped ? input : withKeyField(input, keyField);
+    if (keyField === undefined) {
+      return [input];
+    }
+    if (!isBlank(bytes)) {
+      return [withKeyField(input, keyField)];
+    }
+    // With a schema, the encoder skips and reports a blank line.
+    return options.shapes?.value === undefined ? [] : [input];
   };
   // Blank lines are held back until another line follows them.
   const held: Buffer[] = [];
@@ -188,13 +195,15 @@ export async function* readLines(
         continue;
       }
       if (held.length > 0) {
-        yield* held.splice(0).map(nextInput);
+        yield* held.splice(0).flatMap(nextInputs);
       }
-      yield nextInput(bytes);
+      for (const input of nextInputs(bytes)) {
+        yield input;
+      }
     }
     if (line === 0 && held.length === 1) {
       // `echo | millrace produce` asks for one empty record.
-      yield* held.map(nextInput);
+      yield* held.flatMap(nextInputs);
     } else if (held.length > 0) {
       note(
         `skipped ${counted(held.length, "blank line")} at the end; --delimiter '\\n' keeps them.`,
