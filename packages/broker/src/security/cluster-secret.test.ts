@@ -56,7 +56,15 @@ describe("the cluster's secret", () => {
         .dial()
         .run(answering(secretOf(next))),
     ).rejects.toThrow("another secret");
-    expect(() => secretOf(`${old}\nshort`)).toThrow("at least 16");
+    expect(() => secretOf(`${old}\nshort`)).toThrow(/at least 16 .* number 2 of 2/);
+  });
+
+  it("ignores white space between its lines, as a file does around a single secret", () => {
+    const [old, next] = ["the-old-cluster-secret", "the-new-cluster-secret"];
+    const both = new ClusterSecret(`${old} \r\n \r\n\ufeff${next}`, runtime);
+    expect(both.deriveKeys("test")).toEqual(
+      [old, next].flatMap((each) => new ClusterSecret(each, runtime).deriveKeys("test")),
+    );
   });
 
   it("lets nobody in who has another", async () => {

@@ -57,6 +57,23 @@ const noBinding: Uint8Array = new Uint8Array(0);
 const textBytes = (text: string): Uint8Array =>
   Uint8Array.from(text, (character) => character.charCodeAt(0));
 
+/** @throws MillraceError `INVALID_CONFIG_VALUE`, which quotes no secret */
+function secretsIn(text: string): string[] {
+  const lines = text.split(/\s*[\r\n]\s*/);
+  const unfit = lines.findIndex(
+    (it) => !/^[\x21-\x7e]+$/.test(it) || it.length < SECRET_LENGTH_MIN,
+  );
+  if (unfit === -1) {
+    return lines;
+  }
+  const rule = `the cluster's secret must have at least ${SECRET_LENGTH_MIN} ASCII characters and no spaces`;
+  const place = `. Each line is a secret, and number ${unfit + 1} of ${lines.length} breaks that rule`;
+  throw new MillraceError(
+    "INVALID_CONFIG_VALUE",
+    `${rule}${lines.length > 1 ? place : ""}; \`openssl rand -base64 32\` makes a good one`,
+  );
+}
+
 export class ClusterSecret {
   readonly #keys: readonly [Uint8Array, ...Uint8Array[]];
   readonly #runtime: { readonly compute: ServerCompute; readonly random: Random };
@@ -72,15 +89,7 @@ export class ClusterSecret {
     secret: string,
     runtime: { readonly compute: ServerCompute; readonly random: Random },
   ) {
-    const [own = "", ...others] = secret.split(/[\r\n]+/);
-    if (
-      [own, ...others].some((it) => !/^[\x21-\x7e]+$/.test(it) || it.length < SECRET_LENGTH_MIN)
-    ) {
-      throw new MillraceError(
-        "INVALID_CONFIG_VALUE",
-        `the cluster's secret must have at least ${SECRET_LENGTH_MIN} ASCII characters and no spaces; \`openssl rand -base64 32\` makes a good one`,
-      );
-    }
+    const [own = "", ...others] = secretsIn(secret);
     this.#keys = [textBytes(own), ...others.map(textBytes)];
     this.#runtime = runtime;
   }
