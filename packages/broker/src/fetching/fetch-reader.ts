@@ -7,7 +7,7 @@ import { Budget } from "@millrace/runtime/internal";
 import type { EpochEnd, LogSlice } from "@millrace/storage";
 import type { Needs } from "../broker-services.js";
 import { ensureDownload, type ReadPosition } from "../partitions/ensure-download.js";
-import type { Isolation, Partition } from "../partitions/partition.js";
+import { type Isolation, type Partition, UNCOMMITTED } from "../partitions/partition.js";
 import { damageEndOf } from "../partitions/whole-log.js";
 import { divergence } from "../replication/follower-step.js";
 import type { Access } from "../security/access.js";
@@ -57,8 +57,6 @@ export function resolveTarget(
     ? lookup
     : { ok: false, error: "PARTITION_QUARANTINED", message: damage };
 }
-
-const UNCOMMITTED: Isolation = 0;
 
 /**
  * Why nothing can be read where there were records once: a wait for new ones there would never end.

@@ -15,7 +15,7 @@ import {
 import type { Compute } from "@millrace/runtime";
 import { firstIndexWhere } from "@millrace/runtime/internal";
 import { DECOMPRESSED_BYTES_MAX } from "./appending/compressed-contents.js";
-import type { Isolation, Partition } from "./partition.js";
+import { type Isolation, type Partition, UNCOMMITTED } from "./partition.js";
 
 interface StoredBatch {
   readonly header: BatchHeader;
@@ -116,6 +116,14 @@ export class BatchCursor {
       }
       await batch;
     }
+  }
+
+  /** Like `get`, and also reads behind an open transaction. Returns undefined for an offset outside the log. */
+  getIfStored(offset: Offset, isolation: Isolation): Promise<OpenBatch> | undefined {
+    const partition = this.#partition;
+    return offset < partition.logStartOffset || offset >= partition.highWatermark
+      ? undefined
+      : this.get(offset, offset < partition.readableEnd(isolation) ? isolation : UNCOMMITTED);
   }
 
   /** Counts the offsets without a record, from `offset` up to `to`: `end`, or the end of one read. */

@@ -21,6 +21,7 @@ import { type Tiering, WholeLog } from "./whole-log.js";
 /** Kafka's isolation level: 1 for readers of committed records, 0 for those of all. */
 export type Isolation = number;
 export const COMMITTED: Isolation = 1;
+export const UNCOMMITTED: Isolation = 0;
 /** Millrace's own level for exact copies: all records, and the transaction markers. */
 export const STORED: Isolation = 2;
 

@@ -23,6 +23,8 @@ export function itemError(error: unknown): { errorCode: number; errorMessage: st
   return { errorCode: errorCode(name), errorMessage: message };
 }
 
+export const noError = { errorCode: 0, errorMessage: null };
+
 function wireName(code: ErrorName): WireErrorName {
   return code in wireErrors ? (code as WireErrorName) : "UNKNOWN_SERVER_ERROR";
 }

@@ -16,7 +16,7 @@ import { memberAuthorization } from "../../handlers/groups/groups.js";
 import { ofGroup } from "../../requests/authorization.js";
 import type { Call } from "../../requests/operation.js";
 import { allSliced } from "../../requests/slices.js";
-import { itemError } from "../../util/wire-error.js";
+import { itemError, noError } from "../../util/wire-error.js";
 import { describeGroupQueues, describeLedQueues } from "./answers/leader/queue-figures.js";
 import { listJobs } from "./answers/leader/queue-jobs.js";
 import { applyRecord } from "./delivery/acknowledged-record.js";
@@ -77,7 +77,7 @@ export const queueHeartbeat: ConnectionOperation<"queueHeartbeat", QueueBroker> 
 };
 
 const resultOf = (error: unknown): { errorCode: number; errorMessage: string | null } =>
-  error === undefined ? { errorCode: 0, errorMessage: null } : itemError(error);
+  error === undefined ? noError : itemError(error);
 
 /** Whether the worker may have ended this fetch, or left, while a quota held the fetch back. */
 function mayBeWithdrawn(
@@ -153,7 +153,7 @@ export const queueAcknowledge: ConnectionOperation<"queueAcknowledge", QueueBrok
       const { partition, topicId } = entry;
       try {
         const { lost, removed } = await acknowledge(broker, holder, entry, call);
-        return { topicId, partition, lost, removed, ...resultOf(undefined) };
+        return { topicId, partition, lost, removed, ...noError };
       } catch (error) {
         return { topicId, partition, lost: [], removed: [], ...resultOf(error) };
       }

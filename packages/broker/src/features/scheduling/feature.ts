@@ -1,9 +1,5 @@
 // Delayed records and schedules: their operations, their metrics and their shutdown. A `Scheduler`
-// runs on each led partition of the schedule, and the folders hold its parts:
-//   log/        the schedule's records           waiting/    the index of what waits
-//   delivery/   the spools, which send            labels/     record ids, and their conflicts
-//   recurring/  schedules and their runs         requests/   what clients send and ask
-//   mirroring/  a mirror's copies                restore/    the state in a backup
+// runs on each led partition of the schedule. docs/internals/architecture.md lists the layers.
 
 import { type FeatureContext, type RunningFeature, withServices } from "../feature.js";
 import { writeMetrics } from "./metrics.js";

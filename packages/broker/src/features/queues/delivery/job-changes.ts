@@ -17,7 +17,6 @@ import {
   removeJob,
 } from "../jobs/transitions.js";
 import type { OpenQueue } from "../open-queue.js";
-import { UNCOMMITTED } from "../settings/queue-settings.js";
 import { countBacklogGaps } from "../storage/backlog-gaps.js";
 import { countGapsAmong, unreadOffsets } from "../storage/unread-gaps.js";
 import type { JobEndings } from "./job-endings.js";
@@ -91,14 +90,11 @@ export class JobChanges {
     await this.#makeRoom();
     const { counts, window } = this.#queue;
     const removes = sweep.change === jobChanges.remove;
-    const step = {
-      from,
-      end: Math.min(end, window.parked.endOfPages(from, SWEPT_PAGES_MAX.limit)),
-    };
+    const stepEnd = Math.min(end, window.parked.endOfPages(from, SWEPT_PAGES_MAX.limit));
     const pendingBefore = window.pendingRemovals().length;
     const unread = removes && sweep.waiting ? unreadOffsets(window, this.#queue.nowMs()) : [];
-    const spans = this.#sweepDelivered(sweep, { first: from, last: step.end - 1 });
-    const undelivered = { first: window.next, last: step.end - 1 };
+    const spans = this.#sweepDelivered(sweep, { first: from, last: stepEnd - 1 });
+    const undelivered = { first: window.next, last: stepEnd - 1 };
     const takesUndelivered = removes && sweep.waiting && lengthOf(undelivered) > 0;
     if (takesUndelivered) {
       changeJobs(window, undelivered, { event: "remove" });
@@ -110,11 +106,11 @@ export class JobChanges {
       count -= pendingBefore - window.pendingRemovals().length;
       window.removed.addFinished(spans);
       this.#keepBound();
-      count -= await this.#countGapsAmong(unread.filter((it) => from <= it && it < step.end));
+      count -= await this.#countGapsAmong(unread.filter((it) => from <= it && it < stepEnd));
       count = Math.max(0, count - (takesUndelivered ? await this.#countGaps(undelivered) : 0));
       counts.removed += count;
     }
-    return { count, from: step.end };
+    return { count, from: stepEnd };
   }
 
   /** Drops the pending removals of these offsets that were meant for other records. */
@@ -229,14 +225,7 @@ export class JobChanges {
     return new BatchCursor(this.#queue.partition, this.#queue.runtime.compute, READ_BYTES.limit);
   }
 
-  /** Also finds a job behind an open transaction. */
   async #read(cursor: BatchCursor, offset: Offset): Promise<DecodedRecord | undefined> {
-    const { partition } = this.#queue;
-    if (offset < partition.logStartOffset || offset >= partition.highWatermark) {
-      return undefined;
-    }
-    const isolation = this.#queue.isolation();
-    const isReadable = offset < partition.readableEnd(isolation);
-    return (await cursor.get(offset, isReadable ? isolation : UNCOMMITTED)).record(offset);
+    return (await cursor.getIfStored(offset, this.#queue.isolation()))?.record(offset);
   }
 }

@@ -58,11 +58,9 @@ export class QueueDelivery {
   readonly #queue: OpenQueue;
   readonly #partition: Partition;
   readonly #window: QueueWindow<QueueHolder>;
-  readonly #locks: QueueLocks;
-  readonly #parking: QueueParking;
+  readonly #parts: Parts;
   readonly #keyLimit: KeyLimit;
   readonly #plain: JobOrder;
-  readonly #ranked: JobOrder;
   /** Reads the records that were never delivered. */
   readonly #ahead: BatchCursor;
   /** Reads the records that are delivered again. */
@@ -70,16 +68,14 @@ export class QueueDelivery {
   /** The offsets passed without a delivery, such as transaction markers, since that was last stored. */
   #unstoredGaps = 0;
 
-  constructor(queue: OpenQueue, { keyLimit, locks, parking, ranking }: Parts) {
+  constructor(queue: OpenQueue, parts: Parts) {
     const { partition, runtime, window } = queue;
     this.#queue = queue;
     this.#partition = partition;
     this.#window = window;
-    this.#locks = locks;
-    this.#parking = parking;
-    this.#keyLimit = keyLimit;
-    this.#plain = plainOrder(window, keyLimit);
-    this.#ranked = ranking;
+    this.#parts = parts;
+    this.#keyLimit = parts.keyLimit;
+    this.#plain = plainOrder(window, parts.keyLimit);
     this.#ahead = new BatchCursor(partition, runtime.compute, READ_AHEAD_BYTES.limit);
     this.#behind = new BatchCursor(partition, runtime.compute, READ_BEHIND_BYTES.limit);
   }
@@ -141,7 +137,8 @@ export class QueueDelivery {
         break;
       }
       try {
-        const batch = this.#batchToLock(offer.first);
+        // The limit per key must know the keys of all locks before the next one is taken.
+        const batch = this.readLockedKeys() ?? this.#batchAt(offer.first);
         if (batch instanceof Promise) {
           await batch;
           continue;
@@ -192,7 +189,7 @@ export class QueueDelivery {
   }
 
   get #order(): JobOrder {
-    return this.#queue.gate.values.prioritized ? this.#ranked : this.#plain;
+    return this.#queue.gate.values.prioritized ? this.#parts.ranking : this.#plain;
   }
 
   #offer(holder?: QueueHolder): Offer | undefined {
@@ -202,7 +199,7 @@ export class QueueDelivery {
     }
     const { gate, settings } = this.#queue;
     const nowMs = this.#queue.nowMs();
-    this.#parking.moveJobs(nowMs);
+    this.#parts.parking.moveJobs(nowMs);
     const end = this.#partition.readableEnd(this.#queue.isolation());
     const locksMax = Math.min(
       settings.locksMax,
@@ -243,11 +240,6 @@ export class QueueDelivery {
     const { runtime, settings } = this.#queue;
     const startedAt = Math.floor(jobClock(runtime.clock).nowMs());
     return { startedAt, untilMs: this.#queue.nowMs() + settings.lockMs };
-  }
-
-  /** The limit per key must know the keys of all locks before the next one is taken. */
-  #batchToLock(offset: Offset): OpenBatch | Promise<void> {
-    return this.readLockedKeys() ?? this.#batchAt(offset);
   }
 
   /** Returns the batch of an offset, or a promise if the lease or the batch has to be fetched. */
@@ -314,7 +306,7 @@ export class QueueDelivery {
     taken.add(batch, part, { attempt: attempts + 1, interruptions });
     holder.tookSuspect = isSuspect;
     if (isSuspect && holder.confirmsSuspects) {
-      this.#locks.awaitStart(first);
+      this.#parts.locks.awaitStart(first);
     }
     this.#queue.wakeAt(untilMs);
     if (keys !== undefined) {

@@ -210,11 +210,6 @@ export class QueuePartition implements HeldQueue {
     this.wake();
   }
 
-  /** A paused queue hands out nothing, so it would not notice a trim before it is described. */
-  dropDeleted(): void {
-    this.delivery?.dropDeleted();
-  }
-
   /** Wakes the fetches after a user's changes, and tells the workers of removed running jobs. */
   announceChanges(): void {
     const window = this.window;
@@ -356,7 +351,7 @@ export class QueuePartition implements HeldQueue {
       nowMs: () => this.#nowMs(),
       wake: () => this.wake(),
       wakeAt: (atMs) => this.#wakeAt(atMs),
-      dropDeleted: () => this.dropDeleted(),
+      dropDeleted: () => this.delivery?.dropDeleted(),
       storeLater: () => this.#storeLater(),
       storeNow: () => this.store(),
       confirm: (neededMs) => this.#confirm(neededMs),

@@ -1,7 +1,6 @@
 // The settings in effect for a share group: its configuration, then what its first member chose,
 // then the broker's defaults.
 
-import type { ClusterMetadata } from "@millrace/controller";
 import {
   groupConfig,
   type KafkaGroupKey,
@@ -15,13 +14,17 @@ import {
   type Offset,
   type ResponseOf,
 } from "@millrace/protocol";
-import type { BrokerConfig } from "../../../config/broker-config.js";
-import { COMMITTED, type Isolation, type Partition } from "../../../partitions/partition.js";
+import type { Needs } from "../../../broker-services.js";
+import {
+  COMMITTED,
+  type Isolation,
+  type Partition,
+  UNCOMMITTED,
+} from "../../../partitions/partition.js";
 import { caughtUp } from "../storage/refusals.js";
 
 export type QueueDefaults = ResponseOf<"queueState">["defaults"];
-
-export const UNCOMMITTED: Isolation = 0;
+type Broker = Needs<"config" | "controller">;
 
 /** The defaults of a group that a Kafka client creates. */
 export const kafkaDefaults: QueueDefaults = {
@@ -39,22 +42,17 @@ export const workerDefaults: QueueDefaults = {
 
 export class QueueSettings {
   readonly #groupId: string;
-  readonly #config: BrokerConfig;
-  readonly #controller: Pick<ClusterMetadata, "image">;
+  readonly #broker: Broker;
   #parsed: { readonly config: unknown; readonly values: QueueSettingValues } | undefined;
 
-  constructor(
-    groupId: string,
-    broker: { readonly config: BrokerConfig; readonly controller: Pick<ClusterMetadata, "image"> },
-  ) {
+  constructor(groupId: string, broker: Broker) {
     this.#groupId = groupId;
-    this.#config = broker.config;
-    this.#controller = broker.controller;
+    this.#broker = broker;
   }
 
   /** The settings that Kafka lacks, as another object after each change of the group's configuration. */
   get values(): QueueSettingValues {
-    const config = groupConfig(this.#controller.image, this.#groupId);
+    const config = groupConfig(this.#broker.controller.image, this.#groupId);
     if (this.#parsed === undefined || this.#parsed.config !== config) {
       const entries = Object.entries(queueSettings).map(([name, it]) => [
         name,
@@ -67,28 +65,28 @@ export class QueueSettings {
 
   get lockMs(): number {
     const own = this.#own("share.record.lock.duration.ms");
-    return Number(own ?? this.#config["group.share.record.lock.duration.ms"]);
+    return Number(own ?? this.#broker.config["group.share.record.lock.duration.ms"]);
   }
 
   /** How long a worker whose connection broke keeps its locks. */
   get disconnectGraceMs(): number {
-    return this.#config.groups.disconnectGraceMs;
+    return this.#broker.config.groups.disconnectGraceMs;
   }
 
   get deliveryLimit(): number {
     const own = this.#own("share.delivery.count.limit");
-    return Number(own ?? this.#config["group.share.delivery.count.limit"]);
+    return Number(own ?? this.#broker.config["group.share.delivery.count.limit"]);
   }
 
   get locksMax(): number {
     const own = this.#own("share.partition.max.record.locks");
-    return Number(own ?? this.#config["group.share.partition.max.record.locks"]);
+    return Number(own ?? this.#broker.config["group.share.partition.max.record.locks"]);
   }
 
   /** The heartbeat interval of Kafka's clients. */
   get heartbeatIntervalMs(): number {
     const own = this.#own("share.heartbeat.interval.ms");
-    return Number(own ?? this.#config["group.consumer.heartbeat.interval.ms"]);
+    return Number(own ?? this.#broker.config["group.consumer.heartbeat.interval.ms"]);
   }
 
   /** The session timeout of a member that asks for none; 0 for the broker's default. */
@@ -97,8 +95,8 @@ export class QueueSettings {
     if (own === undefined) {
       return 0;
     }
-    const minMs = this.#config["group.consumer.min.session.timeout.ms"];
-    const maxMs = this.#config["group.consumer.max.session.timeout.ms"];
+    const minMs = this.#broker.config["group.consumer.min.session.timeout.ms"];
+    const maxMs = this.#broker.config["group.consumer.max.session.timeout.ms"];
     return Math.min(Math.max(Number(own), minMs), maxMs);
   }
 
@@ -137,7 +135,7 @@ export class QueueSettings {
   }
 
   #own(key: KafkaGroupKey): string | undefined {
-    return groupConfig(this.#controller.image, this.#groupId)?.get(key);
+    return groupConfig(this.#broker.controller.image, this.#groupId)?.get(key);
   }
 }
 

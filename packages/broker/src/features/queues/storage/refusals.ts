@@ -28,3 +28,7 @@ export function demandSupport(
 
 export const isMissingGroup = (error: unknown): boolean =>
   isMillraceError(error) && error.code === "GROUP_ID_NOT_FOUND";
+
+/** For `catch`: a group that does not exist gives undefined. */
+export const unlessMissingGroup = (error: unknown): Promise<undefined> =>
+  isMissingGroup(error) ? Promise.resolve(undefined) : Promise.reject(error);

@@ -10,13 +10,12 @@ import {
   RECORD_COPY_HEADER,
   TTL_HEADER,
 } from "@millrace/protocol/internal";
-import { createTextDecoder } from "@millrace/runtime";
+import { headerText } from "../../../util/header-text.js";
 import { type Entry, originOf, withMovedExpiry } from "../waiting/entry.js";
 
 type Headers = Entry["headers"];
 
 const envelopeHeaders = [MAX_DELAY_HEADER, PLACED_BY_KEY_HEADER, TTL_HEADER];
-const decoder = createTextDecoder();
 
 /**
  * Returns the record's headers, without those that belong to the envelope. An id that the envelope
@@ -46,8 +45,7 @@ function withCheckedToken(entry: Entry, headers: Headers): Headers {
 export function deliveredAt(entry: Entry, nowMs: number): RecordInput {
   const { dueAtMs, headers, key, value } = entry;
   const own = withCheckedToken(entry, ownHeaders(entry));
-  const ttl = headers.findLast((header) => header.key === TTL_HEADER)?.value;
-  const ttlMs = ttl ? Number(decoder.decode(ttl)) : Number.NaN;
+  const ttlMs = Number(headerText(headers, TTL_HEADER));
   if (!Number.isSafeInteger(ttlMs)) {
     // An envelope without that header has the expiry for a delivery on time.
     const lateMs = Math.max(0, nowMs - dueAtMs);

@@ -14,6 +14,7 @@ import {
   newKey,
   openEnvelope,
 } from "../waiting/entry.js";
+import type { Section } from "../waiting/section.js";
 import type { WaitingRecords } from "../waiting/waiting-records.js";
 import { partitionAmong } from "./delivered-form.js";
 
@@ -23,17 +24,12 @@ interface Parts {
   readonly waiting: WaitingRecords;
 }
 
-interface DueSpool extends PartitionName {
-  reserve(offset: Offset): boolean;
-  remove(offset: Offset): void;
-}
-
 /**
  * Replaces the envelopes that belong to another spool, and removes them from this one. A spool
  * announces only its own records, so the move needs a new envelope.
  */
 export async function placeAgain(
-  spool: DueSpool,
+  spool: Section & PartitionName,
   offsets: readonly Offset[],
   { log, services, waiting }: Parts,
 ): Promise<void> {

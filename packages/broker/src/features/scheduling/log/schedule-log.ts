@@ -118,6 +118,13 @@ export class ScheduleLog {
     return !this.#isClosed && isLeading && !isRemoved && leaderEpoch === this.#leaderEpoch;
   }
 
+  /** Repeats work until it succeeds, and tells health meanwhile. Resolves to undefined if the leadership ends first. */
+  retryWhileLed<T>(operation: string, attempt: () => Promise<T>): Promise<T | undefined> {
+    const { clock, stalls } = this.#runtime;
+    const report = stallReport(stalls, { operation, subject: String(this.partition.partition) });
+    return retry({ clock, report, isOver: () => !this.isLed }, attempt);
+  }
+
   close(): void {
     this.#isClosed = true;
   }
@@ -249,13 +256,11 @@ export class ScheduleLog {
    * @throws MillraceError `NOT_LEADER_OR_FOLLOWER`
    */
   async write(records: readonly NewRecord[]): Promise<void> {
-    const { clock, compute, stalls } = this.#runtime;
-    const work = { operation: "writing the schedule", subject: String(this.partition.partition) };
+    const { clock, compute } = this.#runtime;
     if (records.length === 0) {
       return;
     }
-    const options = { clock, report: stallReport(stalls, work), isOver: () => !this.isLed };
-    const isWritten = await retry(options, async () => {
+    const isWritten = await this.retryWhileLed("writing the schedule", async () => {
       const builder = new RecordBatchBuilder({
         initialBytes: RECORD_BATCH_HEADER_BYTES + bytesOf(records),
       });

@@ -9,11 +9,11 @@ import {
   SCHEDULE_ID_HEADER,
   SCHEDULE_TIME_HEADER,
 } from "@millrace/protocol/internal";
-import { createTextDecoder } from "@millrace/runtime";
 import { LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
 import { type StoredCut, topicsAtCut } from "../../../cuts/stored-cut.js";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import { STORED } from "../../../partitions/partition.js";
+import { headerText } from "../../../util/header-text.js";
 import type { Switch } from "../../feature-state.js";
 import { digestOf } from "../copies/schedule-copies.js";
 import type { OwnSchedule } from "./own-schedule.js";
@@ -25,8 +25,6 @@ interface Deliveries {
   readonly runs: Map<string, RequestOf<"followSchedule">["runs"][number]>;
   newestMs: number;
 }
-
-const decoder = createTextDecoder();
 
 /** Returns the cut with those records among its finished ones. Needs the pass's progress. */
 export async function withLateDeliveries(
@@ -82,10 +80,8 @@ function noteRun(
   topicId: string,
   { headers, timestamp }: DecodedRecord,
 ): void {
-  const textOf = (name: string): string =>
-    decoder.decode(headers.findLast(({ key }) => key === name)?.value ?? new Uint8Array(0));
-  const id = textOf(SCHEDULE_ID_HEADER);
-  const dueAt = Number(textOf(SCHEDULE_TIME_HEADER));
+  const id = headerText(headers, SCHEDULE_ID_HEADER) ?? "";
+  const dueAt = Number(headerText(headers, SCHEDULE_TIME_HEADER));
   const name = `${topicId} ${id}`;
   // Any delayed record can have these headers, but no run is delivered before it is due.
   const isRun =

@@ -6,7 +6,7 @@
 
 import type { DecodedRecord, Offset } from "@millrace/protocol";
 import { decodeEnvelope } from "@millrace/protocol/internal";
-import { jobClock, retry, stallReport } from "@millrace/runtime/internal";
+import { jobClock } from "@millrace/runtime/internal";
 import type { SchedulerContext } from "../context.js";
 import { type WaitingRecord, WaitingRecords } from "../waiting/waiting-records.js";
 import { CLOCK_SLACK_MS } from "./run-times.js";
@@ -57,12 +57,8 @@ export class ClockCheck {
   }
 
   async #checkUntilDone(): Promise<void> {
-    const { log, services } = this.#context;
-    const { clock, stalls } = services.runtime;
-    const subject = String(log.partition.partition);
-    const report = stallReport(stalls, { operation: "checking the schedule's times", subject });
     this.#isChecking = true;
-    await retry({ clock, report, isOver: () => !log.isLed }, () => this.#check());
+    await this.#context.log.retryWhileLed("checking the schedule's times", () => this.#check());
     this.#isChecking = false;
   }
 

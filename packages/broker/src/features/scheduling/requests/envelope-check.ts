@@ -96,15 +96,11 @@ function checkPartition(topic: TargetTopic, partition: number, key: Uint8Array |
   }
 }
 
-interface Labelled {
-  readonly label: EnvelopeLabel;
-  readonly record: DecodedRecord;
-  readonly schedulePartition: number | undefined;
-}
-
 function checkLabel(
   { partitions, schedulers }: SchedulingBroker,
-  { label, record, schedulePartition }: Labelled,
+  label: EnvelopeLabel,
+  record: DecodedRecord,
+  schedulePartition: number | undefined,
 ): void {
   const { kind, name, origin, recurrence } = label;
   if ((kind !== "record" && kind !== "cancellation") || origin !== null || recurrence !== null) {
@@ -165,7 +161,7 @@ export async function checkEnvelopes(
     checkPartition(topic, partition, key);
     checkDueTime(dueTimeOf(envelope, nowMs), nowMs);
     if (envelope.label !== undefined) {
-      checkLabel(broker, { label: envelope.label, record, schedulePartition });
+      checkLabel(broker, envelope.label, record, schedulePartition);
       hasLabels = true;
       if (access.keyPrefixes(topicId) && marksReplacement(record.headers, envelope.label.name)) {
         const message =

@@ -2,7 +2,7 @@
 
 import type { Offset } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
-import { Budget, retry, stallReport } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime/internal";
 import type { SchedulerContext } from "../context.js";
 import { pagesOf } from "../log/checkpoint.js";
 
@@ -55,14 +55,12 @@ export class CheckpointWriter {
   /** It ends early with the leadership, and the next leader then reads the same tombstones. */
   async #write(): Promise<void> {
     const { log, readEnd, services, waiting } = this.#context;
-    const { clock, stalls } = services.runtime;
-    const subject = String(log.partition.partition);
-    const report = stallReport(stalls, { operation: "writing the schedule", subject });
+    const { clock } = services.runtime;
     this.stop();
     this.#tombstoneCount = 0;
     this.#pageCount = 1;
     this.#isWriting = true;
-    await retry({ clock, report, isOver: () => !log.isLed }, async () => {
+    await log.retryWhileLed("writing the schedule", async () => {
       for (const page of pagesOf(waiting, this.#otherOffsets(clock.nowMs()), readEnd())) {
         await log.checkpoint(page);
         this.#pageCount = Math.max(this.#pageCount, page.number + 1);

@@ -6,7 +6,7 @@
 // tombstone, ordered by due time. A timer hands each due record to the *spool* of its target partition
 // (delivery/spool.ts), which appends it there. Spools fail separately, so one unavailable topic delays no
 // other. An entry is *labelled* if it has a name: a record with an id, or a recurring schedule.
-// Such an entry passes through `LabelledEntries` (labels/) before it reaches its spool.
+// Such an entry passes through `LabelledEntries` (records/) before it reaches its spool.
 //
 // The code calls the whole internal topic "the schedule". Its index is divided into *sections*
 // (waiting/section.ts): the spools, and for each topic its recurring schedules and its *receipts*, which
@@ -29,7 +29,7 @@
 import { MillraceError, type Offset, type TopicId } from "@millrace/protocol";
 import { tokenOf } from "@millrace/protocol/internal";
 import type { Timer } from "@millrace/runtime";
-import { Budget, jobClock, RETRY_PAUSE_MS, retry, stallReport } from "@millrace/runtime/internal";
+import { Budget, jobClock, RETRY_PAUSE_MS, type Work } from "@millrace/runtime/internal";
 import { ClusterClock } from "../../../fitness/cluster-clock.js";
 import type { Partition } from "../../../partitions/partition.js";
 import type { SchedulerContext } from "../context.js";
@@ -82,7 +82,7 @@ export class Scheduler {
   readonly records: RecordRequests;
   readonly unique: UniqueIds;
   readonly #services: SchedulerServices;
-  readonly #counts: ScheduleCounts;
+  readonly #context: SchedulerContext;
   readonly #clockCheck: ClockCheck;
   readonly #checkpoints: CheckpointWriter;
   readonly #waiting = new WaitingRecords();
@@ -110,7 +110,6 @@ export class Scheduler {
 
   constructor(partition: Partition, services: SchedulerServices, counts: ScheduleCounts) {
     this.#services = services;
-    this.#counts = counts;
     this.log = new ScheduleLog(partition, services.runtime);
     const context: SchedulerContext = {
       counts,
@@ -127,6 +126,7 @@ export class Scheduler {
       readEnd: () => this.#position,
       release: (offsets) => this.#release(offsets),
     };
+    this.#context = context;
     this.labelled = new LabelledEntries(context);
     this.copies = new ScheduleCopies(context, this.labelled.names);
     this.records = new RecordRequests(context, this.labelled, this.copies);
@@ -259,10 +259,7 @@ export class Scheduler {
 
   #newSection(topicId: TopicId, key: SectionKey): Section {
     const context: SpoolContext = {
-      services: this.#services,
-      log: this.log,
-      waiting: this.#waiting,
-      counts: this.#counts,
+      ...this.#context,
       wake: () => this.wake(),
       onDelivered: (offset) => this.labelled.names.delivered(offset),
       notesOn: (entry) => this.labelled.names.cancelled.notesOnDelivery(entry),
@@ -337,14 +334,11 @@ export class Scheduler {
   }
 
   async #readToEnd(): Promise<void> {
-    const { clock, stalls } = this.#services.runtime;
     const { partition } = this.log;
-    const work = { operation: "reading the schedule", subject: String(partition.partition) };
     const end = partition.lastStableOffset;
     this.#position = Math.max(this.#position, partition.logStartOffset);
-    const options = { clock, report: stallReport(stalls, work), isOver: () => !this.isLed };
     while (this.isLed && this.#position < end) {
-      await retry(options, async () => {
+      await this.log.retryWhileLed("reading the schedule", async () => {
         const live =
           this.#stage.name === "loading" ? await this.#liveRecords(this.#stage) : undefined;
         this.#position = await this.log.replay(this.#position, this.#listener, live);
@@ -478,10 +472,7 @@ export class Scheduler {
     }
   }
 
-  #workOf({ partition, topicId }: Spool): {
-    readonly operation: string;
-    readonly subject: string;
-  } {
+  #workOf({ partition, topicId }: Spool): Work {
     const topic = this.#services.controller.image.topicsById.get(topicId)?.name ?? topicId;
     return { operation: "delivering delayed records", subject: `${topic}-${partition}` };
   }

@@ -24,6 +24,7 @@ import {
 } from "@millrace/protocol/internal";
 import { createTextDecoder, type Random } from "@millrace/runtime";
 import { type LogConfig, topicConfigKeys } from "@millrace/storage";
+import { headerText } from "../../../util/header-text.js";
 
 export type NewRecord = Omit<RecordInput, "timestamp">;
 
@@ -95,8 +96,7 @@ export function headFrom(
 }
 
 function maxDelayIn({ headers }: Pick<DecodedRecord, "headers">): number | undefined {
-  const value = headers.findLast(({ key }) => key === MAX_DELAY_HEADER)?.value;
-  const text = value ? decoder.decode(value) : "";
+  const text = headerText(headers, MAX_DELAY_HEADER) ?? "";
   return /^\d{1,15}$/.test(text) ? Number(text) : undefined;
 }
 
@@ -105,8 +105,8 @@ export const jobTokenIn = (value: Uint8Array | null | undefined): string | undef
   value ? parseDelayedJobId(decoder.decode(value))?.token : undefined;
 
 export function marksReplacement(headers: Entry["headers"], recordId: string): boolean {
-  const mark = headers.findLast(({ key }) => key === RECORD_MARK_HEADER)?.value;
-  return mark ? parseIdMark(recordId, decoder.decode(mark))?.rule === "replace" : false;
+  const mark = headerText(headers, RECORD_MARK_HEADER);
+  return mark !== undefined && parseIdMark(recordId, mark)?.rule === "replace";
 }
 
 export const copiedHeaders = ({ headers }: DecodedRecord): Entry["headers"] =>

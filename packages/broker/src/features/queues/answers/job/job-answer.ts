@@ -62,10 +62,7 @@ const storedName = (reader: QueueReader, found: FoundJob): string =>
 const mayAdopt = ({ broker, isDefined, topic }: QueueReader): boolean =>
   isDefined && readOnlyReason(broker.controller.image, topic.topicId) === undefined;
 
-export const demandResults = ({
-  access,
-  topicName,
-}: Pick<QueueReader, "access" | "topicName">): void =>
+const demandResults = ({ access, topicName }: QueueReader): void =>
   access.demand([topicResource(resultsTopicOf(topicName))]);
 
 export async function answerForId(

@@ -19,11 +19,9 @@ export const isUnfinished = ({ job }: LeaderJob): boolean => job.state < DONE;
 export const hasFailed = ({ job }: LeaderJob): boolean =>
   job.state === FAILED && job.isRemoved !== true;
 
-export const placeOf = ({ job: { offset, timestamp }, partition }: FoundJob): RecordPlace => ({
-  partition,
-  offset,
-  timestamp,
-});
+export function placeOf({ job, partition }: Pick<FoundJob, "job" | "partition">): RecordPlace {
+  return { partition, offset: job.offset, timestamp: job.timestamp };
+}
 
 /** Returns the name in the record's headers, under which its result and its dead letter are stored. */
 export const carriedName = ({ job }: LeaderJob): string | undefined => job.recordId ?? job.token;

@@ -83,9 +83,6 @@ export async function catchUp({ controller, freshMetadata }: QueueBroker): Promi
   }
 }
 
-/** The time that gives the end of a log. */
-export const LATEST = -1;
-
 /** Resolves to the first offset at or after the time, or to -1. */
 export async function offsetAt(
   broker: QueueBroker,

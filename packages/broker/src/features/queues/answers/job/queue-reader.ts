@@ -83,12 +83,7 @@ export class QueueReader {
     return job ? { ...job, partition } : undefined;
   }
 
-  /** Resolves to the whole value and the headers of a job's record, if its leader gives them. */
-  async contentAt(record: JobPlace): Promise<FoundJob["content"]> {
-    return (await this.contentsAt(record.partition, [record]))[0];
-  }
-
-  /** Like `contentAt`, for several records of one partition. */
+  /** Resolves to the whole value and the headers of each record, if the partition's leader gives them. */
   async contentsAt(
     partition: number,
     records: readonly Omit<JobPlace, "partition">[],

@@ -6,7 +6,7 @@ import type { QueueHolder } from "../../jobs/queue-holder.js";
 import { QueueWindow } from "../../jobs/queue-window.js";
 import type { QueueBroker } from "../../services.js";
 import { type QueueDefaults, workerDefaults } from "../../settings/queue-settings.js";
-import { isMissingGroup } from "../../storage/refusals.js";
+import { unlessMissingGroup } from "../../storage/refusals.js";
 import { currentState } from "./queue-figures.js";
 
 /** Like `currentState`. Before the queue's group has started, all jobs wait. */
@@ -14,9 +14,7 @@ export async function definedState(
   broker: QueueBroker,
   partition: Partition,
 ): Promise<{ defaults: QueueDefaults; window: QueueWindow<QueueHolder> }> {
-  const state = await currentState(broker, partition.topic, partition).catch((error: unknown) =>
-    isMissingGroup(error) ? undefined : Promise.reject(error),
-  );
+  const state = await currentState(broker, partition.topic, partition).catch(unlessMissingGroup);
   return {
     defaults: state?.defaults ?? workerDefaults,
     window: state?.window ?? new QueueWindow(partition.logStartOffset),

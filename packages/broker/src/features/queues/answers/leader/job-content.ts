@@ -18,15 +18,17 @@ export const bytesOf = (content: JobContent | undefined): number =>
     content.value?.length ?? 0,
   ) ?? 0;
 
-/** The copies free the batch. */
+/** Returns a copy, which frees the batch, of at most `maxBytes`. */
+export const copyOf = (bytes: Uint8Array | null, maxBytes?: number): Uint8Array | null =>
+  bytes && new Uint8Array(bytes.subarray(0, maxBytes));
+
 export function contentOf(record: DecodedRecord): JobContent | undefined {
   const { headers, value } = record;
-  const copy = (part: Uint8Array | null): Uint8Array | null => part && new Uint8Array(part);
   return bytesOf(record) > CONTENT_BYTES_MAX || headers.length > CONTENT_HEADERS_MAX
     ? undefined
     : {
-        value: copy(value),
-        headers: headers.map((it) => ({ key: it.key, value: copy(it.value) })),
+        value: copyOf(value),
+        headers: headers.map((it) => ({ key: it.key, value: copyOf(it.value) })),
       };
 }
 

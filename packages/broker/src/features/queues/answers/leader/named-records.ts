@@ -15,11 +15,10 @@ import {
 } from "@millrace/protocol/internal";
 import { Budget } from "@millrace/runtime/internal";
 import { BatchCursor, type OpenBatch } from "../../../../partitions/batch-cursor.js";
-import type { Isolation, Partition } from "../../../../partitions/partition.js";
+import { type Isolation, type Partition, UNCOMMITTED } from "../../../../partitions/partition.js";
 import { sameBytes } from "../../../../util/same-bytes.js";
 import { within } from "../../../../util/within.js";
 import type { QueueBroker } from "../../services.js";
-import { UNCOMMITTED } from "../../settings/queue-settings.js";
 
 /** One request reads at most this many bytes, and this many of a name's records. */
 const REQUEST_BYTES = new Budget("queue.search.bytes", 4 * 1024 * 1024);
@@ -32,6 +31,7 @@ const SCAN_BYTES = new Budget("queue.scan.bytes", 128 * 1024);
 const BUILD_WAIT_MS = 2_000;
 
 type Broker = Pick<QueueBroker, "partitions" | "runtime">;
+type IndexRange = { readonly from: Offset; readonly limit?: number };
 
 export interface RecordName {
   readonly bytes: Uint8Array;
@@ -132,83 +132,62 @@ export const mayHaveName = (
   names.index.mayHave(hashesOf(broker, name), { from: logStartOffset, sinceMs: 0, limit: 1 });
 
 /**
- * Resolves to the rising offsets from `from` on whose records may have one of the names.
+ * Resolves to the offsets from `from` on whose records may have each name: the lowest ones, up to
+ * `limit` for each of the name's kinds. It reads no record.
  * @throws MillraceError `OFFSET_NOT_AVAILABLE` while the index is being built
  */
+export async function offsetsOfNames(
+  broker: Broker,
+  partition: Partition,
+  names: readonly RecordName[],
+  range: IndexRange,
+): Promise<Offset[][]> {
+  const hashes = names.map((name) => hashesOf(broker, name));
+  const matches = await findHashes(broker, partition, hashes.flat(), range);
+  if (matches === undefined) {
+    const message = `the index of ${partition.topic}-${partition.partition} is being built; try again`;
+    throw new MillraceError("OFFSET_NOT_AVAILABLE", message);
+  }
+  let place = 0;
+  return hashes.map((own) => own.flatMap(() => matches.get(place++) ?? []));
+}
+
+/** Like `offsetsOfNames`, as one rising list for all the names. */
 export async function offsetsOfAny(
   broker: Broker,
   partition: Partition,
   names: readonly RecordName[],
   from: Offset,
 ): Promise<Offset[]> {
-  const hashes = names.flatMap((name) => hashesOf(broker, name));
-  const matches = await findHashes(broker, partition, hashes, { from });
-  return [...new Set([...matches.values()].flat())].sort((one, other) => one - other);
+  const offsets = await offsetsOfNames(broker, partition, names, { from });
+  return [...new Set(offsets.flat())].sort((one, other) => one - other);
 }
 
-/** Resolves to the last of those offsets for each job's name; -1 for none. It reads no record. */
-export async function lastOffsetsOfJobs(
-  broker: Broker,
-  partition: Partition,
-  names: readonly string[],
-  from: Offset,
-): Promise<Offset[]> {
-  const hashes = names.map((name) => hashesOf(broker, jobName(name)));
-  const matches = await findHashes(broker, partition, hashes.flat(), { from });
-  let place = 0;
-  return hashes.map((own) => Math.max(...own.map(() => matches.get(place++)?.at(-1) ?? -1)));
-}
-
-/** Resolves to the lowest of those offsets for each name, up to `limit` for each of its kinds. */
-export async function offsetsOfNames(
-  broker: Broker,
-  partition: Partition,
-  names: readonly RecordName[],
-  range: { readonly from: Offset; readonly limit?: number },
-): Promise<Offset[][]> {
-  const hashes = names.map((name) => hashesOf(broker, name));
-  const matches = await findHashes(broker, partition, hashes.flat(), range);
-  let place = 0;
-  return hashes.map((own) => own.flatMap(() => matches.get(place++) ?? []));
-}
-
+/** Resolves to undefined while the index is being built. */
 async function findHashes(
   broker: Broker,
-  { logStartOffset, names, partition, topic }: Partition,
+  { logStartOffset, names }: Partition,
   hashes: readonly number[],
-  { from, limit = Number.MAX_SAFE_INTEGER }: { readonly from: Offset; readonly limit?: number },
-): Promise<ReadonlyMap<number, readonly Offset[]>> {
+  { from, limit = Number.MAX_SAFE_INTEGER }: IndexRange,
+): Promise<ReadonlyMap<number, readonly Offset[]> | undefined> {
   names.expectLookUps();
-  const found = names.index.find(hashes, {
-    from: Math.max(from, logStartOffset),
-    sinceMs: 0,
-    limit,
-  });
-  return await within(broker.runtime.clock, BUILD_WAIT_MS, found).catch((error: unknown) => {
-    throw isMillraceError(error) && error.code === "REQUEST_TIMED_OUT"
-      ? new MillraceError(
-          "OFFSET_NOT_AVAILABLE",
-          `the index of ${topic}-${partition} is being built; try again`,
-        )
-      : error;
-  });
+  const query = { from: Math.max(from, logStartOffset), sinceMs: 0, limit };
+  const found = names.index.find(hashes, query);
+  return await within(broker.runtime.clock, BUILD_WAIT_MS, found).catch((error: unknown) =>
+    isMillraceError(error) && error.code === "REQUEST_TIMED_OUT"
+      ? undefined
+      : Promise.reject(error),
+  );
 }
 
 async function candidatesOf(
   broker: Broker,
-  { names }: Partition,
+  partition: Partition,
   name: RecordName,
   { end, from }: { readonly from: Offset; readonly end: Offset },
 ): Promise<Candidates> {
-  names.expectLookUps();
-  const hashes = hashesOf(broker, name);
-  const found = names.index.find(hashes, { from, sinceMs: 0, limit: REQUEST_OFFSETS });
-  const matches = await within(broker.runtime.clock, BUILD_WAIT_MS, found).catch(
-    (error: unknown) =>
-      isMillraceError(error) && error.code === "REQUEST_TIMED_OUT"
-        ? undefined
-        : Promise.reject(error),
-  );
+  const range = { from, limit: REQUEST_OFFSETS };
+  const matches = await findHashes(broker, partition, hashesOf(broker, name), range);
   const offsets = [...(matches?.values() ?? [])].flat().sort((one, other) => one - other);
   const knownTo = Math.min(
     end,

@@ -16,7 +16,7 @@ import { COMMITTED, type Isolation, type Partition } from "../../../../partition
 import type { Caller } from "../../../../requests/caller.js";
 import { allSliced } from "../../../../requests/slices.js";
 import type { PartitionName } from "../../../../util/partition-map.js";
-import { itemError } from "../../../../util/wire-error.js";
+import { itemError, noError } from "../../../../util/wire-error.js";
 import { within } from "../../../../util/within.js";
 import { countByState, stateOf } from "../../jobs/job-states.js";
 import type { QueueHolder } from "../../jobs/queue-holder.js";
@@ -51,23 +51,22 @@ export const newFigureReads = (clock: Clock): QueueBroker["figureReads"] => ({
 
 const noGaps: GapCount = { gaps: 0, unread: 0 };
 
-const nothing = {
-  errorCode: 0,
-  errorMessage: null,
+/** Returns the figures of a partition without jobs. */
+const blank = ({ controller }: QueueBroker, { partition, topicId }: PartitionName) => ({
+  topic: controller.image.topicsById.get(topicId)?.name ?? "",
+  topicId,
+  partition,
+  ...noError,
   startOffset: -1,
   waiting: 0,
   running: 0,
   delayed: 0,
   oldestTimestamp: NO_TIMESTAMP,
   isFull: false,
-};
-
-function nameOf({ controller }: QueueBroker, { partition, topicId }: PartitionName) {
-  return { topic: controller.image.topicsById.get(topicId)?.name ?? "", topicId, partition };
-}
+});
 
 function failed(broker: QueueBroker, partitionName: PartitionName, cause: unknown): QueueFigures {
-  return { ...nameOf(broker, partitionName), ...nothing, ...itemError(cause) };
+  return { ...blank(broker, partitionName), ...itemError(cause) };
 }
 
 /**
@@ -121,22 +120,21 @@ export function describeLedQueues(
     // Nothing is thrown for an unknown partition: a request can name very many of them.
     const lookup = broker.partitions.find(partitionName.topicId, partitionName.partition);
     return lookup.ok
-      ? await describe(broker, query, partitionName, lookup.partition).catch((error: unknown) =>
+      ? await describe(broker, query, lookup.partition).catch((error: unknown) =>
           failed(broker, partitionName, error),
         )
-      : { ...nameOf(broker, partitionName), ...nothing, errorCode: errorCode(lookup.error) };
+      : { ...blank(broker, partitionName), errorCode: errorCode(lookup.error) };
   });
 }
 
 async function describe(
   broker: QueueBroker,
   { groupId, withActivity }: FigureQuery,
-  partitionName: PartitionName,
   partition: Partition,
 ): Promise<QueueFigures> {
   const { arePagesFull, defaults, window } = await currentState(broker, groupId, partition);
   if (window === undefined) {
-    return { ...nameOf(broker, partitionName), ...nothing };
+    return blank(broker, partition);
   }
   const { isFull, next, parked, start } = window;
   const isolation = new QueueSettings(groupId, broker).isolation(defaults);
@@ -148,8 +146,7 @@ async function describe(
   const inWindow =
     unread.length === 0 ? noGaps : await countUnreadGaps(broker, partition, unread, isolation);
   return {
-    ...nameOf(broker, partitionName),
-    ...nothing,
+    ...blank(broker, partition),
     startOffset: Math.max(start, partition.logStartOffset),
     waiting: Math.max(0, undelivered.count + waiting - inWindow.gaps),
     unreadWaiting: inWindow.unread + undelivered.unread || undefined,
@@ -251,7 +248,8 @@ export async function currentState(
   const arePagesFull = first.arePagesFull === true;
   const used = first.stateEpoch < 0 ? undefined : inMemory();
   if (used !== undefined) {
-    broker.queues.find(groupId, partition)?.dropDeleted();
+    // A paused queue hands out nothing, so it has not noticed a trim.
+    broker.queues.find(groupId, partition)?.delivery?.dropDeleted();
     return { defaults: first.defaults, window: used, arePagesFull };
   }
   const { defaults, position } = withPages ? first : await store.read({ withPages: true });

@@ -17,16 +17,16 @@ import {
 import { type Clock, createTextDecoder } from "@millrace/runtime";
 import { Budget, jobClock } from "@millrace/runtime/internal";
 import { BatchCursor, type OpenBatch } from "../../../../partitions/batch-cursor.js";
-import type { Isolation, Partition } from "../../../../partitions/partition.js";
+import { type Isolation, type Partition, UNCOMMITTED } from "../../../../partitions/partition.js";
 import type { JobNote, QueueNotes } from "../../jobs/job-notes.js";
 import { endOf, firstIn, stateOf } from "../../jobs/job-states.js";
 import type { QueueHolder } from "../../jobs/queue-holder.js";
 import type { QueueWindow } from "../../jobs/queue-window.js";
 import type { QueueBroker } from "../../services.js";
-import { QueueSettings, UNCOMMITTED } from "../../settings/queue-settings.js";
+import { QueueSettings } from "../../settings/queue-settings.js";
 import { caughtUp } from "../../storage/refusals.js";
 import { definedState } from "./defined-state.js";
-import { bytesOf, type JobContent, LIST_BYTES, listedContentOf } from "./job-content.js";
+import { bytesOf, copyOf, type JobContent, LIST_BYTES, listedContentOf } from "./job-content.js";
 import { jobName, visitNamed } from "./named-records.js";
 import { currentState } from "./queue-figures.js";
 
@@ -55,7 +55,7 @@ export interface QueueView {
 const READ_BYTES = new Budget("queue.list.read.bytes", 32 * 1024);
 /** One request opens at most this many batches, which keeps its work short. */
 const BATCHES_MAX = new Budget("queue.list.batches", 100);
-const DONE = jobStates.indexOf("done");
+export const DONE = jobStates.indexOf("done");
 const NEVER = Number.POSITIVE_INFINITY;
 
 const decoder = createTextDecoder();
@@ -101,9 +101,6 @@ export function jobOf(
 ): Job {
   const id = headers.findLast((header) => header.key === RECORD_ID_HEADER)?.value;
   const token = headers.findLast((header) => header.key === JOB_TOKEN_HEADER)?.value;
-  // A copy frees the batch.
-  const preview = (bytes: Uint8Array | null) =>
-    bytes && new Uint8Array(bytes.subarray(0, JOB_PREVIEW_BYTES));
   return {
     ...status,
     offset,
@@ -111,8 +108,8 @@ export function jobOf(
     recordId: id ? decoder.decode(id.subarray(0, RECORD_ID_BYTES_MAX)) : null,
     token: asJobToken(token && decoder.decode(token.subarray(0, RECORD_ID_BYTES_MAX))),
     priority: priorityIn(headers),
-    key: preview(key),
-    value: preview(value),
+    key: copyOf(key, JOB_PREVIEW_BYTES),
+    value: copyOf(value, JOB_PREVIEW_BYTES),
     valueBytes: value?.length ?? 0,
   };
 }
@@ -164,17 +161,6 @@ class PageBuilder {
   }
 }
 
-/** Only `queue.jobs` asks for copies. Other lists report a missing group. */
-function stateToList(
-  broker: QueueBroker,
-  { groupId, withCopies }: RequestOf<"listQueueJobs">,
-  partition: Partition,
-): ReturnType<typeof currentState | typeof definedState> {
-  return withCopies === true && groupId === partition.topic
-    ? definedState(broker, partition)
-    : currentState(broker, groupId, partition);
-}
-
 /** @throws MillraceError `GROUP_ID_NOT_FOUND`, `NOT_LEADER_OR_FOLLOWER`, ... */
 export async function listJobs(
   broker: QueueBroker,
@@ -184,7 +170,10 @@ export async function listJobs(
   const { compute } = broker.runtime;
   const clock = jobClock(broker.runtime.clock);
   const partition = caughtUp(broker.partitions.led(request.topicId, request.partition));
-  const { defaults, window } = await stateToList(broker, request, partition);
+  // Only `queue.jobs` asks for copies. Other lists report a missing group.
+  const { defaults, window } = await (request.withCopies === true && groupId === partition.topic
+    ? definedState(broker, partition)
+    : currentState(broker, groupId, partition));
   if (window === undefined) {
     return { jobs: [], nextOffset: null };
   }

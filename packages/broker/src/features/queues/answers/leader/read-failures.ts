@@ -4,11 +4,11 @@
 import { textBytes } from "@millrace/client-core";
 import { type DecodedRecord, murmur2, type Offset } from "@millrace/protocol";
 import { deadLetterHeaders, type LetterSpan } from "@millrace/protocol/internal";
-import { createTextDecoder } from "@millrace/runtime";
 import type { NativeOperation } from "../../../../handlers/base/handler.js";
 import { BatchCursor } from "../../../../partitions/batch-cursor.js";
 import { COMMITTED, type Partition } from "../../../../partitions/partition.js";
 import type { Fingerprints } from "../../../../partitions/partition-reads.js";
+import { headerText } from "../../../../util/header-text.js";
 import type { QueueBroker } from "../../services.js";
 import { caughtUp } from "../../storage/refusals.js";
 
@@ -19,8 +19,6 @@ const READ_BYTES = 128 * 1024;
 const READ_TIME_LIMIT_MS = 200;
 /** A fingerprint ends with the low bits of the job's offset, so that nearby jobs never collide. */
 const OFFSET_RANGE = 2 ** 20;
-
-const decoder = createTextDecoder();
 
 /** Returns the partition's cache, after dropping all but these offsets from it. */
 function cacheOf(partition: Partition, offsets: ReadonlySet<Offset>): Fingerprints {
@@ -58,10 +56,8 @@ function openOffsets(
 }
 
 function fingerprintOf(record: DecodedRecord | undefined, queue: string): number | null {
-  const field = (name: keyof typeof deadLetterHeaders): string => {
-    const value = record?.headers.findLast(({ key }) => key === deadLetterHeaders[name])?.value;
-    return value ? decoder.decode(value) : "";
-  };
+  const field = (name: keyof typeof deadLetterHeaders): string =>
+    headerText(record?.headers ?? [], deadLetterHeaders[name]) ?? "";
   if (field("topic") !== queue || field("group") !== queue) {
     return null;
   }

@@ -4,7 +4,6 @@ import type { DecodedRecord, Offset, RequestOf, ResponseOf } from "@millrace/pro
 import {
   contentChecksum,
   countsFor,
-  jobStates,
   LISTED_JOBS_MAX,
   RECORD_COPY_HEADER,
   replayGroupIn,
@@ -18,14 +17,14 @@ import type { Isolation, Partition } from "../../../../partitions/partition.js";
 import { within } from "../../../../util/within.js";
 import { hasEnded } from "../../jobs/job-states.js";
 import type { QueueBroker } from "../../services.js";
-import { QueueSettings, UNCOMMITTED } from "../../settings/queue-settings.js";
+import { type QueueDefaults, QueueSettings } from "../../settings/queue-settings.js";
 import { caughtUp, isMissingGroup } from "../../storage/refusals.js";
 import { withAdoptingQueue } from "./adopting-queue.js";
 import { definedState } from "./defined-state.js";
 import { contentOf } from "./job-content.js";
 import { hasHeader, jobName, offsetsOfAny } from "./named-records.js";
 import { currentState } from "./queue-figures.js";
-import { inState, jobOf, type QueueView, startOfWindow, statusOf } from "./queue-jobs.js";
+import { DONE, inState, jobOf, type QueueView, startOfWindow, statusOf } from "./queue-jobs.js";
 
 type Request = RequestOf<"readJobs">;
 type Response = ResponseOf<"readJobs">;
@@ -34,7 +33,6 @@ export type LeaderJob = Response["named"][number][number];
 /** A search reads at most this many finished jobs of a name, besides its first one. */
 const FINISHED_MAX = 256;
 const STORE_WAIT_MS = 4_000;
-const DONE = jobStates.indexOf("done");
 
 export const readJobs: NativeOperation<"readJobs", QueueBroker> = {
   authorize: { callers: "nodes" },
@@ -63,24 +61,12 @@ export async function readOwnJobs<T>(
   const { defaults, window } =
     broker.queues.find(groupId, partition)?.leasedState ?? (await definedState(broker, partition));
   const queue = broker.queues.find(groupId, partition);
-  const result = await read(readingOf(broker, { groupId, partition, window }, defaults));
+  const result = await read(new Reading(broker, { groupId, partition, window }, defaults));
   if (queue?.window === window) {
     await within(broker.runtime.clock, STORE_WAIT_MS, queue.whenWritten());
   }
   return result;
 }
-
-const readingOf = (
-  broker: QueueBroker,
-  view: Pick<LeaderView, "groupId" | "partition" | "window">,
-  defaults: Parameters<QueueSettings["isolation"]>[0],
-): Reading =>
-  new Reading(broker, {
-    ...view,
-    isolation: new QueueSettings(view.groupId, broker).isolation(defaults),
-    notes: broker.queues.notes.of(view.groupId, view.partition),
-    clock: jobClock(broker.runtime.clock),
-  });
 
 async function readLed(
   broker: QueueBroker,
@@ -98,7 +84,7 @@ async function readLed(
   }
   const { defaults, window } = state;
   const queue = broker.queues.find(groupId, partition);
-  const reading = readingOf(broker, { groupId, partition, window }, defaults);
+  const reading = new Reading(broker, { groupId, partition, window }, defaults);
   const named: LeaderJob[][] = [];
   for (const wanted of names) {
     named.push(await reading.named(wanted));
@@ -162,9 +148,18 @@ export class Reading {
   readonly #cursor: BatchCursor;
   #recentFrom: Offset | undefined;
 
-  constructor(broker: QueueBroker, view: LeaderView) {
+  constructor(
+    broker: QueueBroker,
+    view: Pick<LeaderView, "groupId" | "partition" | "window">,
+    defaults: QueueDefaults,
+  ) {
     this.#broker = broker;
-    this.#view = view;
+    this.#view = {
+      ...view,
+      isolation: new QueueSettings(view.groupId, broker).isolation(defaults),
+      notes: broker.queues.notes.of(view.groupId, view.partition),
+      clock: jobClock(broker.runtime.clock),
+    };
     this.#cursor = new BatchCursor(view.partition, broker.runtime.compute, "one batch");
   }
 
@@ -172,8 +167,8 @@ export class Reading {
     { hasResult, offset, timestamp }: Request["places"][number],
     withContent: boolean,
   ): Promise<LeaderJob | null> {
-    const { groupId, partition } = this.#view;
-    const batch = await this.#batchAt(offset);
+    const { groupId, isolation, partition } = this.#view;
+    const batch = await this.#cursor.getIfStored(offset, isolation);
     const record = batch?.record(offset);
     if (!batch || !record || record.timestamp !== (timestamp ?? record.timestamp)) {
       return null;
@@ -217,7 +212,9 @@ export class Reading {
     const names = Array.from(ids, jobName);
     for (const offset of await offsetsOfAny(this.#broker, partition, names, window.start)) {
       const isStable = offset < partition.readableEnd(isolation);
-      const batch = window.isUnfinished(offset) ? await this.#batchAt(offset) : undefined;
+      const batch = window.isUnfinished(offset)
+        ? await this.#cursor.getIfStored(offset, isolation)
+        : undefined;
       const record = batch?.record(offset);
       if (batch && record && countsFor({ kind: "group", groupId }, record, partition.topic)) {
         const found = this.#jobOf(batch, record, true);
@@ -248,7 +245,7 @@ export class Reading {
   ): Promise<LeaderJob | undefined> {
     const { groupId, isolation, partition } = this.#view;
     const isStable = offset < partition.readableEnd(isolation);
-    const batch = await this.#batchAt(offset);
+    const batch = await this.#cursor.getIfStored(offset, isolation);
     const record = batch?.record(offset);
     const { bytes, headers } = jobName(name);
     if (!batch || !record || !headers.some((key) => hasHeader(record, key, bytes))) {
@@ -268,16 +265,6 @@ export class Reading {
     return start <= partition.logStartOffset
       ? start
       : Math.min(start, await startOfWindow(partition, 0, clock.nowMs()));
-  }
-
-  #batchAt(offset: Offset): Promise<OpenBatch> | undefined {
-    const { isolation, partition } = this.#view;
-    return offset < partition.logStartOffset || offset >= partition.highWatermark
-      ? undefined
-      : this.#cursor.get(
-          offset,
-          offset < partition.readableEnd(isolation) ? isolation : UNCOMMITTED,
-        );
   }
 
   #jobOf({ header }: OpenBatch, record: DecodedRecord, withChecksum: boolean): LeaderJob {

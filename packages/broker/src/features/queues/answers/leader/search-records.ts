@@ -10,8 +10,8 @@ import type { OpenBatch } from "../../../../partitions/batch-cursor.js";
 import { COMMITTED } from "../../../../partitions/partition.js";
 import type { QueueBroker } from "../../services.js";
 import { caughtUp } from "../../storage/refusals.js";
-import { CONTENT_BYTES_MAX } from "./job-content.js";
-import { hasHeader, jobName, lastOffsetsOfJobs, letterName, visitNamed } from "./named-records.js";
+import { CONTENT_BYTES_MAX, copyOf } from "./job-content.js";
+import { hasHeader, jobName, letterName, offsetsOfNames, visitNamed } from "./named-records.js";
 
 type Found = NonNullable<ResponseOf<"searchRecords">["record"]>;
 
@@ -22,15 +22,12 @@ const decoder = createTextDecoder();
 
 export function foundOf(record: DecodedRecord, maxBytes: number): Found {
   const { headers, key, offset, timestamp, value } = record;
-  // A copy frees the batch.
-  const startOf = (bytes: Uint8Array | null): Uint8Array | null =>
-    bytes && new Uint8Array(bytes.subarray(0, maxBytes));
   const own = headers.filter((it) => it.key.startsWith("__") && it.key.length <= HEADER_BYTES_MAX);
   return {
     offset,
     timestamp,
-    key: startOf(key),
-    value: startOf(value),
+    key: copyOf(key, maxBytes),
+    value: copyOf(value, maxBytes),
     valueBytes: value?.length ?? 0,
     headers: own.slice(0, HEADERS_MAX).map((header) => ({
       key: header.key,
@@ -62,7 +59,9 @@ export const searchRecords: NativeOperation<"searchRecords", QueueBroker> = {
     const start = sinceMs < 0 ? 0 : await partition.wholeLog.searchStart(sinceMs);
     const offset = Math.max(start, request.offset);
     if (request.names !== undefined) {
-      const lastOffsets = await lastOffsetsOfJobs(broker, partition, request.names, offset);
+      const names = request.names.map(jobName);
+      const offsets = await offsetsOfNames(broker, partition, names, { from: offset });
+      const lastOffsets = offsets.map((own) => own.reduce((last, it) => Math.max(last, it), -1));
       return { body: { record: null, nextOffset: null, lastOffsets } };
     }
     const wanted = textBytes(header?.value ?? "");

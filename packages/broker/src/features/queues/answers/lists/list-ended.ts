@@ -11,7 +11,7 @@ import { topicResource } from "../../../../requests/authorization.js";
 import type { QueueBroker } from "../../services.js";
 import { demandSupport } from "../../storage/refusals.js";
 import { adoptResult, verifiedId } from "../job/job-answer.js";
-import { DONE, type RecordPlace } from "../job/job-rules.js";
+import { DONE, placeOf } from "../job/job-rules.js";
 import { marksOf } from "../job/open-letters.js";
 import { askNode, catchUp, leaderOf } from "../job/peer-requests.js";
 import { QueueReader, readerRights } from "../job/queue-reader.js";
@@ -104,12 +104,6 @@ async function readPage(
     ? await addContents(reader, { ...page, jobs })
     : { ...page, jobs };
 }
-
-const placeOf = ({ job: { offset, timestamp }, partition }: EndedJob): RecordPlace => ({
-  partition,
-  offset,
-  timestamp,
-});
 
 async function isSecondResult(reader: QueueReader, ended: EndedJob): Promise<boolean> {
   const { endOffset } = await findResult(reader, ended.jobId, placeOf(ended), false);

@@ -4,6 +4,7 @@ import { mirroredTopics, readOnlyReason } from "@millrace/controller/internal";
 import { MillraceError, type ResponseOf } from "@millrace/protocol";
 import { jobIdAt } from "@millrace/protocol/internal";
 import { assertInvariant } from "@millrace/runtime/internal";
+import { noError } from "../../../../util/wire-error.js";
 import {
   answerForId,
   answerForPlace,
@@ -38,8 +39,7 @@ export interface AwaitedJob {
 const waitEnd = (end: WaitEnd["end"], value: Uint8Array | null = null): WaitEnd => ({
   end,
   value,
-  errorCode: 0,
-  errorMessage: null,
+  ...noError,
 });
 
 const recordNameOf = ({ topicName: topic }: QueueReader, record: RecordPlace | null): string =>

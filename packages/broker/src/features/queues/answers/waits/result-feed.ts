@@ -6,6 +6,7 @@ import { type Compute, createTextDecoder } from "@millrace/runtime";
 import { Budget } from "@millrace/runtime/internal";
 import { BatchCursor } from "../../../../partitions/batch-cursor.js";
 import { COMMITTED, type Partition } from "../../../../partitions/partition.js";
+import { headerText } from "../../../../util/header-text.js";
 
 const READ_BYTES = new Budget("results.read.bytes", 256 * 1024);
 
@@ -72,15 +73,10 @@ export class ResultFeed {
   }
 
   #tell({ headers, key, value }: DecodedRecord): void {
-    const name = headers.findLast((header) => header.key === JOB_RECORD_HEADER)?.value;
-    if (name && key) {
+    const recordName = headerText(headers, JOB_RECORD_HEADER);
+    if (recordName !== undefined && key) {
       const isFailure = headers.some((header) => header.key === JOB_ERROR_HEADER);
-      const result = {
-        jobId: decoder.decode(key),
-        recordName: decoder.decode(name),
-        value,
-        isFailure,
-      };
+      const result = { jobId: decoder.decode(key), recordName, value, isFailure };
       for (const listener of this.listeners) {
         listener.onResult(result);
       }

@@ -4,7 +4,7 @@
 import { MillraceError, type RequestOf, type ResponseOf, type TopicId } from "@millrace/protocol";
 import { changeResults, jobChanges, LISTED_JOBS_MAX } from "@millrace/protocol/internal";
 import { groupBy } from "@millrace/runtime/internal";
-import { itemError } from "../../../../util/wire-error.js";
+import { itemError, noError } from "../../../../util/wire-error.js";
 import { asWriter } from "../../../scheduling/shared.js";
 import { adoptResult } from "../../answers/job/job-answer.js";
 import { type FoundJob, isUnfinished, lastOfEachPartition } from "../../answers/job/job-rules.js";
@@ -29,8 +29,6 @@ interface DelayedChange {
   readonly callId?: string | undefined;
   readonly attemptedAt?: number | undefined;
 }
-
-export const noError = { errorCode: 0, errorMessage: null };
 
 export async function changeJobsOfId(
   reader: QueueReader,

@@ -65,7 +65,7 @@ async function withQueue<Result>(
   }
   return await broker.queues.withHolder(groupId, async (holder) => {
     const queue = await broker.queues.attach(holder, target);
-    queue.dropDeleted();
+    queue.delivery?.dropDeleted();
     const result = await work(queue);
     await whenStored(broker, queue);
     queue.announceChanges();

@@ -51,7 +51,7 @@ async function addContent(
   const { job, record } = answer;
   return job === null || record === null
     ? answer
-    : { ...answer, content: await reader.contentAt(record) };
+    : { ...answer, content: (await reader.contentsAt(record.partition, [record]))[0] };
 }
 
 export const findJob: NativeOperation<"findJob", QueueBroker> = {

@@ -3,23 +3,27 @@
 
 import { errorFromItem } from "@millrace/client-core";
 import type { TopicImage } from "@millrace/controller";
-import { MillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
+import {
+  LATEST_TIMESTAMP,
+  MillraceError,
+  type RequestOf,
+  type ResponseOf,
+} from "@millrace/protocol";
 import { jobChanges } from "@millrace/protocol/internal";
 import { Budget } from "@millrace/runtime/internal";
 import type { Access } from "../../../../security/access.js";
-import { itemError } from "../../../../util/wire-error.js";
+import { itemError, noError } from "../../../../util/wire-error.js";
 import { asWriter } from "../../../scheduling/shared.js";
 import {
   askNode,
   demandTopic,
-  LATEST,
   leaderOf,
   offsetAt,
   scheduleTopic,
 } from "../../answers/job/peer-requests.js";
 import type { QueueFigures } from "../../answers/leader/queue-figures.js";
 import type { QueueBroker } from "../../services.js";
-import { changeDelayed, DELIVERY_POLL_INTERVAL_MS, noError, type Tally } from "./change-job.js";
+import { changeDelayed, DELIVERY_POLL_INTERVAL_MS, type Tally } from "./change-job.js";
 import { demandOwn } from "./leader-operations.js";
 
 type Request = RequestOf<"sweepJobs">;
@@ -50,14 +54,12 @@ export async function figuresOf(
 /** Resolves to the number of a topic's delayed jobs. */
 export async function countDelayed(broker: QueueBroker, { topicId }: TopicImage): Promise<number> {
   const schedule = scheduleTopic(broker);
-  const lists = schedule?.partitions.map(async ({ partition }) => {
+  const counts = schedule?.partitions.map(async ({ partition }) => {
     const request = { partition, topicId, after: null, limit: 0 };
-    return await askNode(broker, leaderOf(broker, schedule, partition), "listScheduled", request);
+    const leader = leaderOf(broker, schedule, partition);
+    return (await askNode(broker, leader, "listScheduled", request)).topics[0]?.records ?? 0;
   });
-  return (await Promise.all(lists ?? [])).reduce(
-    (sum, { topics }) => sum + (topics[0]?.records ?? 0),
-    0,
-  );
+  return (await Promise.all(counts ?? [])).reduce((sum, count) => sum + count, 0);
 }
 
 export class JobSweep {
@@ -170,7 +172,7 @@ export class JobSweep {
       return null;
     }
     // The end comes first, so a job that arrives after the check lies beyond it.
-    const end = await offsetAt(this.#broker, topic, partition, LATEST);
+    const end = await offsetAt(this.#broker, topic, partition, LATEST_TIMESTAMP);
     if ((await offsetAt(this.#broker, topic, partition, attemptedAt + 1)) >= 0) {
       throw new MillraceError("REMOVAL_OUTCOME_UNKNOWN");
     }

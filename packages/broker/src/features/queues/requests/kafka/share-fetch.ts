@@ -8,6 +8,7 @@ import { problemOf } from "../../../../kafka/translation/errors.js";
 import type { KafkaCall, KafkaOperation } from "../../../../kafka/translation/handler.js";
 import { type Authorization, groupResource } from "../../../../requests/authorization.js";
 import { type PartitionName, partitionKey } from "../../../../util/partition-map.js";
+import { noError } from "../../../../util/wire-error.js";
 import type { QueueBroker } from "../../services.js";
 import { QueueSettings } from "../../settings/queue-settings.js";
 import { type PolledPartition, pollQueues } from "../workers/queue-poll.js";
@@ -29,7 +30,6 @@ const DELIVERY_COUNT_MAX = 32_767;
 /** Clients fetch again at once after an error, so a response with only errors waits this long. */
 const ERROR_PAUSE_MS = 100;
 
-const success = { errorCode: 0, errorMessage: null };
 const noLeader = { leaderId: -1, leaderEpoch: -1 };
 const NOT_LEADER = errorCode("NOT_LEADER_OR_FOLLOWER");
 
@@ -46,7 +46,7 @@ const authorize: Authorization<{ readonly groupId: string | null }> = {
  */
 function resultOf(error: unknown): { errorCode: number; errorMessage: string | null } {
   if (error === undefined) {
-    return success;
+    return noError;
   }
   const problem = problemOf(error);
   if (!isMillraceError(error)) {
@@ -86,7 +86,7 @@ function responseOf<Fields>(
   leaderIds.delete(noLeader.leaderId);
   const addresses = leaderIds.size === 0 ? [] : brokerAddresses(broker, call);
   return {
-    ...success,
+    ...noError,
     acquisitionLockTimeoutMs: new QueueSettings(groupId, broker).lockMs,
     responses: Array.from(topics, ([topicId, partitions]) => ({ topicId, partitions })),
     nodeEndpoints: addresses.filter(({ nodeId }) => leaderIds.has(nodeId)),
@@ -165,7 +165,7 @@ async function poll(
 }
 
 const emptyPartition = {
-  ...success,
+  ...noError,
   acknowledgeErrorCode: 0,
   acknowledgeErrorMessage: null as string | null,
   records: [] as readonly Uint8Array[],

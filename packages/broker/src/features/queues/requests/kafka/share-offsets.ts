@@ -12,7 +12,7 @@ import { groupResource, topicResource } from "../../../../requests/authorization
 import { describeGroupQueues, type QueueFigures } from "../../answers/leader/queue-figures.js";
 import type { QueueBroker } from "../../services.js";
 import { kafkaDefaults } from "../../settings/queue-settings.js";
-import { isMissingGroup } from "../../storage/refusals.js";
+import { unlessMissingGroup } from "../../storage/refusals.js";
 
 type Wanted = RequestOf<"describeShareGroupOffsets">["groups"][number];
 type Described = ResponseInput<"describeShareGroupOffsets">["groups"][number];
@@ -20,25 +20,15 @@ type Described = ResponseInput<"describeShareGroupOffsets">["groups"][number];
 const topicIdOf = (broker: QueueBroker, name: string): string =>
   topicOf(broker, name)?.topicId ?? NO_UUID;
 
-/** Kafka answers for an unknown group as for one without offsets. */
-async function figuresOf(broker: QueueBroker, groupId: string): Promise<QueueFigures[]> {
-  try {
-    return await describeGroupQueues(broker, groupId, { onlyStarted: true });
-  } catch (error) {
-    if (isMissingGroup(error)) {
-      return [];
-    }
-    throw error;
-  }
-}
-
 async function describe(
   broker: QueueBroker,
   { groupId, topics }: Wanted,
   { access }: KafkaCall,
 ): Promise<Described> {
   const started = new Map<string, Map<number, QueueFigures>>();
-  for (const figures of await figuresOf(broker, groupId)) {
+  const describing = describeGroupQueues(broker, groupId, { onlyStarted: true });
+  // Kafka answers for an unknown group as for one without offsets.
+  for (const figures of (await describing.catch(unlessMissingGroup)) ?? []) {
     started.set(
       figures.topic,
       (started.get(figures.topic) ?? new Map()).set(figures.partition, figures),

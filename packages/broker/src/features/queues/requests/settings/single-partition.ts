@@ -12,24 +12,17 @@ import {
 } from "@millrace/controller/internal";
 import type { QueueBroker } from "../../services.js";
 import { coveredTopics } from "../../settings/queue-object.js";
-import { isMissingGroup } from "../../storage/refusals.js";
+import { unlessMissingGroup } from "../../storage/refusals.js";
 
 /** Returns the queue's topics. Runs on its coordinator. */
 export async function topicsOfQueue(
   { controller, groups }: QueueBroker,
   groupId: string,
 ): Promise<TopicImage[]> {
-  try {
-    const started = await groups.of(groupId).queuePartitions(groupId);
-    const topicIds = coveredTopics(controller.image, groupId, started);
-    return topicIds.flatMap((topicId) => controller.image.topicsById.get(topicId) ?? []);
-  } catch (error) {
-    // A setting may precede the queue's first worker.
-    if (isMissingGroup(error)) {
-      return [];
-    }
-    throw error;
-  }
+  // A setting may precede the queue's first worker.
+  const started = await groups.of(groupId).queuePartitions(groupId).catch(unlessMissingGroup);
+  const topicIds = started === undefined ? [] : coveredTopics(controller.image, groupId, started);
+  return topicIds.flatMap((topicId) => controller.image.topicsById.get(topicId) ?? []);
 }
 
 /** Names the partitions of the topics; undefined if there is at most one. */

@@ -5,7 +5,7 @@ import { MillraceError, type ResponseOf } from "@millrace/protocol";
 import type { NativeOperation } from "../../../../handlers/base/handler.js";
 import type { Partition } from "../../../../partitions/partition.js";
 import type { Access } from "../../../../security/access.js";
-import { itemError } from "../../../../util/wire-error.js";
+import { itemError, noError } from "../../../../util/wire-error.js";
 import {
   admitSentJobs,
   enableReplacements,
@@ -13,7 +13,6 @@ import {
   type SentJob,
 } from "../../../scheduling/shared.js";
 import { QueueReader } from "../../answers/job/queue-reader.js";
-import { noError } from "../jobs/change-job.js";
 import { outcomeOf } from "./holder.js";
 import { type Failure, type UniqueBroker, UniqueTurn, type Verdict } from "./unique-turn.js";
 import type { UniqueTurns } from "./unique-turns.js";

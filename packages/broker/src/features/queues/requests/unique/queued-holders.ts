@@ -2,10 +2,10 @@
 
 import type { DecodedRecord } from "@millrace/protocol";
 import { delayedJobId, EXPIRY_HEADER, jobStates } from "@millrace/protocol/internal";
-import { createTextDecoder } from "@millrace/runtime";
 import { groupBy } from "@millrace/runtime/internal";
 import { inParallel } from "../../../../partitions/in-parallel.js";
 import type { Partition } from "../../../../partitions/partition.js";
+import { headerText } from "../../../../util/header-text.js";
 import type { SentJob } from "../../../scheduling/shared.js";
 import { adoptResult } from "../../answers/job/job-answer.js";
 import {
@@ -21,8 +21,6 @@ import type { Holder } from "./holder.js";
 
 const RUNNING = jobStates.indexOf("running");
 const PARALLEL_LOOKUPS = 256;
-
-const decoder = createTextDecoder();
 
 const asFound = (job: LeaderJob): FoundJob => Object.assign(job, { partition: 0 });
 
@@ -101,10 +99,8 @@ async function findUnfinished(
 }
 
 /** A job whose `ttlMs` is over waits until a worker skips it. It will never run, so it holds no id. */
-function hasExpired({ headers }: DecodedRecord, nowMs: number): boolean {
-  const expiry = headers.findLast(({ key }) => key === EXPIRY_HEADER)?.value;
-  return expiry ? Number(decoder.decode(expiry)) <= nowMs : false;
-}
+const hasExpired = ({ headers }: DecodedRecord, nowMs: number): boolean =>
+  Number(headerText(headers, EXPIRY_HEADER)) <= nowMs;
 
 /** A record with a copied id counts only if it is the replay of one of the id's jobs. */
 async function rightfulAmong(

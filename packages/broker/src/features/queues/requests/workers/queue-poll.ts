@@ -3,7 +3,7 @@
 
 import { ensureDownload } from "../../../../partitions/ensure-download.js";
 import type { Call } from "../../../../requests/operation.js";
-import type { PartitionName } from "../../../../util/partition-map.js";
+import { type PartitionName, partitionKey } from "../../../../util/partition-map.js";
 import type { TakeLimits } from "../../delivery/queue-delivery.js";
 import type { QueuePartition } from "../../delivery/queue-partition.js";
 import type { AcquiredRange } from "../../delivery/taken-records.js";
@@ -135,9 +135,8 @@ function authorizeAgain({ groupId }: QueueHolder, { access }: Call): void {
 function hearClaims({ holder, holdsIn }: QueuePoll, queues: readonly QueuePartition[]): void {
   const awaiting = holdsIn === undefined ? [] : queues.filter(({ awaitsClaims }) => awaitsClaims);
   if (awaiting.length > 0) {
-    const keyOf = ({ partition, topicId }: PartitionName): string => `${topicId}/${partition}`;
-    const busy = new Set(holdsIn?.map(keyOf));
-    for (const queue of awaiting.filter(({ partition }) => !busy.has(keyOf(partition)))) {
+    const busy = new Set(holdsIn?.map(partitionKey));
+    for (const queue of awaiting.filter(({ partition }) => !busy.has(partitionKey(partition)))) {
       queue.hasClaimed(holder);
     }
   }
