@@ -105,8 +105,14 @@ spec:
             # Empty where Kubernetes does not copy the machine's zone to its pods.
             - name: MILLRACE_RACK
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
+            {{- $hasHost := false }}
+            {{- range .Values.env }}
+            {{- $hasHost = or $hasHost (eq .name "MILLRACE_HOST") }}
+            {{- end }}
+            {{- if not $hasHost }}
             # The kubelet probes the pod's address, which may be one of IPv6.
             - { name: MILLRACE_HOST, value: {{ .Values.listenHost | default "::" | quote }} }
+            {{- end }}
             - name: MILLRACE_NODE_URL
               value: {{ $scheme }}://$(POD_NAME).{{ $name }}-nodes:9092
             - name: MILLRACE_ADVERTISE

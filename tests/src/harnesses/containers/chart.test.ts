@@ -63,6 +63,12 @@ describe.skipIf(lacksTool(helm, "version"))("the chart", () => {
     },
   );
 
+  test("names the host once if `env` has it, because Helm 4 refuses a repeated name", () => {
+    const host = { name: "MILLRACE_HOST", value: "0.0.0.0" };
+    const [{ env }] = statefulSet({ env: [host] }).spec.template.spec.containers;
+    expect(env.filter(({ name }) => name === host.name)).toEqual([host]);
+  });
+
   test("renders nothing when its parent turns it off", () => {
     expect(render({ enabled: false })).toEqual([]);
   });
