@@ -44,6 +44,26 @@ describe("the space reserve", () => {
     });
   });
 
+  it("is not spent on ending a segment early, which frees nothing", async () => {
+    const { simulation, node, runtime } = createSimRuntime();
+    await simulation.run(async () => {
+      const manager = await openManager({ runtime, config });
+      const log = await createLog(manager);
+      await fillWithRecords(log);
+      log.updateConfig({ ...log.config, rollMs: 10 });
+      fill(node.disk);
+      await expect(appendFlushed(log, { values: [big] })).rejects.toThrow("STORAGE_FULL");
+      const { usedBytes } = node.disk;
+      await manager.applyRetention(100);
+      expect([node.disk.usedBytes, log.segmentCount]).toEqual([usedBytes, 1]);
+      node.disk.setCapacity(usedBytes + 2 ** 21);
+      await runtime.clock.sleep(61_000);
+      await manager.applyRetention(100);
+      expect(log.segmentCount).toBe(2);
+      await manager.close();
+    });
+  });
+
   it("is made again by the space that retention freed alone", async () => {
     const { simulation, node, runtime } = createSimRuntime();
     await simulation.run(async () => {

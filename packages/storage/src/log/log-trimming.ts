@@ -46,8 +46,8 @@ export async function trimByRetention(
     nowMs,
   });
   if (count === 0) {
-    // Appends leave a small segment open. Deletions come first, because a roll needs space.
-    if (spansTooLong(log)) {
+    // Appends leave a small segment open. A roll frees nothing, so it leaves the reserve to deletions.
+    if (spansTooLong(log) && !log.services.reserve.isDiskFull) {
       await roll(log);
     }
     return 0;

@@ -59,6 +59,8 @@ export interface LogServices {
 export interface Reserve {
   /** Records may be written: nothing has had to be freed for want of space. */
   readonly isHeld: boolean;
+  /** Records are refused for want of space, or were a moment ago. */
+  readonly isDiskFull: boolean;
   /** Records were refused because the disk is full. */
   refused(): void;
   /**
