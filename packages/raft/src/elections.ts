@@ -69,7 +69,7 @@ export function stand(
   state: State,
   { reason, isTransfer }: { readonly reason: string; readonly isTransfer: boolean },
 ): void {
-  state.ballot.begin(state.term + 1, state.self);
+  state.ballot.begin(state.nextTerm(), state.self);
   state.stand(reason);
   state.outgoing.push(...state.candidacy.askForVotes(state.log, state.term, isTransfer));
 }

@@ -46,7 +46,18 @@ export interface RaftOptions extends TimingOptions {
   readonly log: LogState;
   /** Monotonic. */
   readonly nowMs: number;
+  /**
+   * A candidate that has just started, or has been without a leader for long, skips some terms.
+   * Voters on old copies of their disks could else repeat a term that an absent voter has entries
+   * of, and no node would notice that those differ. Default false.
+   */
+  readonly skipsTerms?: boolean | undefined;
 }
+
+/** Longer than an ordinary election takes. */
+const LONG_WITHOUT_LEADER_MS = 5_000;
+/** A skip has between once and twice as many terms. It is drawn, because the lost terms may include one. */
+const SKIPPED_TERMS = 200;
 
 type Effects = { -readonly [Key in keyof Output]?: Output[Key] };
 
@@ -88,12 +99,17 @@ export class State {
   #following: Following | undefined;
   #leadership: Leadership | undefined;
   #reported: RoleChange | undefined;
+  /** Undefined: no terms are skipped. */
+  readonly #skips: TimingOptions["random"] | undefined;
+  /** When this node last had a leader, or skipped terms. */
+  #knewTermAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: RaftOptions) {
     this.self = options.self;
     this.timing = new Timing(options);
     this.ballot = new Ballot(options.stored);
     this.candidacy = new Candidacy(options.self);
+    this.#skips = options.skipsTerms === true ? options.random : undefined;
     this.log = options.log;
     this.nowMs = options.nowMs;
     this.leaderHeardAtMs = options.nowMs;
@@ -144,6 +160,17 @@ export class State {
     this.outgoing.push({ to, message });
   }
 
+  /** Chooses the term of this node's next candidacy. */
+  nextTerm(): LeaderEpoch {
+    const knowsTerm =
+      this.leaderId !== -1 || this.nowMs - this.#knewTermAtMs < LONG_WITHOUT_LEADER_MS;
+    if (this.#skips === undefined || knowsTerm || this.isAlone) {
+      return this.term + 1;
+    }
+    this.#knewTermAtMs = this.nowMs;
+    return this.term + SKIPPED_TERMS + this.#skips.below(SKIPPED_TERMS);
+  }
+
   /** A term that others have begun. */
   beginTerm(term: LeaderEpoch, reason: string): void {
     this.ballot.begin(term, null);
@@ -191,6 +218,9 @@ export class State {
     reason: string,
     { following, leadership }: { following?: Following; leadership?: Leadership } = {},
   ): void {
+    if (this.leaderId !== -1) {
+      this.#knewTermAtMs = this.nowMs;
+    }
     this.#role = role;
     this.#following = following;
     this.#leadership = leadership;

@@ -410,6 +410,38 @@ describe("a node that decides alone by its own disk", () => {
     }));
 });
 
+it("voters on old copies of their disks repeat no term of an absent voter", () =>
+  QuorumWorld.run(async (world) => {
+    const diskOf = (nodeId: number) => world.simulation.node(`node-${nodeId}`).disk;
+    const runWith = async (nodeIds: number[], topic: string) => {
+      await Promise.all(nodeIds.map((nodeId) => world.start(nodeId)));
+      await world.simulation.sleep(5_000);
+      await world.controller(1).submit("createTopics", newTopic(topic));
+      await world.simulation.sleep(1_000);
+    };
+    await three(world);
+    for (const nodeId of [0, 1, 2]) {
+      world.kill(nodeId);
+    }
+    const old = diskOf(1).snapshot();
+    await runWith([0, 1], "lost");
+    world.kill(0);
+    world.kill(1);
+    diskOf(1).restore(old);
+    await runWith([1, 2], "kept");
+    await world.start(0);
+    await world.simulation.sleep(10_000);
+    // A voter that must give up committed entries stops, and does that at its next start.
+    for (const nodeId of [0, 1, 2]) {
+      world.kill(nodeId);
+    }
+    await runWith([0, 1, 2], "later");
+    expect(topicsOn(world, 1)).toContain("later");
+    expect([topicsOn(world, 0), topicsOn(world, 2)]).toEqual(
+      [1, 1].map((id) => topicsOn(world, id)),
+    );
+  }));
+
 describe("a voter whose metadata are damaged", () => {
   const metadata = "/data/__cluster_metadata-0";
 

@@ -123,6 +123,7 @@ export class Quorum {
       random: runtime.random,
       nowMs: runtime.clock.monotonicMs(),
       heartbeatMs: HEARTBEAT_MS,
+      skipsTerms: true,
     });
     this.#stopListening = [
       store.log.subscribe(() => this.logChanged(), { hearsWrites: true }),
