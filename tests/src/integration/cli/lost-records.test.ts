@@ -96,6 +96,52 @@ it.each([
   expect([code, stderr]).toEqual([64, expect.stringContaining(reason)]);
 });
 
+it("reads a note with a byte order mark and CRLF", async () => {
+  const note = '\uFEFF{\r\n"topic": "orders",\r\n"partition": 1\r\n}\r\n';
+  writeFileSync(join(root, "copy", "note.json"), note);
+  expect((await run("log", "resend", file, "--dry-run")).stdout).toContain("2 records to orders-1");
+});
+
+it.each([
+  [{ sizeBytes: 9999 }, "but the broker wrote 9999"],
+  [{ firstOffset: 7 }, "describes 00000000000000000007.log"],
+  [{ version: 2 }, "unknown version 2"],
+  [{ topicId: "ea03edc0-056e-4418-9745-4db7f09181b5" }, "another topic orders"],
+  [{ partition: 7 }, "has partitions 0 to 1"],
+])("sends nothing if the note has %j", async (fields, reason) => {
+  writeNote({ topic: "orders", partition: 0, ...fields });
+  const before = await read("orders");
+  const { code, stderr } = await run("log", "resend", file, "--yes");
+  expect([code === 0, stderr]).toEqual([false, expect.stringContaining(reason)]);
+  expect(stderr).not.toContain("were sent");
+  expect(await read("orders")).toEqual(before);
+});
+
+it("refuses an empty copy", async () => {
+  const empty = join(root, "empty.log");
+  writeFileSync(empty, "");
+  const { code, stderr } = await run("log", "resend", empty, "--topic", "orders", "--yes");
+  expect([code, stderr]).toEqual([1, expect.stringContaining("is empty")]);
+});
+
+it("keeps a record's own id, so that the topic stores it once", async () => {
+  const { topicId } = await client.admin().createTopic("ids", { partitions: 1 });
+  const builder = new RecordBatchBuilder();
+  const id = { key: "__record.id", value: "a" };
+  builder.append({ key: null, value: "own", timestamp: Date.now(), headers: [id] });
+  const headers = [id, { key: "__record.copy", value: "" }];
+  builder.append({ key: null, value: "forwarded", timestamp: Date.now(), headers });
+  const copy = join(root, "copy", "ids.log");
+  writeFileSync(copy, builder.build({ compute: createNodeRuntime().compute }));
+  writeNote({ topic: "ids", partition: 0, topicId });
+  for (const duplicates of [0, 1]) {
+    const { stdout } = await run("log", "resend", copy, "--yes", "--json");
+    expect(JSON.parse(stdout)).toMatchObject({ records: 2, duplicates });
+  }
+  const values = (await read("ids")).map((line) => line.split(" ")[1]);
+  expect(values).toEqual(["own", "forwarded", "forwarded"]);
+});
+
 it("lists and clears no loss on a sound broker", async () => {
   expect(await run("cluster", "losses", "--json")).toMatchObject({ code: 0, stdout: "[]\n" });
   expect((await run("cluster", "losses", "--clear")).stderr).toContain("No loss");
