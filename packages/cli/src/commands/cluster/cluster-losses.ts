@@ -1,6 +1,7 @@
 // `millrace cluster losses`: the losses of records that health reports, and the copies that brokers
 // have kept. `--clear` ends the reports.
 
+import { isAbsolute } from "node:path";
 import { isMillraceError, type ResponseOf } from "@millrace/protocol";
 import { pasteable } from "@millrace/protocol/internal";
 import { counted } from "@millrace/runtime/internal";
@@ -71,8 +72,11 @@ async function losses(context: CommandContext, options: LossesOptions): Promise<
     const cleared = counted(body.losses.length, "report");
     terminal.note(`Cleared ${cleared}. The brokers keep their copies until the times above.`);
   } else if (typeof file === "string") {
+    const where = isAbsolute(file)
+      ? "on its broker's machine"
+      : "in its broker's working directory";
     terminal.note(
-      `To send a copy's records again, run this on its broker's machine: ${pasteable`millrace log resend ${file}`}`,
+      `To send a copy's records again, run this ${where}: ${pasteable`millrace log resend ${file}`}`,
     );
   }
 }

@@ -2,6 +2,7 @@
 // table of findings; exit code 1 when something is damaged.
 
 import { relative, resolve } from "node:path";
+import { counted } from "@millrace/runtime/internal";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { type Finding, type VerifiedLog, verifyDirectory } from "@millrace/storage";
 import { CliError } from "../../cli-error.js";
@@ -97,13 +98,13 @@ const severityOf = ({ severity }: Finding): "damage" | "warning" =>
   severity === "damage" ? "damage" : "warning";
 
 function printVerdict({ terminal }: CommandContext, { damaged, warnings }: Verified): void {
-  const also = warnings === 0 ? "" : ` (${formatCount(warnings)} warnings)`;
+  const also = warnings === 0 ? "" : ` (${counted(warnings, "warning")})`;
   terminal.out("");
   if (damaged === 0) {
     terminal.out(`${terminal.colors.green("No damage found.")}${also}`);
     return;
   }
-  terminal.out(`${terminal.colors.red(`${formatCount(damaged)} damaged places found.`)}${also}`);
+  terminal.out(`${terminal.colors.red(`${counted(damaged, "damaged place")} found.`)}${also}`);
   terminal.out(
     "Copy the directory before anything else touches it; records outside the damage are readable.",
   );
