@@ -21,15 +21,24 @@ const READ_BYTES = 1024 * 1024;
 
 /** A folder's name has room for this much of the topic's. */
 const TOPIC_LENGTH_MAX = 180;
-const FOLDER = /-\d+\.[0-9a-f]{8}\.-?\d+\.\d+$/;
+const FOLDER = /-\d+\.[0-9a-f]{8}\.-?\d+\.\d+(\.\d+)?$/;
 
-/** A truncation that a crash makes the follower repeat gets the same name. */
+/**
+ * Returns a name that is not taken. After a crash, or if an epoch was used twice, a truncation can
+ * start at the same place as an earlier one, and remove fewer or other records.
+ */
 export function folderOf(
   { latestEpoch, partition, topic, topicId }: Log,
   firstOffset: Offset,
+  taken: Pick<ReadonlySet<string>, "has">,
 ): string {
   const name = `${topic.slice(0, TOPIC_LENGTH_MAX)}-${partition}`;
-  return [name, topicId.slice(-8), latestEpoch, firstOffset].join(".");
+  const first = [name, topicId.slice(-8), latestEpoch, firstOffset].join(".");
+  let folder = first;
+  for (let number = 2; taken.has(folder); number++) {
+    folder = `${first}.${number}`;
+  }
+  return folder;
 }
 
 export interface Note extends Loss {

@@ -2,8 +2,8 @@
 // reports them to the controller. The copies have a bound, and a deadline for their erasure.
 
 import type { ClusterMetadata } from "@millrace/controller";
-import { losses, lossKey } from "@millrace/controller/internal";
-import type { NodeId, Offset } from "@millrace/protocol";
+import { type Loss, losses, lossKey } from "@millrace/controller/internal";
+import { isMillraceError, type NodeId, type Offset } from "@millrace/protocol";
 import type { Logger, ServerRuntime } from "@millrace/runtime";
 import { Mutex, SharedRun } from "@millrace/runtime/internal";
 import type { Log, LogManager } from "@millrace/storage";
@@ -45,6 +45,8 @@ export class SetAside {
   readonly #mutex = new Mutex();
   readonly #reporting = new SharedRun(() => this.#reportOnce());
   #isLoaded = false;
+  /** The time of the last `tend`. */
+  #reachedMs = 0;
 
   constructor(options: SetAsideOptions) {
     this.#options = options;
@@ -64,6 +66,7 @@ export class SetAside {
    * @param nowMs the time by which this broker may delete
    */
   async tend(nowMs: number): Promise<void> {
+    this.#reachedMs = nowMs;
     await this.#mutex.run(async () => {
       await this.#load();
       const { topicsById } = this.#options.controller.image;
@@ -73,14 +76,24 @@ export class SetAside {
         }
       }
     });
-    await this.#reporting.run();
+    await this.#reporting.run().catch((error: unknown) => {
+      // A controller before 0.10.0 takes no reports. An ordinary crash must not make it unhealthy.
+      const isOlder = isMillraceError(error) && error.code === "UNSUPPORTED_VERSION";
+      const notes = [...this.#notes.values()];
+      if (!isOlder || notes.some(({ isReported, kind }) => kind === "lost" && !isReported)) {
+        throw error;
+      }
+    });
   }
 
   async #keep(log: Log, removed: RemovedRecords): Promise<void> {
     const { controller, runtime } = this.#options;
     const { firstOffset, highWatermark, kind, leaderId } = removed;
     const { logEndOffset, partition, topic, topicId } = log;
-    const folder = folderOf(log, firstOffset);
+    await this.#load().catch((error: unknown) => {
+      this.#logger.warn({ error }, "the earlier copies of removed records could not be listed");
+    });
+    const folder = folderOf(log, firstOffset, this.#notes);
     const copy = await this.#copy(folder, log, firstOffset);
     const atMs = Math.round(runtime.clock.nowMs());
     const note: Note = {
@@ -100,8 +113,6 @@ export class SetAside {
   async #copy(folder: string, log: Log, firstOffset: Offset): Promise<Copy | undefined> {
     const { bytesMax = SET_ASIDE_BYTES_MAX, logs } = this.#options;
     try {
-      await this.#load();
-      this.#notes.delete(folder);
       const usedBytes = [...this.#notes.values()].reduce((sum, note) => sum + note.sizeBytes, 0);
       const maxBytes = logs.isDiskFull ? 0 : bytesMax - usedBytes;
       return await this.#files.copy(folder, log, { firstOffset, maxBytes });
@@ -159,9 +170,11 @@ export class SetAside {
     const notes = [...this.#notes];
     const unreported = notes.filter(([, note]) => !note.isReported);
     const kept = new Set(notes.map(([, note]) => note.file));
+    // A notice without a copy ends when the copy would have been erased.
+    const isErased = ({ erasesAtMs, file, kind }: Loss): boolean =>
+      file === null ? kind === "unconfirmed" && this.#reachedMs >= erasesAtMs : !kept.has(file);
     const erased = [...losses.all(image).values()].filter(
-      (loss) =>
-        this.#isLoaded && loss.nodeId === nodeId && loss.file !== null && !kept.has(loss.file),
+      (loss) => this.#isLoaded && loss.nodeId === nodeId && isErased(loss),
     );
     if (unreported.length + erased.length === 0) {
       return;
