@@ -166,11 +166,15 @@ export class LinkWatch {
     }
   }
 
-  /** Tells the clock which brokers there are. */
+  /** Tells the clock which brokers there are. One that was stopped has no link yet, but may be starting. */
   reviewClocks(): void {
     const { clock, controller } = this.#options;
+    const { brokers } = controller.image;
     this.#followMetadata();
-    clock.review((nodeId) => controller.image.brokers.has(nodeId), [...this.#links.keys()]);
+    const expected = [...brokers.values()]
+      .filter((broker) => broker.nodeId !== controller.nodeId && supports(broker, "fitness"))
+      .map(({ nodeId }) => nodeId);
+    clock.review((nodeId) => brokers.has(nodeId), expected);
   }
 
   /** Takes another broker's probe. Its time is no reading, because its delay is unknown. */
