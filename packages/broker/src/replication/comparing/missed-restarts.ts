@@ -12,7 +12,8 @@ export class MissedRestarts {
   readonly #logs: Pick<LogManager, "logs">;
   /** Each log's end at the last restart of another replica. */
   readonly #ends = new WeakMap<Log, Offset>();
-  readonly #unproven = new WeakSet<Log>();
+  /** Each log's end at this broker's start, until it agrees with a leader's. */
+  readonly #unproven = new WeakMap<Log, Offset>();
 
   constructor(controller: ClusterMetadata, logs: Pick<LogManager, "logs">) {
     const { brokerEpochsAtStart, image } = controller;
@@ -21,8 +22,9 @@ export class MissedRestarts {
     const restarted = [...image.brokers.values()].filter(
       ({ brokerEpoch, nodeId }) => brokerEpoch !== brokerEpochsAtStart?.get(nodeId),
     );
-    for (const log of this.#note(restarted.map(({ nodeId }) => nodeId))) {
-      this.#unproven.add(log);
+    this.#note(restarted.map(({ nodeId }) => nodeId));
+    for (const log of logs.logs()) {
+      this.#unproven.set(log, log.logEndOffset);
     }
     this.close = controller.subscribe((records) => {
       const registered = records.filter((record) => record.kind === "registerBroker");
@@ -34,9 +36,17 @@ export class MissedRestarts {
     return (this.#ends.get(log) ?? -1) >= log.logEndOffset;
   }
 
-  /** Whether the restart came while this broker was down. The metadata may then have been set back. */
+  /**
+   * The metadata may have been set back while this broker was down. That holds after every start,
+   * because an earlier one may have stored the other's restart, and ended before it compared the log.
+   */
   needsProof(log: Log): boolean {
-    return this.#unproven.has(log) && this.has(log);
+    return (this.#unproven.get(log) ?? -1) >= log.logEndOffset;
+  }
+
+  /** The leader has other records under the same epoch, which only a restart explains. */
+  differs(log: Log): void {
+    this.#ends.set(log, log.logEndOffset);
   }
 
   /** The log is the beginning of its leader's. */
@@ -45,8 +55,8 @@ export class MissedRestarts {
     this.#unproven.delete(log);
   }
 
-  /** Returns the logs with records that have a replica on one of these brokers. */
-  #note(nodeIds: readonly NodeId[]): readonly Log[] {
+  /** Notes the logs with records that have a replica on one of these brokers. */
+  #note(nodeIds: readonly NodeId[]): void {
     const { image, nodeId } = this.#controller;
     const others = nodeIds.filter((other) => other !== nodeId);
     const isConcerned = ({ logEndOffset, logStartOffset, partition, topicId }: Log): boolean => {
@@ -57,6 +67,5 @@ export class MissedRestarts {
     for (const log of logs) {
       this.#ends.set(log, log.logEndOffset);
     }
-    return logs;
   }
 }

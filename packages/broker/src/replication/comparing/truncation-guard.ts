@@ -3,7 +3,7 @@
 
 import type { ClusterMetadata } from "@millrace/controller";
 import { mirroredTopics } from "@millrace/controller/internal";
-import type { LeaderEpoch, NodeId, Offset } from "@millrace/protocol";
+import { isMillraceError, type LeaderEpoch, type NodeId, type Offset } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
 import { printBefore } from "./batch-prints.js";
 import type { Comparisons, Verdict } from "./comparisons.js";
@@ -54,8 +54,20 @@ export class TruncationGuard {
   }
 
   /** Compares the last batch with the leader's. */
-  prove(): Promise<Verdict> {
-    return this.#ask(this.#follower.log.logEndOffset, false);
+  async prove(): Promise<Verdict> {
+    const { log } = this.#follower;
+    const { restarts } = this.#services;
+    const verdict = await this.#ask(log.logEndOffset, false).catch((error: unknown): Verdict => {
+      // Without a known restart, the follower may copy what a damaged leader still has.
+      if (isMillraceError(error) && error.code === "PARTITION_QUARANTINED" && !restarts.has(log)) {
+        return "unknown";
+      }
+      throw error;
+    });
+    if (verdict === "different") {
+      restarts.differs(log);
+    }
+    return verdict;
   }
 
   /** Whether the records may have been acknowledged, so that the next two steps are due. */

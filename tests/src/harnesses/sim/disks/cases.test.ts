@@ -3,6 +3,7 @@
 import { Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
 import { expect, it } from "vitest";
+import { asking } from "../cluster/planted-bugs.js";
 import { Cluster } from "../liveness/cluster.js";
 
 const SEGMENT = "/data/orders-0/00000000000000000000.log";
@@ -10,12 +11,12 @@ const NEVER_MS = 1e10;
 const DAY_MS = 86_400_000;
 
 /** Runs a test with a topic whose leader is the first of three brokers. */
-function withCluster(test, seed = 1) {
+function withCluster(test, { planted = {}, seed = 1 } = {}) {
   const simulation = new Simulation({ seed, maxVirtualMs: 10 * DAY_MS });
   const cluster = new Cluster({
     simulation,
     brokers: 3,
-    planted: {},
+    planted,
     log: undefined,
   });
   const use = async (work) => {
@@ -209,26 +210,49 @@ it("a loss that no broker could prevent is kept, reported until it is cleared, a
     await cluster.untilHealthy();
   }));
 
-it("a replica whose epoch was used twice does not stay in sync with other records", () =>
-  withCluster(async ({ cluster, kill, lead, losses, read, send, simulation, start }, [a, b, c]) => {
-    await send("one");
-    await simulation.sleep(1_000);
-    kill(c);
-    const snapshot = diskOf(a).snapshot();
-    await simulation.sleep(3_000);
-    await lead(b);
-    await send("old");
-    await simulation.sleep(6_000);
-    kill(a, b);
-    diskOf(a).restore(snapshot);
-    await start(a, c);
-    await send("new", "newer");
-    await start(b);
-    expect(await read()).toEqual(["one", "new", "newer"]);
-    expect(await losses()).toMatchObject([{ kind: "lost", nodeId: 2, firstOffset: 1 }]);
-    const [first, ...others] = cluster.host.logs("orders", 0, () => true);
-    expect(others).toEqual([first, first]);
-  }));
+it.each([
+  ["at once", false],
+  ["only after a second restart", true],
+])("a replica whose epoch was used twice drops its records if it is compared %s", (_, isLate) => {
+  let isCutOff = false;
+  const changeBroker = asking("compareLogs", (body) => {
+    if (isCutOff) {
+      throw new Error("the leader is out of reach");
+    }
+    return body;
+  });
+  const epochsOn = (member) => diskOf(member).peek("/data/orders-0/leader-epoch-checkpoint");
+  return withCluster(
+    async ({ cluster, kill, lead, losses, read, send, simulation, start }, [a, b, c]) => {
+      await send("one");
+      await simulation.sleep(1_000);
+      kill(c);
+      const snapshot = diskOf(a).snapshot();
+      await simulation.sleep(3_000);
+      await lead(b);
+      await lead(a);
+      await send("old");
+      await simulation.sleep(6_000);
+      kill(a, b);
+      diskOf(a).restore(snapshot);
+      await start(a, c);
+      await send("new", "newer");
+      expect(epochsOn(b)).toEqual(epochsOn(a));
+      if (isLate) {
+        isCutOff = true;
+        await start(b);
+        kill(b);
+        isCutOff = false;
+      }
+      await start(b);
+      expect(await read()).toEqual(["one", "new", "newer"]);
+      expect(await losses()).toMatchObject([{ kind: "lost", nodeId: 2, firstOffset: 1 }]);
+      const [first, ...others] = cluster.host.logs("orders", 0, () => true);
+      expect(others).toEqual([first, first]);
+    },
+    { planted: { changeBroker } },
+  );
+});
 
 it("a single broker reports a damaged last batch in its health", async () => {
   const simulation = new Simulation({ seed: 1 });
