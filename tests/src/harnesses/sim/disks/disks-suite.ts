@@ -210,6 +210,11 @@ export const disksSuite: Suite = {
   unit: "records",
   bugs: Object.keys(diskBugs),
   plantedSeedsMax: 300,
+  rareBugs: {
+    "truncates-for-a-shorter-leader": 24,
+    "trusts-an-epoch-that-was-used-twice": 35,
+    "keeps-quiet-about-a-loss": 32,
+  },
   requiredFaults: ["reported loss"],
   faultsSeenWithin: 300,
   run: runSeed,
