@@ -29,6 +29,7 @@ import { NEWEST_KNOWN } from "./image/metadata-version.js";
 import type { MetadataListener, PartitionChanges, RemovalHistory } from "./image/metadata-view.js";
 import { MetadataStore } from "./log/metadata-store.js";
 import { SecretEraser } from "./log/secret-eraser.js";
+import { type AbsenceTest, unplannedAbsences } from "./log/unplanned-absences.js";
 import { Quorum } from "./quorum/quorum.js";
 import { quorumStatus } from "./quorum/quorum-status.js";
 import { whenDecidedElsewhere } from "./quorum/refetch-metadata.js";
@@ -61,6 +62,8 @@ export class Controller implements ClusterMetadata {
   readonly link: ControllerLink;
   /** @internal */
   readonly brokerEpochsAtStart: ReadonlyMap<NodeId, number>;
+  /** @internal */
+  readonly wasAbsentAtStart: AbsenceTest;
   #resolveFailed: (error: Error) => void = () => undefined;
   /** @internal Resolves when this node can take no further part in the metadata. Never rejects. */
   readonly failed: Promise<Error> = new Promise((resolve) => {
@@ -88,9 +91,8 @@ export class Controller implements ClusterMetadata {
   private constructor(options: ControllerOptions, store: MetadataStore, logger: Logger) {
     const { logs, nodeId, nodes, policy } = options;
     const runtime = { ...options.runtime, logger };
-    const { signal } = this.#closing;
     const self = { nodeId, directoryId: logs.directoryId };
-    const common = { runtime, store, self, nodeId, nodes, signal };
+    const common = { runtime, store, self, nodeId, nodes, signal: this.#closing.signal };
     this.nodeId = nodeId;
     this.#options = options;
     this.#store = store;
@@ -98,6 +100,7 @@ export class Controller implements ClusterMetadata {
     this.#news = new Waiters(runtime.clock);
     this.#openedOffset = store.log.logEndOffset;
     this.brokerEpochsAtStart = store.nodes.brokerEpochs();
+    this.wasAbsentAtStart = unplannedAbsences(nodeId, store.view.image, store.openRecords);
     this.#brokerEpoch = this.brokerEpochOf(nodeId);
     const quorum = new Quorum({
       ...common,

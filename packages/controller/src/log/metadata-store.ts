@@ -161,6 +161,11 @@ export class MetadataStore {
     return epochStarts(this).findLast(({ startOffset }) => startOffset < offset)?.epoch;
   }
 
+  /** The records that follow the view's image in the log. */
+  get openRecords(): readonly MetadataRecord[] {
+    return this.#open.flatMap(({ records }) => records);
+  }
+
   get end(): LogEnd {
     const epoch = epochStarts(this).at(-1)?.epoch ?? -1;
     return { endOffset: this.log.logEndOffset, epoch };

@@ -36,6 +36,12 @@ export class MissedRestarts {
     return (this.#ends.get(log) ?? -1) >= log.logEndOffset;
   }
 
+  /** Also counts a restart that an earlier run of this broker may have stored, and not acted on. */
+  mayHave(log: Log): boolean {
+    const wasAbsent = this.#controller.wasAbsentAtStart?.(log.topicId, log.partition) === true;
+    return this.has(log) || (wasAbsent && this.#unproven.has(log));
+  }
+
   /**
    * The metadata may have been set back while this broker was down. That holds after every start,
    * because an earlier one may have stored the other's restart, and ended before it compared the log.

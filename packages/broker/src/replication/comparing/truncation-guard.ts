@@ -113,7 +113,7 @@ export class TruncationGuard {
       return "lost";
     }
     // The stored high watermark lags by seconds.
-    return this.#services.restarts.has(log) ? "unconfirmed" : undefined;
+    return this.#services.restarts.mayHave(log) ? "unconfirmed" : undefined;
   }
 
   /** A mirror truncates its copy on purpose, until the promotion and at its cut. */

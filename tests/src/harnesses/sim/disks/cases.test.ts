@@ -276,3 +276,35 @@ it("a single broker reports a damaged last batch in its health", async () => {
     expect(await cluster.problemsAt(only)).toMatchObject([{ code: "records-lost" }]);
   });
 });
+
+it("a replica that restarts again before it truncates still keeps and reports its records", () => {
+  let isCutOff = false;
+  const unlessCutOff = (body) => {
+    if (isCutOff) {
+      throw new Error("the leader cannot be reached");
+    }
+    return body;
+  };
+  const changeBroker = (parts) =>
+    asking("fetch", unlessCutOff)(asking("compareLogs", unlessCutOff)(parts));
+  return withCluster(
+    async ({ kill, losses, send, simulation, start }, [a, b, c]) => {
+      await send("one");
+      kill(c);
+      await simulation.sleep(6_000);
+      const snapshot = diskOf(a).snapshot();
+      await send("two");
+      kill(a, b);
+      diskOf(a).restore(snapshot);
+      await start(a, c);
+      await send("three");
+      isCutOff = true;
+      await start(b);
+      kill(b);
+      isCutOff = false;
+      await start(b);
+      expect(await losses()).toMatchObject([{ kind: "unconfirmed", firstOffset: 1 }]);
+    },
+    { planted: { changeBroker } },
+  );
+});
