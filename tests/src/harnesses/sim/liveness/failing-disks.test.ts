@@ -44,7 +44,7 @@ const fill = (disk) => disk.setCapacity(0);
 
 describe.each(["controller", "other"])("the disk of the %s broker", (role) => {
   it.each([
-    ["is full", /^disk-full$/, fill],
+    ["is full", /^disk-full$/, (disk, simulation) => fillSlowly(simulation, disk)],
     [
       "needs 12 s for a sync",
       /^(slow|stalled)-disk$/,
@@ -54,7 +54,7 @@ describe.each(["controller", "other"])("the disk of the %s broker", (role) => {
     withUsers(async (scene) => {
       const { cluster, progress, simulation, witness } = scene;
       const victim = scene[role];
-      inflict(victim.machine.disk);
+      await inflict(victim.machine.disk, simulation);
       await simulation.sleep(8_000);
       for (let look = 0; look < 5; look++) {
         await simulation.sleep(1_500);
@@ -89,9 +89,7 @@ it("sends a producer away at once if it cannot store the news of its successor",
 
 it("keeps the brokers ready when all disks are full, so that users can delete records", () =>
   withUsers(async ({ cluster, simulation }) => {
-    for (const { machine } of cluster.members) {
-      fill(machine.disk);
-    }
+    await Promise.all(cluster.members.map(({ machine }) => fillSlowly(simulation, machine.disk)));
     await simulation.sleep(10_000);
     const areReady = await Promise.all(cluster.members.map((member) => cluster.isReady(member)));
     expect(areReady).toEqual([true, true, true]);
