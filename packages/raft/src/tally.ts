@@ -14,19 +14,19 @@ export interface Response {
 }
 
 export class Tally {
-  readonly #granted: Voter[] = [];
-  readonly #sound: Voter[] = [];
-  readonly #notAhead: Voter[] = [];
+  #granted: readonly Voter[] = [];
+  #sound: readonly Voter[] = [];
+  #notAhead: readonly Voter[] = [];
 
   add(from: Voter, { isGranted, isSetBack, mayBeAhead }: Response): void {
     if (isGranted) {
-      this.#granted.push(from);
+      this.#granted = [...this.#granted, from];
     }
     if (isGranted && !isSetBack) {
-      this.#sound.push(from);
+      this.#sound = [...this.#sound, from];
     }
     if (isGranted || !mayBeAhead) {
-      this.#notAhead.push(from);
+      this.#notAhead = [...this.#notAhead, from];
     }
   }
 
