@@ -63,7 +63,9 @@ describe("the command tree", async () => {
       const known = optionNames(command);
       for (const line of examples.split("\n").filter((text) => text.includes(`millrace ${name}`))) {
         const [, rest = ""] = line.split(`millrace ${name}`);
-        const used = wordsOf(rest.split(/[|)]/)[0] ?? "").filter((word) => /^--?[a-z]/i.test(word));
+        const used = wordsOf(rest.split(/[|)]| -- /)[0] ?? "").filter((word) =>
+          /^--?[a-z]/i.test(word),
+        );
         expect([...known]).toEqual(expect.arrayContaining(used));
       }
     },

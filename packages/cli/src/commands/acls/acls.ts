@@ -195,7 +195,7 @@ export const aclsAddCommand: Definition = (command) =>
       "millrace acls add shop write,create topic:orders",
       "millrace acls add prometheus describe cluster",
       "millrace acls add alice everything",
-      "millrace acls add -- -Xq3 read topic:orders   # a name that begins with a dash",
+      "millrace acls add -- -Xq3 read topic:orders   # a name with a leading dash",
     ])
     .runs(addAcls);
 

@@ -236,7 +236,5 @@ export const logResendCommand: Definition = (command) =>
     .option("--dry-run", "only count the records")
     .option("-y, --yes", "do not ask")
     .clientOptions()
-    .examples([
-      "millrace log resend ./millrace-data/set-aside/orders-0.456789ab.3.80/00000000000000000080.log",
-    ])
+    .examples(["millrace log resend 00000000000000000080.log --dry-run"])
     .runs(resend);
