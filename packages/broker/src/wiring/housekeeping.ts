@@ -1,5 +1,5 @@
 // The broker's periodic work: retention, closing idle connections, and retrying logs that could not
-// be created. One timer each; a round that is still running is not started again.
+// be created. A round that is still running is not started again.
 
 import type { Clock, ServerRuntime, Timer } from "@millrace/runtime";
 
@@ -23,6 +23,8 @@ type HousekeepingRuntime = Pick<ServerRuntime, "clock" | "logger" | "stalls">;
 export class Housekeeping {
   readonly #runtime: HousekeepingRuntime;
   readonly #timers = new Map<HousekeepingTask, Timer>();
+  /** By the second since the start: the tasks that share that wake-up of the process. */
+  readonly #due = new Map<number, HousekeepingTask[]>();
   readonly #running = new Map<HousekeepingTask, Promise<void>>();
   readonly #startedAtMs: number;
   #isStopped = false;
@@ -36,14 +38,13 @@ export class Housekeeping {
     if (this.#isStopped) {
       return;
     }
-    const timer = (task.clock ?? this.#runtime.clock).setTimer(this.#delayOf(task), () => {
-      const round = this.#runOnce(task).finally(() => {
-        this.#running.delete(task);
-        this.start(task);
-      });
-      this.#running.set(task, round);
-    });
-    this.#timers.set(task, timer);
+    const { clock = this.#runtime.clock, intervalMs } = task;
+    if (task.clock === undefined && intervalMs % SECOND_MS === 0) {
+      this.#startInStep(task);
+    } else {
+      const timer = clock.setTimer(intervalMs, () => this.#begin(task));
+      this.#timers.set(task, timer);
+    }
   }
 
   /** Starts no further round and waits for those under way. */
@@ -59,13 +60,31 @@ export class Housekeeping {
     );
   }
 
-  /** Tasks with intervals of whole seconds stay in step, so that they share one wake-up of the process. */
-  #delayOf({ clock, intervalMs }: HousekeepingTask): number {
-    if (clock !== undefined || intervalMs % SECOND_MS !== 0) {
-      return intervalMs;
+  /** Tasks with intervals of whole seconds stay in step, and those that are due together share a timer. */
+  #startInStep(task: HousekeepingTask): void {
+    const { clock } = this.#runtime;
+    const ageMs = Math.floor(clock.monotonicMs()) - this.#startedAtMs;
+    const second = Math.round((ageMs + task.intervalMs) / SECOND_MS);
+    const tasks = this.#due.get(second) ?? [];
+    if (tasks.push(task) > 1) {
+      return;
     }
-    const ageMs = Math.floor(this.#runtime.clock.monotonicMs()) - this.#startedAtMs;
-    return Math.round((ageMs + intervalMs) / SECOND_MS) * SECOND_MS - ageMs;
+    this.#due.set(second, tasks);
+    const timer = clock.setTimer(second * SECOND_MS - ageMs, () => {
+      this.#due.delete(second);
+      for (const due of tasks) {
+        this.#begin(due);
+      }
+    });
+    this.#timers.set(task, timer);
+  }
+
+  #begin(task: HousekeepingTask): void {
+    const round = this.#runOnce(task).finally(() => {
+      this.#running.delete(task);
+      this.start(task);
+    });
+    this.#running.set(task, round);
   }
 
   async #runOnce(task: HousekeepingTask): Promise<void> {
