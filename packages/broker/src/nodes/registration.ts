@@ -306,9 +306,12 @@ export class Registration {
 
   /** Each reason once. A broker that has stopped logs nothing. */
   #tell(error: unknown, message: string): void {
+    if (this.#isStopped) {
+      return;
+    }
     const reason = reasonOf(error);
     this.#options.stalls.retrying(SESSION, error);
-    if (reason !== this.#toldReason && !this.#isStopped) {
+    if (reason !== this.#toldReason) {
       this.#toldReason = reason;
       this.#options.logger.error({ reason }, message);
     }
