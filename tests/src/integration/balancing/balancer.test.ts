@@ -141,7 +141,7 @@ describe("partitions that were placed by hand", () => {
 
   it("include a move that an operator cancelled, and end with their topic", async () => {
     const cluster = brokers(1).create("t", 2, 1).add(1);
-    const resources = [...cluster.image.configs.keys()];
+    const resources = [...brokers(1).add(1).image.configs.keys()];
     await cluster.round(60_000);
     const [{ partition }] = (await cluster.balancer.describe()).running;
     reassign(cluster, partition, null);
