@@ -1,7 +1,8 @@
-// node inline-dependency.mjs FILE PACKAGE
+// node inline-dependency.mjs FILE PACKAGE [EXPORT...]
 //
 // Run by the build of a package, after the compiler: inlines PACKAGE, with its licence, into the one
 // compiled module that imports it. That module's comment says why it is no ordinary dependency.
+// With EXPORTs, a CommonJS bundle keeps only those, because no bundler can drop its others.
 
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -9,8 +10,12 @@ import { dirname, resolve } from "node:path";
 import { build } from "rolldown";
 import { licenceOf } from "./licence.js";
 
-const [path, name] = process.argv.slice(2);
+const [path, name, ...kept] = process.argv.slice(2);
 const file = resolve(path);
+
+/** @param {string} code */
+const withKeptExports = (code) =>
+  code.replace(/^\s*exports\.(\w+) = [\w$]+;$/gm, (line, key) => (kept.includes(key) ? line : ""));
 
 // An incremental build leaves the module as the last run wrote it.
 if (!readFileSync(file, "utf8").startsWith(`/*! ${name} `)) {
@@ -22,6 +27,7 @@ if (!readFileSync(file, "utf8").startsWith(`/*! ${name} `)) {
     platform: "neutral",
     resolve: { mainFields: ["module", "main"] },
     external: (id, importer) => importer === file && id.startsWith("."),
+    plugins: kept.length === 0 ? [] : [{ name: "kept-exports", transform: withKeptExports }],
     output: { file, format: "esm", banner: `/*! ${name} ${version}\n\n${licence}*/` },
   });
 }

@@ -65,6 +65,7 @@ export function schemaOf<T>(conversion: Conversion<T>): Schema<T> {
 }
 
 /** An integer within `min` and `max`, inclusive (default: all safe integers). */
+// @__NO_SIDE_EFFECTS__
 export function integer(
   min: number = Number.MIN_SAFE_INTEGER,
   max: number = Number.MAX_SAFE_INTEGER,
@@ -119,6 +120,7 @@ function verbatim<T>(
 const loneSurrogate = /\p{Surrogate}/u;
 
 /** UTF-8 text of at most `maxLength` UTF-16 units. */
+// @__NO_SIDE_EFFECTS__
 export function text(maxLength: number = usualLengths.text): Schema<string> {
   const conversion = verbatim(
     (value): value is string => typeof value === "string" && value.length <= maxLength,
@@ -149,6 +151,7 @@ export const boolean: Schema<boolean> = schemaOf(
 );
 
 /** The decoded value is a view of the message. */
+// @__NO_SIDE_EFFECTS__
 export function bytes(maxLength: number = usualLengths.bytes): Schema<Uint8Array> {
   const isValid = (value: unknown): value is Uint8Array =>
     value instanceof Uint8Array && value.length <= maxLength;
@@ -159,6 +162,7 @@ export function bytes(maxLength: number = usualLengths.bytes): Schema<Uint8Array
 }
 
 /** One of a closed set of texts. */
+// @__NO_SIDE_EFFECTS__
 export function oneOf<const T extends string>(...values: readonly T[]): Schema<T> {
   return schemaOf(
     verbatim((value): value is T => values.includes(value as T), {
@@ -182,6 +186,7 @@ export const uuid: Schema<TopicId> = schemaOf({
   node: { kind: "uuid" },
 });
 
+// @__NO_SIDE_EFFECTS__
 export function nullable<T>(inner: Schema<T>): Schema<T | null> {
   return schemaOf<T | null>({
     toWire: (value) => (value === null || value === undefined ? null : inner.toWire(value)),
@@ -193,6 +198,7 @@ export function nullable<T>(inner: Schema<T>): Schema<T | null> {
 }
 
 /** A field that may be missing, and then reads as `absent`. Always written. */
+// @__NO_SIDE_EFFECTS__
 export function optional<T>(inner: Schema<T>, absent: T): Schema<T> {
   const { cddl, node } = inner;
   const required = schemaOf<T>({
@@ -204,16 +210,23 @@ export function optional<T>(inner: Schema<T>, absent: T): Schema<T> {
   return { ...required, isOptional: true, absent };
 }
 
-/** Lets a sender omit the fields that came after the first release of a message. */
-export const withOptional = <Body, Name extends keyof Body>(
-  schema: Schema<Body>,
-  ..._: readonly Name[]
-): Schema<Omit<Body, Name> & Partial<Pick<Body, Name>>> => schema as never;
+/**
+ * Lets a sender omit the fields that came after the first release of a message. Their names are
+ * types, so that no bundle carries them.
+ */
+// @__NO_SIDE_EFFECTS__
+export const withOptional =
+  <Name extends string>() =>
+  <Body extends Record<Name, unknown>>(
+    schema: Schema<Body>,
+  ): Schema<Omit<Body, Name> & Partial<Pick<Body, Name>>> =>
+    schema as never;
 
 /**
  * As `optional`, for a field of a map, or the last one of a tuple, that mostly has this value: it is
  * then left out.
  */
+// @__NO_SIDE_EFFECTS__
 export function sparse<T>(inner: Schema<T>, absent: T): Schema<T> {
   const isEmpty = (value: unknown): boolean => Array.isArray(value) && value.length === 0;
   return {
@@ -223,6 +236,7 @@ export function sparse<T>(inner: Schema<T>, absent: T): Schema<T> {
   };
 }
 
+// @__NO_SIDE_EFFECTS__
 export function array<T>(
   element: Schema<T>,
   maxLength: number = usualLengths.array,
@@ -323,13 +337,16 @@ function composite<S extends AnyShape>(kind: "map" | "tuple", shape: S): Schema<
 }
 
 /** A map with text keys, which are ASCII. */
+// @__NO_SIDE_EFFECTS__
 export const map = <S extends AnyShape>(shape: S): Schema<ShapeOf<S>> => composite("map", shape);
 
 /** A positional array with named elements; trailing optional elements may be missing. */
+// @__NO_SIDE_EFFECTS__
 export const tuple = <S extends AnyShape>(shape: S): Schema<ShapeOf<S>> =>
   composite("tuple", shape);
 
 /** One of several maps, chosen by the text in the field `tag`, which each of them has. */
+// @__NO_SIDE_EFFECTS__
 export function variant<S extends AnyShape>(tag: string, cases: S): Schema<Infer<S[keyof S]>> {
   const tagged = map({ [tag]: oneOf(...Object.keys(cases)) });
   const caseOf = (value: unknown, path: string): Schema<Infer<S[keyof S]>> =>

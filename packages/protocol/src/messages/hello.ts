@@ -14,7 +14,7 @@ import {
 } from "../schema.js";
 import { count, int32, milliseconds } from "./fields.js";
 
-export const helloRequest = withOptional(
+export const helloRequest = withOptional<"takesReceipts" | "wantsPieces">()(
   map({
     /** Name and version of the client's software, for the broker's log. */
     software: text(249),
@@ -28,8 +28,6 @@ export const helloRequest = withOptional(
     /** The client sees only whole messages, and wants large responses in pieces. */
     wantsPieces: sparse(boolean, false),
   }),
-  "takesReceipts",
-  "wantsPieces",
 );
 
 /**
@@ -47,7 +45,7 @@ export const connectionLimits = map({
   idleTimeoutMs: milliseconds,
 });
 
-export const helloResponse = withOptional(
+export const helloResponse = withOptional<"takesReceipts" | "idleWaitMs">()(
   map({
     software: text(249),
     softwareVersion: text(249),
@@ -71,6 +69,4 @@ export const helloResponse = withOptional(
     /** An idle reader's request may wait this long, because the broker ends it at any news. */
     idleWaitMs: sparse(milliseconds, 0),
   }),
-  "takesReceipts",
-  "idleWaitMs",
 );

@@ -30,7 +30,7 @@ const key = bytes(keyLimits.keyBytes);
 const version = text(64);
 const origin = text(7);
 
-export const readKeyRequest = withOptional(
+export const readKeyRequest = withOptional<"last" | "before">()(
   map({
     topicId,
     key,
@@ -45,11 +45,9 @@ export const readKeyRequest = withOptional(
     /** With `last`: the read ends in front of this version's record. */
     before: sparse<string | undefined>(version, undefined),
   }),
-  "last",
-  "before",
 );
 
-export const readKeyResponse = withOptional(
+export const readKeyResponse = withOptional<"hasEarlier" | "mayBeOutdated" | "isReplaced">()(
   map({
     partition: count,
     /** The topic's part of its records' versions. */
@@ -73,9 +71,6 @@ export const readKeyResponse = withOptional(
     /** With `last`: the key has records in front of those in the response. */
     hasEarlier: sparse<boolean | undefined>(boolean, undefined),
   }),
-  "hasEarlier",
-  "mayBeOutdated",
-  "isReplaced",
 );
 
 export const appendKeysRequest = map({
@@ -123,7 +118,7 @@ export const forwardAppendRequest = map({
 
 export const forwardAppendResponse = map({ response: appendKeysResponse });
 
-export const produceExpectingRequest = withOptional(
+export const produceExpectingRequest = withOptional<"appendIds" | "isDryRun">()(
   map({
     topicId,
     partition: count,
@@ -141,8 +136,6 @@ export const produceExpectingRequest = withOptional(
     /** The broker only checks the expectations. The frame has no batch, so an older broker refuses it. */
     isDryRun: sparse<boolean | undefined>(boolean, undefined),
   }),
-  "appendIds",
-  "isDryRun",
 );
 
 const expectationIndexes = sparse<readonly number[] | undefined>(
@@ -150,7 +143,7 @@ const expectationIndexes = sparse<readonly number[] | undefined>(
   undefined,
 );
 
-export const produceExpectingResponse = withOptional(
+export const produceExpectingResponse = withOptional<"refused" | "repeated" | "checksums">()(
   map({
     response: produceResponse,
     /** The indexes of the expectations that have caused the error. Absent if it has another cause. */
@@ -163,9 +156,6 @@ export const produceExpectingResponse = withOptional(
       undefined,
     ),
   }),
-  "refused",
-  "repeated",
-  "checksums",
 );
 
 export const fetchKeysRequest = map({

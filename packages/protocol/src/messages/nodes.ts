@@ -91,7 +91,7 @@ export const fetchSnapshotResponse = map({
   sizeBytes: safeInteger,
 });
 
-export const brokerHeartbeatRequest = withOptional(
+export const brokerHeartbeatRequest = withOptional<"condition" | "wantsMark">()(
   map({
     nodeId: int32,
     /** As the controller answered the registration. */
@@ -103,18 +103,15 @@ export const brokerHeartbeatRequest = withOptional(
     /** The node has stored records, and asks the controller to store `metadataOffset`. */
     wantsMark: sparse<boolean | undefined>(boolean, undefined),
   }),
-  "condition",
-  "wantsMark",
 );
 
-export const brokerHeartbeatResponse = withOptional(
+export const brokerHeartbeatResponse = withOptional<"fault">()(
   map({
     /** It leads nothing, and is in sync nowhere. */
     isFenced: boolean,
     /** The broker's fault. A broker whose disk hangs cannot learn it from the metadata log. */
     fault: sparse<BrokerFault | undefined>(brokerFault, undefined),
   }),
-  "fault",
 );
 
 /** `[nodeId, directoryId]`: a node with another data directory is another voter. */
@@ -124,7 +121,7 @@ const voter = tuple({ nodeId: int32, directoryId: uuid });
  * A message of Raft between the nodes that vote on the metadata log. Its response, if it has one, is a request in the other
  * direction. Which fields a kind has is in the package `raft`; those that it lacks are left out.
  */
-export const raftRequest = withOptional(
+export const raftRequest = withOptional<"fromUrl" | "hasLogEnd">()(
   map({
     from: voter,
     to: voter,
@@ -152,13 +149,11 @@ export const raftRequest = withOptional(
     /** With `voteAnswer`: `endOffset` and `epoch` are set, even if the log is empty. */
     hasLogEnd: sparse<boolean | undefined>(boolean, undefined),
   }),
-  "fromUrl",
-  "hasLogEnd",
 );
 
 export const raftResponse = map({});
 
-export const reportStallsRequest = withOptional(
+export const reportStallsRequest = withOptional<"loading">()(
   map({
     /** The sender. */
     nodeId: int32,
@@ -179,7 +174,6 @@ export const reportStallsRequest = withOptional(
     /** The partitions of internal topics that it has been loading for a second or longer. */
     loading: sparse<readonly string[] | undefined>(array(text(300), 100), undefined),
   }),
-  "loading",
 );
 
 export const reportStallsResponse = map({});

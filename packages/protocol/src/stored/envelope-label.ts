@@ -33,7 +33,7 @@ export type Recurrence = Infer<typeof recurrence>;
 /** The most periods without runs that a schedule remembers. */
 export const SKIPPED_PERIODS_MAX = 8;
 
-export const envelopeLabel = withOptional(
+export const envelopeLabel = withOptional<"topicEnds" | "isDuplicate">()(
   map({
     /** Only a record and a run are delivered. Clients send only records and cancellations. */
     kind: oneOf("record", "cancellation", "receipt", "schedule", "run"),
@@ -66,8 +66,6 @@ export const envelopeLabel = withOptional(
     /** For a schedule whose next run lies in such a period: the first run behind all that took place. */
     resumesAt: sparse(integer(0), 0),
   }),
-  "topicEnds",
-  "isDuplicate",
 );
 export type EnvelopeLabel = Infer<typeof envelopeLabel>;
 

@@ -16,7 +16,7 @@ import { count, int32, milliseconds, nullable, safeInteger } from "../fields.js"
 export const describeClusterRequest = map({});
 
 /** The metadata of one broker. */
-export const brokerDescription = withOptional(
+export const brokerDescription = withOptional<"fault">()(
   tuple({
     nodeId: int32,
     /** Where clients reach it. */
@@ -36,7 +36,6 @@ export const brokerDescription = withOptional(
     /** The code of its fault, as in `problems`. */
     fault: sparse<string | undefined>(text(64), undefined),
   }),
-  "fault",
 );
 
 export const describeClusterResponse = map({

@@ -39,7 +39,7 @@ export const describeConfigsResponse = map({
       errorCode: errorNumber,
       errorMessage,
       entries: array(
-        withOptional(
+        withOptional<"fallback">()(
           tuple({
             key: text(),
             /** null when sensitive. */
@@ -52,7 +52,6 @@ export const describeConfigsResponse = map({
             /** The value that applies without the resource's own. */
             fallback: sparse<string | undefined>(text(), undefined),
           }),
-          "fallback",
         ),
       ),
     }),
@@ -81,7 +80,7 @@ export const alterConfigsRequest = map({
 
 export const alterConfigsResponse = map({
   resources: array(
-    withOptional(
+    withOptional<"warning">()(
       map({
         type: configResourceType,
         name: text(),
@@ -90,7 +89,6 @@ export const alterConfigsResponse = map({
         /** A consequence of the settings that the user should know. */
         warning: sparse<string | undefined>(text(), undefined),
       }),
-      "warning",
     ),
   ),
 });

@@ -20,7 +20,7 @@ const durationMs = integer(0);
 export const DISK_ERROR_BYTES_MAX = 32;
 const diskError = sparse<string | undefined>(text(DISK_ERROR_BYTES_MAX), undefined);
 
-export const diskCondition = withOptional(
+export const diskCondition = withOptional<"error" | "isFull" | "isInDoubt">()(
   map({
     /** The age of the oldest operation that has not ended; 0 without one. */
     pendingMs: durationMs,
@@ -37,9 +37,6 @@ export const diskCondition = withOptional(
     /** Whether the disk lacks the space for records. Absent if the sender reports that by a command. */
     isFull: sparse<boolean | undefined>(boolean, undefined),
   }),
-  "error",
-  "isFull",
-  "isInDoubt",
 );
 export type DiskCondition = Infer<typeof diskCondition>;
 
@@ -47,7 +44,7 @@ export type DiskCondition = Infer<typeof diskCondition>;
 const linkState = oneOf("reached", "doubtful", "unreached");
 export type LinkState = Infer<typeof linkState>;
 
-export const brokerCondition = withOptional(
+export const brokerCondition = withOptional<"wasFrozen">()(
   map({
     disk: diskCondition,
     /** Whether the sender reaches each other broker. */
@@ -55,11 +52,10 @@ export const brokerCondition = withOptional(
     /** The sender's process did not run until a moment ago, so it could not respond to others. */
     wasFrozen: sparse(boolean, false),
   }),
-  "wasFrozen",
 );
 export type BrokerCondition = Infer<typeof brokerCondition>;
 
-export const brokerFault = withOptional(
+export const brokerFault = withOptional<"error">()(
   map({
     /** `recovering`: the fault has ended, and the broker is a follower until it has proved steady. */
     kind: oneOf("stalled-disk", "slow-disk", "unreachable", "broken-link", "recovering"),
@@ -68,13 +64,12 @@ export const brokerFault = withOptional(
     /** The error with which a `stalled-disk` ends its operations; absent if they hang. */
     error: diskError,
   }),
-  "error",
 );
 export type BrokerFault = Infer<typeof brokerFault>;
 
 const machineTime = sparse<number | undefined>(safeInteger, undefined);
 
-export const probeBrokerRequest = withOptional(
+export const probeBrokerRequest = withOptional<"timeMs">()(
   map({
     /** The sender. */
     nodeId: int32,
@@ -83,10 +78,9 @@ export const probeBrokerRequest = withOptional(
     /** The clock of the sender's machine. The receiver probes in return if that is news. */
     timeMs: machineTime,
   }),
-  "timeMs",
 );
 
-export const probeBrokerResponse = withOptional(
+export const probeBrokerResponse = withOptional<"timeMs">()(
   map({
     /** The receiver's disk. */
     disk: diskCondition,
@@ -95,7 +89,6 @@ export const probeBrokerResponse = withOptional(
     /** The clock of the receiver's machine. */
     timeMs: machineTime,
   }),
-  "timeMs",
 );
 
 export const leaderEpochsRequest = map({ topicIds: array(topicId) });

@@ -43,7 +43,7 @@ export const clientStats = tuple({
 });
 
 /** A group that this node coordinates. */
-export const groupStats = withOptional(
+export const groupStats = withOptional<"idleMs">()(
   tuple({
     groupId: text(),
     state: text(64),
@@ -54,14 +54,13 @@ export const groupStats = withOptional(
     /** For a group without members that is behind: the time since its last commit. */
     idleMs: sparse<number | undefined>(safeInteger, undefined),
   }),
-  "idleMs",
 );
 
 /**
  * This node's statistics of a topic: sums over the partitions that it leads, and counts since its
  * start.
  */
-export const topicStats = withOptional(
+export const topicStats = withOptional<"historyExpiresBy">()(
   tuple({
     name: text(249),
     topicId: uuid,
@@ -84,7 +83,6 @@ export const topicStats = withOptional(
     /** On a topic with `key.index`: the inherited `retention.ms` or `retention.bytes` that is about to delete records. */
     historyExpiresBy: sparse<string | undefined>(text(64), undefined),
   }),
-  "historyExpiresBy",
 );
 
 /** `reason` is as in the metric `millrace_undelivered_records_total`. */
@@ -93,7 +91,9 @@ const undeliveredRecords = tuple({ topic: text(249), reason: text(64), records: 
 /** `key` is `retention.ms` or `retention.bytes`. */
 const exceededLimit = tuple({ topic: text(249), key: text(64) });
 
-export const describeStatsResponse = withOptional(
+export const describeStatsResponse = withOptional<
+  "estimatedTopics" | "undelivered" | "exceededRetention"
+>()(
   map({
     nodeId: int32,
     softwareVersion: text(249),
@@ -121,9 +121,6 @@ export const describeStatsResponse = withOptional(
     ),
     topics: array(topicStats),
   }),
-  "estimatedTopics",
-  "undelivered",
-  "exceededRetention",
 );
 
 export const reportExpiredRequest = map({

@@ -45,7 +45,9 @@ export const partitionMetadata = tuple({
   isr: array(int32),
 });
 
-export const topicMetadata = withOptional(
+export const topicMetadata = withOptional<
+  "deleteRetentionMs" | "partitionsAddedAtMs" | "hasKeyIndex" | "isReplaced"
+>()(
   map({
     name: nullable(topicName),
     topicId: nullable(topicId),
@@ -64,13 +66,9 @@ export const topicMetadata = withOptional(
     isReplaced: sparse<boolean | undefined>(boolean, undefined),
     partitions: array(partitionMetadata),
   }),
-  "deleteRetentionMs",
-  "partitionsAddedAtMs",
-  "hasKeyIndex",
-  "isReplaced",
 );
 
-export const metadataResponse = withOptional(
+export const metadataResponse = withOptional<"timeMs">()(
   map({
     clusterId: text(249),
     /** The node that takes changes of topics and configurations; -1: none now. */
@@ -80,7 +78,6 @@ export const metadataResponse = withOptional(
     timeMs: sparse<number | undefined>(safeInteger, undefined),
     topics: array(topicMetadata),
   }),
-  "timeMs",
 );
 
 export const createTopicsRequest = map({
@@ -102,7 +99,7 @@ export const createTopicsRequest = map({
 
 export const createTopicsResponse = map({
   topics: array(
-    withOptional(
+    withOptional<"warning">()(
       map({
         name: topicName,
         topicId: nullable(topicId),
@@ -113,7 +110,6 @@ export const createTopicsResponse = map({
         /** A consequence of the settings that the user should know. */
         warning: sparse<string | undefined>(text(), undefined),
       }),
-      "warning",
     ),
   ),
 });
@@ -134,14 +130,13 @@ const retentionLimits = map({
   retentionBytes: integer(-1),
 });
 
-export const describeTopicsRequest = withOptional(
+export const describeTopicsRequest = withOptional<"retention">()(
   map({
     /** null: all. */
     topics: nullable(array(topicName)),
     /** Asks for each topic's `forecast` under these limits. */
     retention: sparse<Infer<typeof retentionLimits> | undefined>(retentionLimits, undefined),
   }),
-  "retention",
 );
 
 /** Where a configuration value comes from. */

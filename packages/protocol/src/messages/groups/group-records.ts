@@ -35,7 +35,7 @@ export const offsetRecordKey = tuple({
   topicId: uuid,
   partition: count,
 });
-export const offsetRecord = withOptional(
+export const offsetRecord = withOptional<"firstCommittedAtMs">()(
   tuple({
     /** The offset of the next record to process. It was committed at the record's timestamp. */
     offset: integer(0),
@@ -46,7 +46,6 @@ export const offsetRecord = withOptional(
     /** Set if this commit repeats the offset: the time of its first commit. It is only for display. */
     firstCommittedAtMs: sparse<number | undefined>(safeInteger, undefined),
   }),
-  "firstCommittedAtMs",
 );
 
 /** The parked jobs among 256 offsets of a queue's partition. */

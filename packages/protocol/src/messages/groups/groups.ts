@@ -44,7 +44,7 @@ export const topicPartitions = tuple({ topicId, partitions: array(count) });
 export const ownedPartitions = tuple({ topicId, epoch: groupEpoch, partitions: array(count) });
 
 /** A member's subscription and settings. */
-export const memberSettings = withOptional(
+export const memberSettings = withOptional<"claimsLocks">()(
   map({
     /** Read these, as soon as they exist, and those that match `pattern`. */
     topics: array(topicName, 10_000),
@@ -61,7 +61,6 @@ export const memberSettings = withOptional(
     /** A queue's worker that claims its running jobs at a new leader, which therefore waits for it. */
     claimsLocks: sparse<boolean | undefined>(boolean, undefined),
   }),
-  "claimsLocks",
 );
 
 /** Which nodes coordinate these groups. */
@@ -92,7 +91,7 @@ const heldPartition = tuple({
   offset: safeInteger,
 });
 
-export const consumerGroupHeartbeatRequest = withOptional(
+export const consumerGroupHeartbeatRequest = withOptional<"held">()(
   map({
     groupId,
     memberId,
@@ -113,7 +112,6 @@ export const consumerGroupHeartbeatRequest = withOptional(
       undefined,
     ),
   }),
-  "held",
 );
 
 export const consumerGroupHeartbeatResponse = map({
@@ -155,7 +153,7 @@ export const leaveGroupResponse = map({
  * A consumer's progress in a partition beyond its committed offset. It travels and is stored as a
  * byte string that holds this as one CBOR item; the broker reads only its attempts.
  */
-export const offsetProgress = withOptional(
+export const offsetProgress = withOptional<"firstPass">()(
   map({
     /**
      * `[open, done]`: behind the committed offset, or behind the pair before, come `open` records that are not
@@ -172,7 +170,6 @@ export const offsetProgress = withOptional(
       undefined,
     ),
   }),
-  "firstPass",
 );
 
 const offsetProgressBytes = optional(nullable(bytes(65536)), null);
@@ -204,7 +201,7 @@ export const offsetCommitResponse = map({
   partitions: array(tuple({ topicId, partition: count, errorCode: errorNumber, errorMessage })),
 });
 
-export const offsetFetchRequest = withOptional(
+export const offsetFetchRequest = withOptional<"knowsFailures" | "withStandstills">()(
   map({
     groupId,
     /** null: every partition with a committed offset. */
@@ -219,8 +216,6 @@ export const offsetFetchRequest = withOptional(
     /** The response has `standstills`. */
     withStandstills: sparse<boolean | undefined>(boolean, undefined),
   }),
-  "knowsFailures",
-  "withStandstills",
 );
 
 /**
@@ -260,10 +255,10 @@ const standstill = tuple({
 
 const memberReport = tuple({ memberId, held: array(heldPartition) });
 
-export const offsetFetchResponse = withOptional(
+export const offsetFetchResponse = withOptional<"queueDefaults" | "standstills" | "reports">()(
   map({
     partitions: array(
-      withOptional(
+      withOptional<"pages">()(
         tuple({
           topicId,
           partition: count,
@@ -280,7 +275,6 @@ export const offsetFetchResponse = withOptional(
           /** The parked jobs of a queue, with `withProgress`. */
           pages: queuePages,
         }),
-        "pages",
       ),
     ),
     /** Only for a share group, and only with `withProgress`. */
@@ -296,9 +290,6 @@ export const offsetFetchResponse = withOptional(
       undefined,
     ),
   }),
-  "queueDefaults",
-  "standstills",
-  "reports",
 );
 
 /** "empty", "assigning" (members changed), "reconciling" (partitions move) or "stable". */
@@ -321,7 +312,7 @@ export const listGroupsResponse = map({
 
 export const consumerGroupDescribeRequest = map({ groupIds: array(groupId, NAMES_MAX) });
 
-export const groupMemberDescription = withOptional(
+export const groupMemberDescription = withOptional<"lastHeartbeat">()(
   map({
     memberId,
     /** The name that the user gave the client; null: none, or not heard yet by this coordinator. */
@@ -339,7 +330,6 @@ export const groupMemberDescription = withOptional(
     /** A number that changes with each of the member's heartbeats. */
     lastHeartbeat: sparse<number | undefined>(safeInteger, undefined),
   }),
-  "lastHeartbeat",
 );
 
 export const consumerGroupDescribeResponse = map({

@@ -47,7 +47,7 @@ export const jobRun = tuple({
   finishedAt: safeInteger,
 });
 
-export const findJobRequest = withOptional(
+export const findJobRequest = withOptional<"withValue" | "withContent">()(
   map({
     groupId,
     topic: topicName,
@@ -66,11 +66,9 @@ export const findJobRequest = withOptional(
     /** Asks for `content`. Without `place`, it comes only if `job` lacks a part of the value. */
     withContent: sparse<boolean | undefined>(boolean, undefined),
   }),
-  "withValue",
-  "withContent",
 );
 
-export const findJobResponse = withOptional(
+export const findJobResponse = withOptional<"run" | "delayedValue" | "content">()(
   map({
     /** The job's own id. */
     jobId,
@@ -80,7 +78,7 @@ export const findJobResponse = withOptional(
     job: nullable(listedJob),
     /** A job that waits in the schedule. */
     delayed: nullable(
-      withOptional(
+      withOptional<"priority">()(
         map({
           partition: count,
           deliverAt: safeInteger,
@@ -89,7 +87,6 @@ export const findJobResponse = withOptional(
           /** The header `__job.priority`. */
           priority: sparse<number | undefined>(count, undefined),
         }),
-        "priority",
       ),
     ),
     /** When the job was removed, if it was delayed then. */
@@ -103,9 +100,6 @@ export const findJobResponse = withOptional(
     /** `[attempts, startedAt, finishedAt]`, beside a `result`. */
     run: sparse<Infer<typeof jobRun> | undefined>(jobRun, undefined),
   }),
-  "run",
-  "delayedValue",
-  "content",
 );
 
 /** A wait for a result, with all that another broker needs to take it over. */
@@ -148,7 +142,9 @@ export const awaitJobsResponse = map({
   updated: array(jobWait, JOB_WAITS_MAX),
 });
 
-export const changeJobRequest = withOptional(
+export const changeJobRequest = withOptional<
+  "callId" | "requestId" | "isRepeat" | "attemptedAt" | "attemptAgeMs"
+>()(
   map({
     groupId,
     topic: topicName,
@@ -167,14 +163,9 @@ export const changeJobRequest = withOptional(
     /** The time since `attemptedAt`, in case the client's clock is ahead. */
     attemptAgeMs: sparse<number | undefined>(integer(0), undefined),
   }),
-  "callId",
-  "requestId",
-  "isRepeat",
-  "attemptedAt",
-  "attemptAgeMs",
 );
 
-export const changeJobResponse = withOptional(
+export const changeJobResponse = withOptional<"isRecalled">()(
   map({
     /** The jobs that have changed, also if an error has ended the work. */
     count: integer(0),
@@ -187,7 +178,6 @@ export const changeJobResponse = withOptional(
     /** This is the response to an earlier request with the same `requestId`. */
     isRecalled: sparse(boolean, false),
   }),
-  "isRecalled",
 );
 
 /** The place at which a sweep goes on. Only the broker reads it. */
@@ -198,7 +188,9 @@ export const sweepCursor = tuple({
   rest: nullable(tuple({ from: safeInteger, end: safeInteger })),
 });
 
-export const sweepJobsRequest = withOptional(
+export const sweepJobsRequest = withOptional<
+  "requestId" | "isRepeat" | "attemptedAt" | "attemptAgeMs"
+>()(
   map({
     groupId,
     /** null: all topics of the queue. */
@@ -219,13 +211,9 @@ export const sweepJobsRequest = withOptional(
     /** The time since `attemptedAt`, in case the client's clock is ahead. */
     attemptAgeMs: sparse<number | undefined>(integer(0), undefined),
   }),
-  "requestId",
-  "isRepeat",
-  "attemptedAt",
-  "attemptAgeMs",
 );
 
-export const sweepJobsResponse = withOptional(
+export const sweepJobsResponse = withOptional<"isRecalled">()(
   map({
     /** The jobs that have changed, also if an error has ended the work. */
     count: integer(0),
@@ -236,7 +224,6 @@ export const sweepJobsResponse = withOptional(
     /** This is the response to an earlier request with the same `requestId`. */
     isRecalled: sparse(boolean, false),
   }),
-  "isRecalled",
 );
 
 export const recallChangeRequest = map({ groupId, requestId: text(16) });
@@ -247,17 +234,16 @@ export const recallChangeResponse = map({
   sweepJobs: nullable(sweepJobsResponse),
 });
 
-export const countJobsRequest = withOptional(
+export const countJobsRequest = withOptional<"withFailed">()(
   map({
     groupId,
     topic: topicName,
     /** Asks for `failed`. */
     withFailed: sparse<boolean | undefined>(boolean, undefined),
   }),
-  "withFailed",
 );
 
-export const countJobsResponse = withOptional(
+export const countJobsResponse = withOptional<"failed" | "unreadWaiting" | "unreadFailed">()(
   map({
     delayed: integer(0),
     waiting: integer(0),
@@ -270,9 +256,6 @@ export const countJobsResponse = withOptional(
     /** The same for `failed`. */
     unreadFailed: sparse<number | undefined>(integer(0), undefined),
   }),
-  "failed",
-  "unreadWaiting",
-  "unreadFailed",
 );
 
 export const readFailuresRequest = map({
@@ -294,7 +277,7 @@ export const readFailuresResponse = map({
 });
 
 /** A job as the leader of its partition sees it. */
-export const leaderJob = withOptional(
+export const leaderJob = withOptional<"replayOf" | "content">()(
   map({
     job: listedJob,
     /** The job has ended, and the leader no longer knows how. Its `state` means nothing. */
@@ -312,11 +295,9 @@ export const leaderJob = withOptional(
     /** With `withContent`, for the jobs of `places`. */
     content: optionalContent,
   }),
-  "replayOf",
-  "content",
 );
 
-export const readJobsRequest = withOptional(
+export const readJobsRequest = withOptional<"withContent">()(
   map({
     groupId,
     topicId,
@@ -332,7 +313,6 @@ export const readJobsRequest = withOptional(
     watched: array(offset, WATCHED_JOBS_MAX),
     withContent: sparse<boolean | undefined>(boolean, undefined),
   }),
-  "withContent",
 );
 
 export const readJobsResponse = map({
@@ -345,7 +325,7 @@ export const readJobsResponse = map({
 });
 
 /** A done or failed job of a list. */
-export const endedJob = withOptional(
+export const endedJob = withOptional<"content" | "result" | "run" | "isDeleted">()(
   map({
     /** `[partition, offset, time]`: the letter, result or job's record from which the list has it. */
     source: tuple({ partition: count, offset, time: safeInteger }),
@@ -362,10 +342,6 @@ export const endedJob = withOptional(
     /** The job's record is deleted, so `job` has no key and no value. */
     isDeleted: ifAny(boolean),
   }),
-  "content",
-  "result",
-  "run",
-  "isDeleted",
 );
 
 export const listEndedJobsRequest = map({

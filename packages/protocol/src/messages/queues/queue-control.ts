@@ -58,7 +58,9 @@ export const describeQueueSettingsRequest = map({
   catchesUp: boolean,
 });
 
-export const describeQueueSettingsResponse = withOptional(
+export const describeQueueSettingsResponse = withOptional<
+  "createdTopics" | "maxRunning" | "maxRunningPerKey" | "prioritized"
+>()(
   map({
     paused: boolean,
     rateLimit: nullable(queueRateLimit),
@@ -71,10 +73,6 @@ export const describeQueueSettingsResponse = withOptional(
     /** The existing topics that the queue has created. */
     createdTopics: ifAny(array(topicName)),
   }),
-  "createdTopics",
-  "maxRunning",
-  "maxRunningPerKey",
-  "prioritized",
 );
 
 export const claimQueueTopicRequest = map({
@@ -85,7 +83,7 @@ export const claimQueueTopicRequest = map({
 
 export const claimQueueTopicResponse = map({});
 
-export const limitQueueRequest = withOptional(
+export const limitQueueRequest = withOptional<"prioritized">()(
   map({
     groupId,
     /** The most jobs that run at once. 0 removes the limit, and null changes nothing. */
@@ -95,15 +93,13 @@ export const limitQueueRequest = withOptional(
     /** Whether jobs start in the order of their priorities. */
     prioritized: ifAny(boolean),
   }),
-  "prioritized",
 );
 
-export const limitQueueResponse = withOptional(
+export const limitQueueResponse = withOptional<"prioritized">()(
   map({
     /** Repeats the field of the request, which brokers up to 0.8.0 ignore. */
     prioritized: ifAny(boolean),
   }),
-  "prioritized",
 );
 
 export const queuePermitsRequest = map({
@@ -131,7 +127,7 @@ export const jobContent = map({
   headers: array(tuple({ key: text(0x7fffffff), value: nullable(bytes(0x7fffffff)) })),
 });
 
-export const listQueueJobsRequest = withOptional(
+export const listQueueJobsRequest = withOptional<"search" | "withContent" | "withCopies">()(
   map({
     groupId,
     topicId,
@@ -153,13 +149,20 @@ export const listQueueJobsRequest = withOptional(
     /** Asks for `copies`, and leaves out the replays for other groups. */
     withCopies: ifAny(boolean),
   }),
-  "search",
-  "withContent",
-  "withCopies",
 );
 
 /** A job whose record is in its topic. */
-export const listedJob = withOptional(
+export const listedJob = withOptional<
+  | "token"
+  | "isRemoved"
+  | "isHeldBack"
+  | "priority"
+  | "startedAt"
+  | "worker"
+  | "progress"
+  | "error"
+  | "failedAt"
+>()(
   map({
     offset: integer(0),
     /** 0 waiting, 1 running, 2 retrying, 3 done, 4 failed. */
@@ -196,18 +199,9 @@ export const listedJob = withOptional(
     /** The header `__job.token` of a job that was delayed. */
     token: ifAny(text(RECORD_ID_BYTES_MAX)),
   }),
-  "token",
-  "isRemoved",
-  "isHeldBack",
-  "priority",
-  "startedAt",
-  "worker",
-  "progress",
-  "error",
-  "failedAt",
 );
 
-export const listQueueJobsResponse = withOptional(
+export const listQueueJobsResponse = withOptional<"contents" | "copies">()(
   map({
     /** In the order of their offsets. A job whose state is unknown is left out. */
     jobs: array(listedJob, LISTED_JOBS_MAX),
@@ -218,8 +212,6 @@ export const listQueueJobsResponse = withOptional(
     /** The offsets of the jobs that have copied their id or token. `findJob` tells whether they own it. */
     copies: ifAny(array(integer(0), LISTED_JOBS_MAX)),
   }),
-  "contents",
-  "copies",
 );
 
 /** The changes that a user can make to jobs. */

@@ -81,7 +81,9 @@ export const queueHeartbeatResponse = map({
   topics: array(map({ name: topicName, topicId, partitions: array(count) })),
 });
 
-export const queueFetchRequest = withOptional(
+export const queueFetchRequest = withOptional<
+  "claimsLocks" | "holdsIn" | "confirmsSuspects" | "skipsSuspects" | "ranks"
+>()(
   map({
     groupId,
     memberId,
@@ -108,14 +110,9 @@ export const queueFetchRequest = withOptional(
     claimsLocks: sparse(boolean, false),
     holdsIn: sparse(array(count, PARTITIONS_MAX), []),
   }),
-  "claimsLocks",
-  "holdsIn",
-  "confirmsSuspects",
-  "skipsSuspects",
-  "ranks",
 );
 
-export const queueFetchResponse = withOptional(
+export const queueFetchResponse = withOptional<"hasJobControl" | "waitingRank">()(
   map({
     /** A lock ends this long after it was taken or renewed. */
     lockMs: milliseconds,
@@ -134,14 +131,13 @@ export const queueFetchResponse = withOptional(
          * delivery, and how many of their deliveries ended without an outcome.
          */
         acquired: array(
-          withOptional(
+          withOptional<"interruptions">()(
             tuple({
               first: offset,
               last: offset,
               attempt: count,
               interruptions: optional(count, 0),
             }),
-            "interruptions",
           ),
         ),
         errorMessage,
@@ -152,16 +148,14 @@ export const queueFetchResponse = withOptional(
     /** With `ranks`: the lowest one in which records still wait; -1 for none. */
     waitingRank: sparse(int32, -1),
   }),
-  "hasJobControl",
-  "waitingRank",
 );
 
-export const queueAcknowledgeRequest = withOptional(
+export const queueAcknowledgeRequest = withOptional<"maxWaitMs">()(
   map({
     groupId,
     memberId,
     partitions: array(
-      withOptional(
+      withOptional<"isAll" | "notes">()(
         tuple({
           topicId,
           partition: count,
@@ -174,7 +168,7 @@ export const queueAcknowledgeRequest = withOptional(
            * lock that it got from another leader, or on another connection. -1 claims nothing.
            */
           records: array(
-            withOptional(
+            withOptional<"isComplete" | "leaderEpoch" | "interruptions">()(
               tuple({
                 offset,
                 attempt: count,
@@ -184,9 +178,6 @@ export const queueAcknowledgeRequest = withOptional(
                 leaderEpoch: optional(int32, -1),
                 interruptions: optional(count, 0),
               }),
-              "isComplete",
-              "leaderEpoch",
-              "interruptions",
             ),
           ),
           /** The member holds no other record of the partition, so a new leader stops waiting for it. */
@@ -197,8 +188,6 @@ export const queueAcknowledgeRequest = withOptional(
            */
           notes: optional(array(tuple({ offset, progress: noteText, error: noteText })), []),
         }),
-        "isAll",
-        "notes",
       ),
       PARTITIONS_MAX,
     ),
@@ -209,15 +198,14 @@ export const queueAcknowledgeRequest = withOptional(
     /** If all records are renewed, the response may wait this long for a change of leader. */
     maxWaitMs: sparse(milliseconds, 0),
   }),
-  "maxWaitMs",
 );
 
-export const queueAcknowledgeResponse = withOptional(
+export const queueAcknowledgeResponse = withOptional<"lockMs">()(
   map({
     /** A lock ends this long after it was renewed; 0 if the broker does not say. */
     lockMs: sparse(milliseconds, 0),
     partitions: array(
-      withOptional(
+      withOptional<"removed">()(
         tuple({
           topicId,
           partition: count,
@@ -228,11 +216,9 @@ export const queueAcknowledgeResponse = withOptional(
           /** The offsets of jobs that a user has removed. Those of renewals are also in `lost`. */
           removed: optional(array(offset), []),
         }),
-        "removed",
       ),
     ),
   }),
-  "lockMs",
 );
 
 export const createQueueRequest = map({
@@ -244,7 +230,7 @@ export const createQueueRequest = map({
 
 export const createQueueResponse = map({});
 
-export const describeQueueRequest = withOptional(
+export const describeQueueRequest = withOptional<"withActivity">()(
   map({
     groupId,
     /**
@@ -255,7 +241,6 @@ export const describeQueueRequest = withOptional(
     /** The response has `activity`. */
     withActivity: sparse<boolean | undefined>(boolean, undefined),
   }),
-  "withActivity",
 );
 
 /** How a queue's jobs have fared in a partition, since its leader was elected. */
@@ -272,7 +257,7 @@ const queueActivity = map({
 
 export const describeQueueResponse = map({
   partitions: array(
-    withOptional(
+    withOptional<"unreadWaiting" | "activity">()(
       map({
         topic: topicName,
         topicId,
@@ -296,8 +281,6 @@ export const describeQueueResponse = map({
         /** With `withActivity`, if a worker has used the partition lately. */
         activity: sparse<Infer<typeof queueActivity> | undefined>(queueActivity, undefined),
       }),
-      "unreadWaiting",
-      "activity",
     ),
   ),
 });
@@ -323,7 +306,7 @@ export const pagedProgress = map({
  * The unfinished records of a queue's partition, beyond its start offset. It extends
  * `offset-progress`.
  */
-export const queueProgress = withOptional(
+export const queueProgress = withOptional<"failures" | "paged" | "recent" | "removals">()(
   map({
     /** As in `offset-progress`. */
     done: array(tuple({ open: count, done: offset })),
@@ -359,13 +342,9 @@ export const queueProgress = withOptional(
     /** `[from, checksum]`: the pages of failed jobs have every failure from this offset on. */
     failures: sparse(nullable(tuple({ from: offset, checksum: offset })), null),
   }),
-  "failures",
-  "paged",
-  "recent",
-  "removals",
 );
 
-const queuePosition = withOptional(
+const queuePosition = withOptional<"pages">()(
   map({
     offset,
     /** One `queue-progress` as CBOR. */
@@ -373,13 +352,12 @@ const queuePosition = withOptional(
     /** All pages. In a write only the changed ones, and an empty one is deleted. */
     pages: queuePages,
   }),
-  "pages",
 );
 
 export const queueStateSteps = { read: 0, claim: 1, write: 2, replace: 3 } as const;
 
 /** A partition's leader reads or writes a queue's durable state at the group's coordinator. */
-export const queueStateRequest = withOptional(
+export const queueStateRequest = withOptional<"defaults" | "withPages">()(
   map({
     groupId,
     topicId,
@@ -398,11 +376,9 @@ export const queueStateRequest = withOptional(
     /** For a read: the response has the pages, as that of a claim does. */
     withPages: sparse(boolean, false),
   }),
-  "defaults",
-  "withPages",
 );
 
-export const queueStateResponse = withOptional(
+export const queueStateResponse = withOptional<"claimants" | "arePagesFull" | "readsTopic">()(
   map({
     defaults: queueDefaults,
     /** -1 while no leader has claimed the state. */
@@ -418,7 +394,4 @@ export const queueStateResponse = withOptional(
     /** Without a position: the group has started in another partition of the topic. */
     readsTopic: sparse(boolean, false),
   }),
-  "claimants",
-  "arePagesFull",
-  "readsTopic",
 );

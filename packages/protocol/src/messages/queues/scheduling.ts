@@ -22,7 +22,7 @@ export const LISTED_SCHEDULED_MAX = 1_000;
 /**
  * Checks that the caller may write to a topic, and creates `__millrace_scheduled` if it is missing.
  */
-export const prepareScheduleRequest = withOptional(
+export const prepareScheduleRequest = withOptional<"replaces">()(
   map({
     topicId,
     /** The caller will send envelopes with labels, which need `metadata.version` 11. */
@@ -30,7 +30,6 @@ export const prepareScheduleRequest = withOptional(
     /** The caller will send records with `replace`, which need `metadata.version` 13. */
     replaces: sparse(boolean, false),
   }),
-  "replaces",
 );
 
 export const prepareScheduleResponse = map({
@@ -42,7 +41,7 @@ export const prepareScheduleResponse = map({
   canLimitDelay: sparse(boolean, false),
 });
 
-export const listScheduledRequest = withOptional(
+export const listScheduledRequest = withOptional<"countsStranded">()(
   map({
     /** A partition of `__millrace_scheduled` that this node leads. */
     partition: count,
@@ -54,10 +53,9 @@ export const listScheduledRequest = withOptional(
     /** Asks for `stranded`, which takes a look at every copy of a mirror. */
     countsStranded: sparse(boolean, false),
   }),
-  "countsStranded",
 );
 
-const scheduledRecord = withOptional(
+const scheduledRecord = withOptional<"priority">()(
   map({
     /** The envelope's offset. */
     offset: integer(0),
@@ -75,10 +73,9 @@ const scheduledRecord = withOptional(
     /** The header `__job.priority`. */
     priority: sparse<number | undefined>(count, undefined),
   }),
-  "priority",
 );
 
-export const listScheduledResponse = withOptional(
+export const listScheduledResponse = withOptional<"stranded">()(
   map({
     /** The number of waiting records, by topic. */
     topics: array(tuple({ topic: topicName, records: count })),
@@ -87,7 +84,6 @@ export const listScheduledResponse = withOptional(
     /** The waiting records that a promoted mirror never saw, by topic. They wait for a failback. */
     stranded: sparse(array(tuple({ topic: topicName, records: count })), []),
   }),
-  "stranded",
 );
 
 export const cancelScheduledRequest = map({
@@ -103,7 +99,7 @@ export const cancelScheduledResponse = map({
   isCancelled: boolean,
 });
 
-export const findScheduledRequest = withOptional(
+export const findScheduledRequest = withOptional<"id" | "withValue">()(
   map({
     topicId,
     recordId: envelopeName,
@@ -112,11 +108,9 @@ export const findScheduledRequest = withOptional(
     /** Asks for `value`. */
     withValue: sparse<boolean | undefined>(boolean, undefined),
   }),
-  "id",
-  "withValue",
 );
 
-export const findScheduledResponse = withOptional(
+export const findScheduledResponse = withOptional<"topicEnds" | "value">()(
   map({
     /** null: no record waits under this id. */
     record: nullable(scheduledRecord),
@@ -129,11 +123,9 @@ export const findScheduledResponse = withOptional(
     /** The record's whole value. */
     value: sparse<Uint8Array | null | undefined>(nullable(bytes(0x7fffffff)), undefined),
   }),
-  "topicEnds",
-  "value",
 );
 
-export const confirmScheduledRequest = withOptional(
+export const confirmScheduledRequest = withOptional<"offsets">()(
   map({
     /** The partition of `__millrace_scheduled` that has acknowledged the envelopes. */
     partition: count,
@@ -142,10 +134,9 @@ export const confirmScheduledRequest = withOptional(
     /** The offset of each id's envelope, or -1. With it, a holder that has since been replaced or cancelled still counts, and a later one does not. */
     offsets: sparse(array(integer(-1), LISTED_SCHEDULED_MAX), []),
   }),
-  "offsets",
 );
 
-export const confirmScheduledResponse = withOptional(
+export const confirmScheduledResponse = withOptional<"isUnchecked">()(
   map({
     /** For each id, the first envelope of the record that has it, with the checksum of its key and value; null if the id is free. `deliverAt` is -1 if that record was not delayed, or is hidden from the caller. */
     holders: array(
@@ -162,10 +153,9 @@ export const confirmScheduledResponse = withOptional(
     /** A leader of the topic has not told in time whether it has one of the ids, or the schedule no longer shows the outcome of an envelope. */
     isUnchecked: sparse(boolean, false),
   }),
-  "isUnchecked",
 );
 
-export const changeScheduledRequest = withOptional(
+export const changeScheduledRequest = withOptional<"isRemoval" | "callId" | "attemptedAt">()(
   map({
     /** A partition of `__millrace_scheduled` that this node leads. */
     partition: count,
@@ -181,9 +171,6 @@ export const changeScheduledRequest = withOptional(
     /** The time of an earlier attempt of this removal. A newer job gives `REMOVAL_OUTCOME_UNKNOWN`. */
     attemptedAt: sparse<number | undefined>(integer(0), undefined),
   }),
-  "isRemoval",
-  "callId",
-  "attemptedAt",
 );
 
 export const changeScheduledResponse = map({

@@ -24,7 +24,7 @@ import {
   topicIdPartition,
 } from "../fields.js";
 
-export const fetchRequest = withOptional(
+export const fetchRequest = withOptional<"takesPushes">()(
   map({
     /** -1: a consumer; else the node id of a follower. */
     replicaId: optional(int32, -1),
@@ -63,7 +63,6 @@ export const fetchRequest = withOptional(
     /** The broker may send records in pushes before its response, and hold the fetch for longer. */
     takesPushes: sparse<boolean | undefined>(boolean, undefined),
   }),
-  "takesPushes",
 );
 
 export const fetchResponse = map({
@@ -133,7 +132,7 @@ export const listOffsetsRequest = map({
   isolationLevel: optional(integer(0, 1), 0),
   /** Each partition at most once. */
   partitions: array(
-    withOptional(
+    withOptional<"fromOffset">()(
       tuple({
         topicId,
         partition: count,
@@ -143,14 +142,13 @@ export const listOffsetsRequest = map({
         /** With the timestamp -1000: finds the first committed record from this offset on. */
         fromOffset: sparse<number | undefined>(safeInteger, undefined),
       }),
-      "fromOffset",
     ),
   ),
 });
 
 export const listOffsetsResponse = map({
   partitions: array(
-    withOptional(
+    withOptional<"isUnconfirmed">()(
       tuple({
         topicId,
         partition: count,
@@ -164,7 +162,6 @@ export const listOffsetsResponse = map({
         /** The broker cannot confirm that it still leads, so another one may have newer records. */
         isUnconfirmed: sparse<boolean | undefined>(boolean, undefined),
       }),
-      "isUnconfirmed",
     ),
   ),
 });

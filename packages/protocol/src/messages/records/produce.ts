@@ -40,7 +40,7 @@ export const initProducerIdRequest = map({
 
 export const initProducerIdResponse = map({ producerId: safeInteger, producerEpoch: int32 });
 
-export const produceRequest = withOptional(
+export const produceRequest = withOptional<"deduplicate" | "knowsDiffers">()(
   map({
     /** 0: answered at once, nothing promised; 1: durable on the leader; -1: durable on every in-sync replica. */
     acks: integer(-1, 1),
@@ -53,13 +53,11 @@ export const produceRequest = withOptional(
     /** Whether the client reads the highest bit of an index in `duplicates`. */
     knowsDiffers: sparse(boolean, false),
   }),
-  "deduplicate",
-  "knowsDiffers",
 );
 
 export const produceResponse = map({
   partitions: array(
-    withOptional(
+    withOptional<"duplicates">()(
       tuple({
         topicId,
         partition: count,
@@ -81,7 +79,6 @@ export const produceResponse = map({
         /** For a batch with record ids, 24 bytes for each dropped record: its index (int32), and the first record's partition (int32), offset and timestamp (int64). With `knowsDiffers`, the index's highest bit is set if the two records differ in key or value. */
         duplicates: optional(nullable(bytes(DUPLICATES_BYTES_MAX)), null),
       }),
-      "duplicates",
     ),
   ),
 });

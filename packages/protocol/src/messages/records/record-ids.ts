@@ -30,7 +30,7 @@ export const findRecordResponse = map({
   timestamp: safeInteger,
 });
 
-export const findDuplicatesRequest = withOptional(
+export const findDuplicatesRequest = withOptional<"wantsRests">()(
   map({
     topicId,
     /** The partition that is about to store the ids. */
@@ -51,23 +51,21 @@ export const findDuplicatesRequest = withOptional(
     /** Asks for `restsMs`. */
     wantsRests: sparse(boolean, false),
   }),
-  "wantsRests",
 );
 
-export const findDuplicatesResponse = withOptional(
+export const findDuplicatesResponse = withOptional<"restsMs">()(
   map({
     /** As in `produce`, with indexes into `recordIds`. */
     duplicates: bytes(DUPLICATES_BYTES_MAX),
     /** For each duplicate, the time that is left of its window. */
     restsMs: sparse(array(integer(0), BATCH_RECORD_IDS_MAX), []),
   }),
-  "restsMs",
 );
 
 /** The most `names` of one `searchRecords`. */
 export const SEARCHED_NAMES_MAX = 1_000;
 
-export const searchRecordsRequest = withOptional(
+export const searchRecordsRequest = withOptional<"names" | "withBatch">()(
   map({
     topicId,
     /** A partition that this broker leads. */
@@ -92,13 +90,11 @@ export const searchRecordsRequest = withOptional(
     /** Asks for `batch`. */
     withBatch: sparse<boolean | undefined>(boolean, undefined),
   }),
-  "names",
-  "withBatch",
 );
 
 const content = nullable(bytes(0x7fffffff));
 
-export const searchRecordsResponse = withOptional(
+export const searchRecordsResponse = withOptional<"lastOffsets" | "batch">()(
   map({
     record: nullable(
       map({
@@ -122,6 +118,4 @@ export const searchRecordsResponse = withOptional(
     /** An uncompressed batch with only the whole `record`. It is left out if that has more than 1 MiB. */
     batch: sparse<Uint8Array | undefined>(bytes(0x7fffffff), undefined),
   }),
-  "lastOffsets",
-  "batch",
 );

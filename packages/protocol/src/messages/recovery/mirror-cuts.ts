@@ -51,7 +51,7 @@ export const takeMirrorCutResponse = map({
   ),
 });
 
-export const readMirrorCutRequest = withOptional(
+export const readMirrorCutRequest = withOptional<"knowsFailures">()(
   map({
     cutId,
     /** Ends the cut on this broker. Only `intactPartitions` is filled in. */
@@ -59,11 +59,10 @@ export const readMirrorCutRequest = withOptional(
     /** The caller can store the pages of a queue's failed jobs. Others do not get them. */
     knowsFailures: sparse<boolean | undefined>(boolean, undefined),
   }),
-  "knowsFailures",
 );
 
 /** A group's position in a partition. */
-export const sourceCutPosition = withOptional(
+export const sourceCutPosition = withOptional<"pages">()(
   tuple({
     groupId: text(32_767),
     isQueue: boolean,
@@ -75,7 +74,6 @@ export const sourceCutPosition = withOptional(
     /** The parked jobs of a queue. */
     pages: queuePages,
   }),
-  "pages",
 );
 
 /** A batch of delayed records, by its target and its sequence. */
@@ -86,7 +84,7 @@ const deliveryFields = {
   baseSequence: integer(0),
 };
 
-export const readMirrorCutResponse = withOptional(
+export const readMirrorCutResponse = withOptional<"shortenedQueues">()(
   map({
     /** The number of partitions that this broker led at the cut, and that have kept its records. */
     intactPartitions: count,
@@ -111,7 +109,6 @@ export const readMirrorCutResponse = withOptional(
       undefined,
     ),
   }),
-  "shortenedQueues",
 );
 
 /** A partition of the schedule at a cut. */

@@ -80,14 +80,13 @@ const mirrorChange = map({
   groups: sparse<boolean | undefined>(boolean, undefined),
 });
 
-export const alterMirrorRequest = withOptional(mirrorChange, "schemas", "groups");
+export const alterMirrorRequest = withOptional<"schemas" | "groups">()(mirrorChange);
 
-export const alterMirrorResponse = withOptional(
+export const alterMirrorResponse = withOptional<"warnings">()(
   map({
     /** The differences of a new single copy from its source, or the topics that a reversal leaves. */
     warnings: sparse<readonly string[] | undefined>(array(text()), undefined),
   }),
-  "warnings",
 );
 
 const problem = map({
@@ -161,10 +160,8 @@ const sourceQuestion = map({
   knowsPriorities: sparse<boolean | undefined>(boolean, undefined),
 });
 
-export const describeMirrorSourceRequest = withOptional(
+export const describeMirrorSourceRequest = withOptional<"knowsPriorities" | "withGroups">()(
   sourceQuestion,
-  "knowsPriorities",
-  "withGroups",
 );
 
 const groupConfig = map({ groupId, config: textMap });
@@ -174,7 +171,7 @@ const queueObject = map({
   createdTopics: array(topicName),
 });
 
-export const describeMirrorSourceResponse = withOptional(
+export const describeMirrorSourceResponse = withOptional<"queues">()(
   map({
     /** With `withGroups`: the queues that the caller may describe. */
     queues: sparse<readonly Infer<typeof queueObject>[] | undefined>(array(queueObject), undefined),
@@ -235,7 +232,6 @@ export const describeMirrorSourceResponse = withOptional(
       }),
     ),
   }),
-  "queues",
 );
 
 export const blockMirrorSourceRequest = map({

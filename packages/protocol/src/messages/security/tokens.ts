@@ -86,12 +86,11 @@ export const createLinkResponse = map({
   expiresAtMs: safeInteger,
 });
 
-export const describeTokensRequest = withOptional(
+export const describeTokensRequest = withOptional<"knowsReadKeys">()(
   map({
     /** Whether the client knows the operation "readKeys". If not, the response has "describe" in its place. */
     knowsReadKeys: sparse(boolean, false),
   }),
-  "knowsReadKeys",
 );
 
 export const describeTokensResponse = map({
