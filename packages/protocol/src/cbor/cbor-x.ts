@@ -1,6 +1,6 @@
 // The only import of cbor-x. Its entry without `eval` and without the native addon runs under any
 // Content-Security-Policy. The build inlines it into this module (scripts/inline-dependency.mjs),
-// so no type of cbor-x may appear in the exports.
+// so no type of cbor-x may appear in the exports. It keeps only the names that package.json lists.
 
 import { Encoder } from "cbor-x/index-no-eval";
 
