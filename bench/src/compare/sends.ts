@@ -2,7 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { cpuMicroseconds } from "@millrace/tests/proc";
-import type { ProducerRecord } from "millrace";
+import type { AddOptions, ProducerRecord } from "millrace";
 import { compareInTurns, type Figures, type Side, type TurnCounts } from "./turns.js";
 import {
   type Connection,
@@ -91,19 +91,23 @@ const sendsWithIds: Load = ({ broker, client }) => {
   return () => measure(broker.pid, SINGLE_SENDS, () => repeat(SINGLE_SENDS, SENDERS, send));
 };
 
-const jobs: Load = ({ broker, client, sdk }) => {
-  const queue = client.queue(sdk.defineQueue(topic));
-  let onJob = (): void => {};
-  void queue.work(() => onJob(), { concurrency: 100 });
-  return () =>
-    measure(broker.pid, SINGLE_SENDS, () => {
-      let left = SINGLE_SENDS;
-      const handled = new Promise<void>((done) => {
-        onJob = () => (--left === 0 ? done() : undefined);
+const jobs =
+  (settings: { readonly prioritized?: boolean }, optionsOf: (index: number) => AddOptions): Load =>
+  ({ broker, client, sdk }) => {
+    const queue = client.queue(sdk.defineQueue(topic, settings));
+    let onJob = (): void => {};
+    let added = 0;
+    const add = (): Promise<unknown> => queue.add(value, optionsOf(added++));
+    void queue.work(() => onJob(), { concurrency: 100 });
+    return () =>
+      measure(broker.pid, SINGLE_SENDS, () => {
+        let left = SINGLE_SENDS;
+        const handled = new Promise<void>((done) => {
+          onJob = () => (--left === 0 ? done() : undefined);
+        });
+        return Promise.all([repeat(SINGLE_SENDS, SENDERS, add), handled]);
       });
-      return Promise.all([repeat(SINGLE_SENDS, SENDERS, () => queue.add(value)), handled]);
-    });
-};
+  };
 
 interface Setup extends TurnCounts {
   readonly config: Readonly<Record<string, string>>;
@@ -134,5 +138,16 @@ export const sendWorkloads: Readonly<Record<string, Workload>> = {
   ),
   "lists-with-ids": workloadOf(lists(withId), synced),
   "sends-with-ids": workloadOf(sendsWithIds, synced),
-  queue: workloadOf(jobs, synced),
+  queue: workloadOf(
+    jobs({}, () => ({})),
+    synced,
+  ),
+  "queue-prioritized": workloadOf(
+    jobs({ prioritized: true }, (index) => ({ priority: index % 10 })),
+    synced,
+  ),
+  "queue-unique": workloadOf(
+    jobs({}, (index) => ({ id: `job-${index}`, unique: true })),
+    synced,
+  ),
 };
