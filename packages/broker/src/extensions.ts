@@ -1,8 +1,9 @@
 // The calls from the core into features. The core declares them here, and a feature returns its
 // implementation when it starts. A member is undefined on a broker without that feature.
 
-import type { RequestOf, TopicId } from "@millrace/protocol";
+import type { Offset, RequestOf, TopicId } from "@millrace/protocol";
 import type { CutScheduler } from "./cuts/unfinished-work.js";
+import type { Partition } from "./partitions/partition.js";
 import type { PartitionExtensions } from "./partitions/partition-set.js";
 import type { Access } from "./security/access.js";
 
@@ -18,6 +19,26 @@ export type BatchAdmission = (
 
 type QueuePosition = NonNullable<RequestOf<"queueState">["position"]>;
 
+/** The oldest unfinished job of the queues that keep theirs in a partition. */
+export interface KeptJob {
+  readonly queue: string;
+  readonly offset: Offset;
+}
+
+/** The queues with `keepUnfinished`, as retention sees them. No method rejects. */
+export interface KeptJobs {
+  /** Resolves to the offset from which no record may be deleted for its age; undefined for none. */
+  keptOffset(partition: Partition): Promise<Offset | undefined>;
+  /** Asks the coordinators about a led partition. Resolves to undefined if no queue keeps its jobs. */
+  oldest(partition: Partition): Promise<KeptJob | undefined>;
+  /** Notes the bytes that the object store keeps only for the job of the last `keptOffset`. */
+  noteHeldInStore(partition: Partition, bytes: number): void;
+  /** Resolves to the job that has held retention back at its last pass, if any. */
+  holder(
+    partition: Partition,
+  ): Promise<(KeptJob & { jobId: string | null; heldBytes: number }) | undefined>;
+}
+
 export interface Extensions extends PartitionExtensions {
   /** Returns the admission of an internal topic that clients may write; undefined for other topics. */
   readonly admissionOf?: (topicId: TopicId) => BatchAdmission | undefined;
@@ -25,6 +46,7 @@ export interface Extensions extends PartitionExtensions {
   readonly keyCheckProblem?: (topic: string) => Promise<string | undefined>;
   /** Returns a queue's position without the jobs before `offset`; undefined if it cannot be read. */
   readonly queueFrom?: (position: QueuePosition, offset: number) => QueuePosition | undefined;
+  readonly keptJobs?: KeptJobs;
   /** The delayed records, as the cuts see them. */
   readonly schedule?: { schedulers(): readonly CutScheduler[] };
 }

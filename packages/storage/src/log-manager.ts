@@ -284,15 +284,24 @@ export class LogManager {
    * Applies every log's retention once, and forgets idle producers. Returns the bytes removed.
    * @param committedOffsetOf what lies behind it stays, however old. Default: all that is flushed
    *   may go.
+   * @param keptOffsetOf returns the offset from which no record is deleted for its age, if any
    */
   applyRetention(
     nowMs: number,
     committedOffsetOf: (log: Log) => number = (log) => log.flushedOffset,
+    keptOffsetOf?: (log: Log) => number | undefined,
   ): Promise<number> {
     const { clock, logger, stalls } = this.#runtime;
     this.#environment.tailCache.expire(clock.monotonicMs());
     const idleSinceMs = nowMs - this.#storage.producerIdExpirationMs;
-    return applyRetentionTo(this.logs(), { nowMs, idleSinceMs, committedOffsetOf, logger, stalls });
+    return applyRetentionTo(this.logs(), {
+      nowMs,
+      idleSinceMs,
+      committedOffsetOf,
+      keptOffsetOf,
+      logger,
+      stalls,
+    });
   }
 
   /** @internal From now on, a sync runs in the event loop only while `isAllowed` returns true. */

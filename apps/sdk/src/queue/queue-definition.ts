@@ -66,6 +66,11 @@ export interface QueueOptions<In, Out, ResultIn = unknown, ResultOut = ResultIn>
    * week. Dead letters are kept for this time or for the broker's, whichever is longer.
    */
   readonly retentionMs?: Duration | undefined;
+  /**
+   * Whether an unfinished job outlasts `retentionMs`, together with all later records of its partition. The
+   * queue's first use turns it on, and with false a starting worker turns it off. Default: the queue stays as it is.
+   */
+  readonly keepUnfinished?: boolean | undefined;
   /** The retries before a job becomes a dead letter. Default: 5 attempts. */
   readonly retry?: RetryOptions<Duration> | undefined;
   /**
@@ -107,6 +112,7 @@ export interface QueueDefinition<In = unknown, Out = In, ResultIn = unknown, Res
   readonly result?: Serde<ResultIn, ResultOut> | StandardSchema<ResultIn, ResultOut> | undefined;
   readonly keepMs?: number | undefined;
   readonly retentionMs?: number | undefined;
+  readonly keepUnfinished?: boolean | undefined;
   readonly retry: RetryOptions<Duration>;
   readonly retryFor?: RetryFor<Out> | undefined;
   readonly limit: RateLimit | null | undefined;
@@ -156,6 +162,7 @@ const queueOptions = {
   result: optional(data),
   keepMs: optional(retention),
   retentionMs: optional(retention),
+  keepUnfinished: optional(trueOrFalse),
   retry: withDefault(retryOption<Duration>(), { attempts: 5 }),
   retryFor: optional(
     rule<unknown>(

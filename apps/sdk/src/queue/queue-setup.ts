@@ -20,6 +20,14 @@ interface NewTopic {
   readonly config: Readonly<Record<string, number | string>>;
 }
 
+/** The settings that are on or off. */
+const flags = {
+  prioritized: { setter: "setPrioritized", inForce: "order by priority" },
+  keepUnfinished: { setter: "setKeepUnfinished", inForce: "setting keepUnfinished" },
+} as const;
+type Flag = keyof typeof flags;
+const flagNames = Object.keys(flags) as Flag[];
+
 const CREATION_MS = 60_000;
 
 export const hasCode = (error: unknown, ...codes: readonly ErrorName[]): boolean =>
@@ -52,16 +60,16 @@ export async function createQueue(
       throw error;
     }
   }
-  if (definition.prioritized === true) {
-    await prioritize(admin, name);
+  for (const flag of flagNames.filter((it) => definition[it] === true)) {
+    await turnOn(admin, name, flag);
   }
 }
 
-/** A sender thus learns at once of a cluster that would ignore its priorities. Without the right, it leaves that to the workers. */
-async function prioritize({ queues }: Admin, name: string): Promise<void> {
+/** A sender thus learns at once of a cluster that would ignore the setting. Without the right, it leaves that to the workers. */
+async function turnOn({ queues }: Admin, name: string, flag: Flag): Promise<void> {
   try {
-    if ((await queues.settings(name)).prioritized !== true) {
-      await queues.setPrioritized(name, true);
+    if ((await queues.settings(name))[flag] !== true) {
+      await queues[flags[flag].setter](name, true);
     }
   } catch (error) {
     if (!hasCode(error, "GROUP_AUTHORIZATION_FAILED", "CLOSED")) {
@@ -127,12 +135,10 @@ export async function applyLimits(
   definition: Definition,
   onForbidden?: (inForce: string) => void,
 ): Promise<void> {
-  const { limit, maxRunning, maxRunningPerKey, name, prioritized } = definition;
-  const limits = { maxRunning, maxRunningPerKey } satisfies Record<
-    Exclude<Setting, "prioritized">,
-    unknown
-  >;
-  if ([limit, prioritized, ...Object.values(limits)].every((value) => value === undefined)) {
+  const { limit, maxRunning, maxRunningPerKey, name } = definition;
+  const limits = { maxRunning, maxRunningPerKey } satisfies Record<Exclude<Setting, Flag>, unknown>;
+  const wanted = [limit, ...flagNames.map((flag) => definition[flag]), ...Object.values(limits)];
+  if (wanted.every((value) => value === undefined)) {
     return;
   }
   const settings = await admin.queues.settings(name);
@@ -152,9 +158,9 @@ export async function applyLimits(
     const inForce = rateLimit && `rate limit of ${rateLimit.max} jobs in ${rateLimit.perMs} ms`;
     await apply(admin.queues.setRateLimit(name, limit), inForce ?? undefined);
   }
-  if (prioritized !== undefined && prioritized !== (settings.prioritized ?? false)) {
-    const inForce = prioritized ? undefined : "order by priority";
-    await apply(admin.queues.setPrioritized(name, prioritized), inForce);
+  for (const flag of flagNames.filter((it) => definition[it] === !settings[it])) {
+    const [isOn, { inForce, setter }] = [!settings[flag], flags[flag]];
+    await apply(admin.queues[setter](name, isOn), isOn ? undefined : inForce);
   }
   for (const key of Object.keys(limits) as (keyof typeof limits)[]) {
     const [value, actual = null] = [limits[key], settings[key]];

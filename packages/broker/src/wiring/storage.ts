@@ -18,9 +18,17 @@ export function storagePart(broker: PartContext): Part {
   const applyRetention = (): Promise<void> =>
     retentionTurns.run(async () => {
       await cuts.whenBackedUp();
+      const kept = new Map<Log, number | undefined>();
+      await Promise.all(
+        Array.from(partitions, async (partition) => {
+          kept.set(partition.log, await broker.extensions.keptJobs?.keptOffset(partition));
+        }),
+      );
+      // A partition that has arrived meanwhile waits for the next pass.
+      const keptOffsetOf = (log: Log): number | undefined => (kept.has(log) ? kept.get(log) : 0);
       const offsets = offsetsByLog(broker, ({ lastStableOffset }) => lastStableOffset);
       await partitions.undelivered.countDeleted(partitions, "retention", () =>
-        logs.applyRetention(deletionTime(runtime.clock), offsets),
+        logs.applyRetention(deletionTime(runtime.clock), offsets, keptOffsetOf),
       );
     });
   return {

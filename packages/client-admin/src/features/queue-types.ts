@@ -20,6 +20,8 @@ export interface QueueSettings {
   readonly maxRunningPerKey?: number;
   /** Jobs start in the order of their priorities. It is absent otherwise. */
   readonly prioritized?: boolean;
+  /** `retention.ms` deletes no unfinished job. It is absent otherwise. */
+  readonly keepUnfinished?: boolean;
 }
 
 /** The limits for `queues.setLimits()`, from 1 to 3,500. Null removes a limit, and undefined keeps it. */

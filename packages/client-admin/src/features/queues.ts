@@ -115,10 +115,14 @@ const runningLimit: Rule<number | null> = (value, name) => {
   return integerFrom(1, RUNNING_LIMIT_MAX)(value, name);
 };
 
-const runningLimits = objectOf<Omit<RequestOf<"limitQueue">, "groupId" | "prioritized">>({
-  maxRunning: runningLimit,
-  maxRunningPerKey: runningLimit,
-});
+const flagEffects = { prioritized: "the order by priority", keepUnfinished: "keepUnfinished" };
+
+const runningLimits = objectOf<Omit<RequestOf<"limitQueue">, "groupId" | keyof typeof flagEffects>>(
+  {
+    maxRunning: runningLimit,
+    maxRunningPerKey: runningLimit,
+  },
+);
 
 type Declared<Wire> = Record<Exclude<keyof Wire, keyof QueueSettings>, never>;
 
@@ -204,23 +208,25 @@ export class QueueAdmin {
    * @throws MillraceError `INVALID_CONFIG` for a queue with several partitions, `UNSUPPORTED_VERSION`
    *   while a broker runs 0.8.0 or an earlier release, and as `pause`
    */
-  async setPrioritized(
+  setPrioritized(
     group: string,
     prioritized: boolean,
     options: CallOptions<Duration> = {},
   ): Promise<void> {
-    const groupId = readArgument(group, "group", groupName);
-    readArgument(prioritized, "prioritized", trueOrFalse);
-    const request = { groupId, maxRunning: null, maxRunningPerKey: null, prioritized };
-    const context = this.#context();
-    const given = readCallOptions(context, options, callOptions);
-    await atCoordinator(context, { groupId, options: given }, async (nodeId, attempt) => {
-      const { body } = await context.client.request({ nodeId }, "limitQueue", request, attempt);
-      if (prioritized && body.prioritized !== true) {
-        const message = `broker ${nodeId} runs a release that would ignore the order by priority; upgrade all brokers first`;
-        throw new MillraceError("UNSUPPORTED_VERSION", message);
-      }
-    });
+    return this.#setFlag(group, "prioritized", prioritized, options);
+  }
+
+  /**
+   * Keeps `retention.ms` from deleting the queue's oldest unfinished job and all later records, or
+   * ends that. Trims and `retention.bytes` still delete them.
+   * @throws MillraceError `UNSUPPORTED_VERSION` while a broker runs 0.9.0 or an earlier release, and as `pause`
+   */
+  setKeepUnfinished(
+    group: string,
+    keepUnfinished: boolean,
+    options: CallOptions<Duration> = {},
+  ): Promise<void> {
+    return this.#setFlag(group, "keepUnfinished", keepUnfinished, options);
   }
 
   /**
@@ -423,6 +429,26 @@ export class QueueAdmin {
       : [readArgument(jobs, "job", storedOrDelayedJob)];
     const count = await this.#counted(change, group, (it) => changeJobs(it, chosen, given));
     return isList ? count : count > 0;
+  }
+
+  async #setFlag(
+    group: string,
+    flag: keyof typeof flagEffects,
+    isOn: boolean,
+    options: CallOptions<Duration>,
+  ): Promise<void> {
+    const groupId = readArgument(group, "group", groupName);
+    readArgument(isOn, flag, trueOrFalse);
+    const request = { groupId, maxRunning: null, maxRunningPerKey: null, [flag]: isOn };
+    const context = this.#context();
+    const given = readCallOptions(context, options, callOptions);
+    await atCoordinator(context, { groupId, options: given }, async (nodeId, attempt) => {
+      const { body } = await context.client.request({ nodeId }, "limitQueue", request, attempt);
+      if (isOn && body[flag] !== true) {
+        const message = `broker ${nodeId} runs a release that would ignore ${flagEffects[flag]}; upgrade all brokers first`;
+        throw new MillraceError("UNSUPPORTED_VERSION", message);
+      }
+    });
   }
 
   async #alter(

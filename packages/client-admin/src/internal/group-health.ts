@@ -197,6 +197,7 @@ function agesOf(rows: readonly PartitionLag[]): ReadonlyMap<string, number> {
 /** Returns the topics that will soon delete records which the group still needs. */
 async function expiriesOf(
   sources: WorkSources,
+  groupId: string,
   rows: readonly PartitionLag[],
   signal: AbortSignalLike,
 ): Promise<Pick<GroupHealth, "expiringTombstones" | "expiringTopics">> {
@@ -206,8 +207,12 @@ async function expiriesOf(
   const begun = rows.filter(({ committedOffset, queue }) => !queue && (committedOffset ?? 0) > 0);
   const expiringTopics = await pastHalfOfRetention(sources, agesOf(jobs), signal);
   const expiringTombstones = await pastHalfOfDeleteRetention(sources, agesOf(begun), signal);
+  const losesJobs =
+    expiringTopics.length > 0 &&
+    (await sources.admin.queues.settings(groupId, { signal }).catch(() => undefined))
+      ?.keepUnfinished !== true;
   return {
-    ...(expiringTopics.length > 0 && { expiringTopics }),
+    ...(losesJobs && { expiringTopics }),
     ...(expiringTombstones.length > 0 && { expiringTombstones }),
   };
 }
@@ -291,7 +296,7 @@ export class GroupCheck {
         STUCK_AFTER_MS + (await intendedWaitMs(this.#sources, groupId, waiting, signal));
     const isStuck = hasWaitedLong || stuck.length > 0;
     const stall = isAbandoned && waiting.length > 0 ? "no-members" : isStuck ? "no-progress" : null;
-    const expiries = await expiriesOf(this.#sources, rows, signal);
+    const expiries = await expiriesOf(this.#sources, groupId, rows, signal);
     const lag = rows.reduce((sum, row) => sum + row.lag, 0);
     const isQueue = rows.some(({ queue }) => queue !== undefined);
     const hasBegunJobs = rows.some(({ queue }) => queue && queue.running + queue.delayed > 0);

@@ -36,6 +36,8 @@ export interface TopicLoss {
   readonly which?: string;
   /** Sentences about the space that the loss frees. */
   readonly space?: string;
+  /** A sentence about the records that stay for unfinished jobs. */
+  readonly kept?: string | undefined;
   readonly isDeleted?: boolean;
 }
 

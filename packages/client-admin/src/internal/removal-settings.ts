@@ -12,10 +12,11 @@ import {
   NO_LOSS,
   type Planner,
   type RemovalPlan,
+  shortened,
   type TopicLoss,
   visibleTopics,
 } from "./removal-losses.js";
-import { spaceText } from "./removal-space.js";
+import { keptText, outlookOf, spaceText } from "./removal-space.js";
 
 type Settings = ReadonlyMap<string, string>;
 
@@ -145,12 +146,15 @@ async function lossesBy(
   const young = ageMs === undefined ? undefined : await offsetsByAge(planner, topic, ageMs);
   const youngFrom = ({ highWatermark, logStartOffset, partition }: PartitionDescription): number =>
     young === undefined ? logStartOffset : (young.get(partition) ?? highWatermark);
-  const loss = lossOf(topic, (each) => {
-    // Records differ in size, and a tiered partition has more than its disk shows.
-    const isTooLarge =
-      bytes !== undefined && (each.sizeBytes > bytes || before.get(TIERING) === "true");
-    return scattered !== undefined || isTooLarge ? each.highWatermark : youngFrom(each);
-  });
+  const limits = { retentionMs: ageMs ?? -1, retentionBytes: bytes ?? -1 };
+  const lossUpTo = (end: typeof youngFrom): TopicLoss =>
+    lossOf(topic, (each) => {
+      // Records differ in size, and a tiered partition has more than its disk shows.
+      const isTooLarge =
+        bytes !== undefined && (each.sizeBytes > bytes || before.get(TIERING) === "true");
+      return scattered !== undefined || isTooLarge ? each.highWatermark : end(each);
+    });
+  const loss = lossUpTo(youngFrom);
   if (reasons.length === 0) {
     return [];
   }
@@ -158,9 +162,13 @@ async function lossesBy(
   if (loss.ranges.length === 0 || (ageMs ?? bytes) === undefined) {
     return [{ ...loss, which }];
   }
-  const tooOld = lossOf(topic, youngFrom).ranges;
-  const limits = { retentionMs: ageMs ?? -1, retentionBytes: bytes ?? -1 };
-  return [{ ...loss, which, space: await spaceText(planner, topic, limits, tooOld) }];
+  const outlook = await outlookOf(planner, topic, limits);
+  const keptFrom = new Map(outlook.keptJobs.map(({ offset, partition }) => [partition, offset]));
+  const staysFrom: typeof youngFrom = (each) =>
+    Math.min(youngFrom(each), keptFrom.get(each.partition) ?? Number.POSITIVE_INFINITY);
+  const space = spaceText(topic, outlook, lossOf(topic, staysFrom).ranges);
+  const kept = keptText(topic.name, outlook, lossOf(topic, youngFrom).ranges);
+  return [{ ...lossUpTo(staysFrom), which, space, kept }];
 }
 
 /** Returns the values of these keys now and after the change. @throws if one cannot be known */
@@ -238,13 +246,21 @@ export async function planSettings(
   }
   const plan = await describeLosses(planner, losses);
   const losesRecords = plan.losesRecords || effects.length > 0;
+  const kept = shortened(
+    losses.flatMap((loss) => loss.kept ?? []),
+    "queue",
+  );
   const lines = [
     ...keys.map((key) => `${key} becomes ${settingText(after, key)}.`),
     ...effects,
     ...plan.lines,
+    ...kept,
   ];
   return {
     losesRecords,
-    lines: losesRecords ? lines : [...lines, "No stored record is beyond that limit yet."],
+    lines:
+      losesRecords || kept.length > 0
+        ? lines
+        : [...lines, "No stored record is beyond that limit yet."],
   };
 }

@@ -6,13 +6,20 @@ import type { TopicDescription } from "../topics/topics.js";
 import { type Planner, sumOf, type TopicLoss } from "./removal-losses.js";
 
 type Limits = NonNullable<RequestOf<"describeTopics">["retention"]>;
-type Forecast = NonNullable<ResponseOf<"describeTopics">["topics"][number]["forecast"]>[number];
+type Described = ResponseOf<"describeTopics">["topics"][number];
 
-async function forecastsOf(
+/** The answers of a topic's leaders about a retention. */
+export interface Outlook {
+  readonly limits: Limits;
+  readonly forecasts: NonNullable<Described["forecast"]>;
+  readonly keptJobs: NonNullable<Described["keptJobs"]>;
+}
+
+export async function outlookOf(
   { client, options }: Planner,
   { name, partitions }: TopicDescription,
   retention: Limits,
-): Promise<Forecast[]> {
+): Promise<Outlook> {
   const leaders = new Set(partitions.map(({ leaderId }) => leaderId).filter((id) => id >= 0));
   const request = { topics: [name], retention };
   const answers = await Promise.all(
@@ -20,20 +27,44 @@ async function forecastsOf(
       client.request({ nodeId }, "describeTopics", request, options).catch(() => undefined),
     ),
   );
-  return answers.flatMap((answer) => answer?.body.topics[0]?.forecast ?? []);
+  const described = answers.flatMap((answer) => answer?.body.topics[0] ?? []);
+  return {
+    limits: retention,
+    forecasts: described.flatMap(({ forecast = [] }) => forecast),
+    keptJobs: described.flatMap(({ keptJobs = [] }) => keptJobs),
+  };
+}
+
+/**
+ * Returns a sentence about the records that stay for a queue's unfinished jobs; undefined if none does.
+ * @param tooOld the records beyond the limit of age
+ */
+export function keptText(
+  topic: string,
+  { keptJobs, limits }: Outlook,
+  tooOld: TopicLoss["ranges"],
+): string | undefined {
+  const byPartition = new Map(keptJobs.map((job) => [job.partition, job]));
+  const kept = tooOld.flatMap(({ from, partition, to }) => {
+    const { offset = to, queue = "" } = byPartition.get(partition) ?? {};
+    return offset < to ? { queue, count: to - Math.max(from, offset) } : [];
+  });
+  const queues = [...new Set(kept.map(({ queue }) => queue))].join(" and ");
+  const unless = limits.retentionBytes < 0 ? "" : ", unless retention.bytes deletes them";
+  return kept.length === 0
+    ? undefined
+    : `The queue ${queues} keeps its unfinished jobs, and with them ${counted(sumOf(kept.map(({ count }) => count)), "older record")} of ${topic}${unless}.`;
 }
 
 /**
  * Returns the sentences about a topic's space.
  * @param tooOld the records beyond the limit of age
  */
-export async function spaceText(
-  planner: Planner,
+export function spaceText(
   topic: TopicDescription,
-  limits: Limits,
+  { forecasts, limits }: Outlook,
   tooOld: TopicLoss["ranges"],
-): Promise<string> {
-  const forecasts = await forecastsOf(planner, topic, limits);
+): string {
   if (forecasts.length < topic.partitions.length) {
     return "Only whole segments are deleted, so some of them may stay.";
   }

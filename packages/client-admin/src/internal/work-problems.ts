@@ -17,6 +17,7 @@ export interface WorkProblem {
     | "long-jobs"
     | "left-out"
     | "exceeded-retention"
+    | "held-log"
     | "expiring-history"
     | "expiring-jobs"
     | "expiring-offsets"
@@ -143,7 +144,7 @@ export function problemsOf(
   }
   for (const { expiringTopics = [], groupId } of groups) {
     for (const topic of expiringTopics) {
-      const message = `Queue ${groupId} has jobs older than half the retention.ms of ${topic}, which will delete them. Finish the jobs, or raise that setting.`;
+      const message = `Queue ${groupId} has jobs older than half the retention.ms of ${topic}, which will delete them. Finish the jobs, raise that setting, or keep them: ${pasteable`millrace queues keep-unfinished ${groupId}`}`;
       problems.push({ kind: "expiring-jobs", name: groupId, message });
     }
   }

@@ -27,6 +27,7 @@ const kinds: Record<ShownProblem["kind"], Pick<ShownProblem, "severity" | "title
   unchecked: { severity: "warning", title: "Not checked" },
   "left-out": { severity: "notice", title: "Not all was checked" },
   "long-jobs": { severity: "notice", title: "Long jobs" },
+  "held-log": { severity: "notice", title: "A job holds its log" },
   "exceeded-retention": { severity: "notice", title: "More than the retention" },
 };
 const order = Object.keys(kinds);

@@ -16,6 +16,7 @@ import {
   type LagOptions,
   partitionLags,
 } from "./group-health.js";
+import { heldLogProblems } from "./held-logs.js";
 import { recordTimesOf } from "./record-times.js";
 import type { PartitionLag } from "./stuck-work.js";
 import {
@@ -81,6 +82,7 @@ export class WorkWatch {
         problems: [
           ...historyProblems(traffic.topics),
           ...retentionProblems(traffic),
+          ...heldLogProblems(traffic),
           ...problemsOf(groups, deadLetters),
           ...hidden.flat(),
           ...leftOutProblems(groups),

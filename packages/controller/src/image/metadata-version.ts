@@ -90,11 +90,15 @@ export const versionOf = {
   jobLists: 18,
   /** Health reports another broker's expiring certificate as a notice. */
   certificateNotices: 18,
+  /** Retention may keep the unfinished jobs of a queue. */
+  keptJobs: 19,
+  /** A schedule may be unique, or run at once when it is new. */
+  uniqueSchedules: 19,
 } as const;
 
 export type VersionedFeature = keyof typeof versionOf;
 
-export const NEWEST_KNOWN = 18;
+export const NEWEST_KNOWN = 19;
 /**
  * The version assumed for a broker that reports none; releases that know 3 are the first to report
  * it.

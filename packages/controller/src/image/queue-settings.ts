@@ -143,4 +143,16 @@ export const queueSettings: {
     command: (queue, text) =>
       pasteable`millrace queues prioritize ${queue} ${text === "true" ? [] : ["--off"]} --new`,
   },
+  keepUnfinished: {
+    ...flag(
+      "Whether retention.ms keeps the records from the share group's first unfinished one on.",
+    ),
+    key: "share.keep.unfinished",
+    needs: "keptJobs",
+    subject: "a queue that keeps its unfinished jobs",
+    onePartition: undefined,
+    parse: (text) => text === "true" || undefined,
+    command: (queue, text) =>
+      pasteable`millrace queues keep-unfinished ${queue} ${text === "true" ? [] : ["--off"]} --new`,
+  },
 };

@@ -33,6 +33,7 @@ export async function trimByRetention(
   log: LogState,
   nowMs: number,
   committedOffset: number,
+  keptOffset?: number,
 ): Promise<number> {
   const { config, marks, uploadedOffset } = log;
   const isTiered = uploadedOffset !== undefined;
@@ -43,6 +44,8 @@ export async function trimByRetention(
     retentionBytes: deletes ? retentionBytes : -1,
     logStartOffset: marks.start,
     highWatermark: Math.min(committedOffset, marks.flushed, uploadedOffset ?? marks.flushed),
+    // An evicted record stays in the tier.
+    keptOffset: isTiered ? undefined : keptOffset,
     nowMs,
   });
   if (count === 0) {

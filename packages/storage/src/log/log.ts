@@ -463,14 +463,19 @@ export class Log {
   /**
    * Removes segments before `committedOffset` that the topic's retention no longer keeps. Returns
    * the bytes removed.
+   * @param keptOffset no record from here on is deleted for its age
    */
-  async applyRetention(nowMs: number, committedOffset = this.flushedOffset): Promise<number> {
+  async applyRetention(
+    nowMs: number,
+    committedOffset = this.flushedOffset,
+    keptOffset?: number,
+  ): Promise<number> {
     return await this.#writer.exclusively(async () => {
       if (this.state !== "online") {
         return 0;
       }
       const removed = await this.#trimmingFront(() =>
-        trimByRetention(this.#parts, nowMs, committedOffset),
+        trimByRetention(this.#parts, nowMs, committedOffset, keptOffset),
       );
       if (removed > 0) {
         this.#writer.notify();

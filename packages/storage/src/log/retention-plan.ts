@@ -17,6 +17,8 @@ export interface RetentionRules {
   readonly logStartOffset: number;
   /** Nothing at or beyond this offset is removed. */
   readonly highWatermark: number;
+  /** `retentionMs` removes nothing at or beyond this offset. */
+  readonly keptOffset?: number | undefined;
   readonly nowMs: number;
 }
 
@@ -47,5 +49,8 @@ export function planRetention(segments: readonly RetainedSegment[], rules: Reten
 }
 
 function isExpired(segment: RetainedSegment, rules: RetentionRules): boolean {
-  return rules.retentionMs >= 0 && rules.nowMs - segment.newestMs > rules.retentionMs;
+  const { keptOffset = segment.endOffset, nowMs, retentionMs } = rules;
+  return (
+    retentionMs >= 0 && nowMs - segment.newestMs > retentionMs && segment.endOffset <= keptOffset
+  );
 }

@@ -14,18 +14,19 @@ export async function applyRetentionTo(
     readonly idleSinceMs: number;
     /** Records after it are kept. */
     readonly committedOffsetOf: (log: Log) => number;
+    readonly keptOffsetOf?: ((log: Log) => number | undefined) | undefined;
     readonly logger: Logger;
     readonly stalls: StallMonitor | undefined;
   },
 ): Promise<number> {
-  const { nowMs, idleSinceMs, committedOffsetOf, logger, stalls } = options;
+  const { nowMs, idleSinceMs, committedOffsetOf, keptOffsetOf, logger, stalls } = options;
   const work = { operation: "retention" };
   let failure: unknown;
   let removed = 0;
   for (const log of logs) {
     log.producers.expire(idleSinceMs);
     try {
-      removed += await log.applyRetention(nowMs, committedOffsetOf(log));
+      removed += await log.applyRetention(nowMs, committedOffsetOf(log), keptOffsetOf?.(log));
     } catch (error) {
       failure ??= error;
       logger.warn({ directory: log.directory, error }, "retention failed");

@@ -11,6 +11,7 @@ const examples = {
   maxRunning: "7",
   maxRunningPerKey: "3",
   prioritized: "true",
+  keepUnfinished: "true",
 };
 
 it("sets and resets each setting with its declared command", async () => {

@@ -74,6 +74,7 @@ schedules list
 schedules delete digest
 queues clear mails --yes
 queues prioritize mails
+queues keep-unfinished mails
 queues resume mails
 queues delete unused --yes`;
 

@@ -15,7 +15,7 @@ import { MillraceError, type RequestOf, type ResponseOf } from "@millrace/protoc
 import type { LeaderVerdicts } from "../../fitness/leader-check.js";
 import { historyOf } from "../../history/topic-history.js";
 import type { Access } from "../../security/access.js";
-import { createdTopicsOf } from "../queues/shared.js";
+import { createdTopicsOf, keepingQueues } from "../queues/shared.js";
 import { OwnSchedule } from "../scheduling/shared.js";
 import { entryOf, isOriginal } from "./phases.js";
 import type { MirrorBroker } from "./services.js";
@@ -24,6 +24,7 @@ import {
   copiedConfig,
   matchingTopics,
   ownWindow,
+  RETENTION_KEY,
   schemaScope,
   topicsOf,
 } from "./topics.js";
@@ -33,7 +34,7 @@ type Description = ResponseOf<"describeMirrorSource">;
 
 export async function describeSource(
   broker: MirrorBroker,
-  { knowsPriorities = false, pattern, withGroups }: RequestOf<"describeMirrorSource">,
+  { pattern, withGroups, ...caller }: RequestOf<"describeMirrorSource">,
   access: Access,
 ): Promise<Description> {
   const verdictOn = await checkLeaders(broker, pattern);
@@ -48,6 +49,15 @@ export async function describeSource(
   for (const { topicId, waitingCount } of sections) {
     delayed.set(topicId, (delayed.get(topicId) ?? 0) + waitingCount);
   }
+  const topics = matchingTopics(image, pattern)
+    .filter(({ name }) => access.may("read", "topic", name))
+    .map((topic) => ({
+      ...describeTopic(broker, topic, verdictOn),
+      delayedRecords: delayed.get(topic.topicId) ?? 0,
+    }));
+  const keepersOf = keepingQueues(image);
+  const kept = new Set(topics.filter(({ name }) => keepersOf(name).length > 0));
+  const keptRetention = Array.from(kept, ({ config, name }) => [name, config[RETENTION_KEY]]);
   return {
     clusterId: broker.clusterId,
     // A new leader's high watermark may not cover all committed schemas yet.
@@ -57,14 +67,12 @@ export async function describeSource(
       verdictOn(schemasLog) !== "confirmed"
         ? -1
         : schemasLog.highWatermark,
-    groupConfigs: withGroups ? groupConfigs(image, access, knowsPriorities) : undefined,
+    groupConfigs: withGroups ? groupConfigs(image, access, caller) : undefined,
     queues: withGroups ? queuesOf(image, access) : undefined,
-    topics: matchingTopics(image, pattern)
-      .filter(({ name }) => access.may("read", "topic", name))
-      .map((topic) => ({
-        ...describeTopic(broker, topic, verdictOn),
-        delayedRecords: delayed.get(topic.topicId) ?? 0,
-      })),
+    keptRetention: kept.size > 0 ? Object.fromEntries(keptRetention) : undefined,
+    topics: topics.map((topic) =>
+      kept.has(topic) ? { ...topic, config: { ...topic.config, [RETENTION_KEY]: "-1" } } : topic,
+    ),
   };
 }
 
@@ -80,10 +88,11 @@ type EarlySetting = "paused" | "rateLimit" | "maxRunning" | "maxRunningPerKey";
 function groupConfigs(
   image: MetadataImage,
   access: Access,
-  knowsPriorities: boolean,
+  { knowsKeptJobs = false, knowsPriorities = false }: Partial<RequestOf<"describeMirrorSource">>,
 ): Description["groupConfigs"] {
   const hidden = Object.values({
     prioritized: knowsPriorities || queueSettings.prioritized.key,
+    keepUnfinished: knowsKeptJobs || queueSettings.keepUnfinished.key,
   } satisfies Record<Exclude<QueueSettingName, EarlySetting>, true | string>);
   return configuredGroups(image)
     .filter((groupId) => access.shows("group", groupId))

@@ -14,6 +14,7 @@ import type { SwitchedTopic } from "../feature-state.js";
 import { fault } from "./problems.js";
 import type { MirrorBroker } from "./services.js";
 
+export const RETENTION_KEY = "retention.ms";
 export const TIERING_KEY = "remote.storage.enable";
 export const tieringKeys: readonly string[] = [
   TIERING_KEY,

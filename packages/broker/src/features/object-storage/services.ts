@@ -9,6 +9,7 @@ export type StorageBroker = Needs<
   | "config"
   | "controller"
   | "cuts"
+  | "extensions"
   | "freshMetadata"
   | "groups"
   | "nodeId"

@@ -8,6 +8,7 @@ import type { MetricsText } from "../../monitoring/metrics-text.js";
 import { inParallel } from "../../partitions/in-parallel.js";
 import { within } from "../../util/within.js";
 import { type FeatureContext, type RunningFeature, withServices } from "../feature.js";
+import { KeptQueueJobs } from "./answers/leader/kept-jobs.js";
 import {
   describeGroupQueues,
   newFigureReads,
@@ -52,10 +53,11 @@ export function queues(
     rateLimits: new RateLimits(core),
     figureReads: newFigureReads(core.runtime.clock),
   };
+  const keptJobs = new KeptQueueJobs(broker);
   return {
     operations: withServices(broker, operations),
     kafkaOperations: withServices(broker, kafkaOperations),
-    extensions: { queueFrom },
+    extensions: { queueFrom, keptJobs },
     exposed: { queues: broker.queues },
     timers: [
       {
@@ -88,6 +90,7 @@ export function queues(
       addSettings(text, broker);
     },
     close() {
+      keptJobs.close();
       broker.waits.close();
       broker.queues.close();
       broker.rateLimits.close();
@@ -114,6 +117,7 @@ function addSettings(text: MetricsText, broker: QueueBroker): void {
       maxRunning: ["millrace_queue_max_running", values.maxRunning],
       maxRunningPerKey: ["millrace_queue_max_running_per_key", values.maxRunningPerKey],
       prioritized: [],
+      keepUnfinished: [],
     };
     for (const [name, value] of Object.values(gauges)) {
       if (name !== undefined && value !== undefined) {

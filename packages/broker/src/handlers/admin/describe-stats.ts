@@ -14,11 +14,12 @@ import type { Access } from "../../security/access.js";
 import type { NativeOperation } from "../base/handler.js";
 import { shown } from "../groups/groups.js";
 import { historyExpiresBy } from "./history-retention.js";
-import { exceededLimits } from "./topic-retention.js";
+import { exceededLimits, heldLogsOf } from "./topic-retention.js";
 
 type Services = Needs<
   | "clients"
   | "controller"
+  | "extensions"
   | "figures"
   | "groups"
   | "nodeId"
@@ -55,6 +56,8 @@ export const describeStats: NativeOperation<"describeStats", Services> = {
     const visible = topics.filter(({ name }) => call.access.shows("topic", name));
     const undelivered = visible.flatMap((topic) => describeUndelivered(broker, topic));
     const exceededRetention: { topic: string; key: string }[] = [];
+    const allLed = visible.flatMap((topic) => broker.partitions.ledOf(topic));
+    const heldLogs = await heldLogsOf(broker, allLed, call.access);
     for (const topic of visible) {
       const led = broker.partitions.ledOf(topic);
       exceededRetention.push(...exceededLimits(broker, led));
@@ -84,6 +87,7 @@ export const describeStats: NativeOperation<"describeStats", Services> = {
         ...(estimated.size > 0 && { estimatedTopics: [...estimated] }),
         ...(undelivered.length > 0 && { undelivered }),
         ...(exceededRetention.length > 0 && { exceededRetention }),
+        ...(heldLogs.length > 0 && { heldLogs }),
       },
       items,
     };

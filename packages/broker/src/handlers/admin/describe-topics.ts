@@ -10,10 +10,10 @@ import { topicConfigValues } from "../../partitions/topic-config-values.js";
 import { topicResource } from "../../requests/authorization.js";
 import type { Access } from "../../security/access.js";
 import type { NativeOperation } from "../base/handler.js";
-import { forecastOf } from "./topic-retention.js";
+import { outlookOf } from "./topic-retention.js";
 
 type Services = Needs<
-  "config" | "controller" | "freshMetadata" | "nodeId" | "partitions" | "runtime"
+  "config" | "controller" | "extensions" | "freshMetadata" | "nodeId" | "partitions" | "runtime"
 >;
 
 type Described = ResponseOf<"describeTopics">["topics"][number];
@@ -40,7 +40,7 @@ export const describeTopics: NativeOperation<"describeTopics", Services> = {
           ? unknown(topic)
           : {
               ...found(broker, topic, call.access),
-              forecast: request.retention && forecastOf(broker, topic, request.retention),
+              ...(request.retention && (await outlookOf(broker, topic, request.retention))),
             };
       items.push(encodeCbor(described, topicDescription));
       await steps.next();

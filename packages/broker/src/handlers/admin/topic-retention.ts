@@ -5,21 +5,45 @@ import { segmentsFollowRetention } from "@millrace/controller/internal";
 import type { RequestOf, ResponseOf } from "@millrace/protocol";
 import { retentionRolls } from "@millrace/storage/internal";
 import type { Needs } from "../../broker-services.js";
+import type { KeptJob } from "../../extensions.js";
 import type { Partition } from "../../partitions/partition.js";
+import type { Access } from "../../security/access.js";
 
-type Services = Needs<"controller" | "nodeId" | "partitions" | "runtime">;
+type Services = Needs<"controller" | "extensions" | "nodeId" | "partitions" | "runtime">;
 
 /** A topic keeps far more than its limit when it exceeds this multiple, plus a margin. */
 const FAR_FACTOR = 3;
 const MARGIN_MS = 3_600_000;
 const MARGIN_BYTES = 16 * 1024 * 1024;
 
-/** Returns what the limits would free now. A tiered topic's records also lie elsewhere, so it has no forecast. */
-export function forecastOf(
+type Limits = NonNullable<RequestOf<"describeTopics">["retention"]>;
+type Outlook = Pick<ResponseOf<"describeTopics">["topics"][number], "forecast" | "keptJobs">;
+
+/** Resolves to the space that the limits would free now, and to the jobs that would stay. */
+export async function outlookOf(
+  broker: Services,
+  topic: TopicImage,
+  limits: Limits,
+): Promise<Outlook> {
+  const asked = broker.partitions.ledOf(topic).map(async (led) => {
+    const job = await broker.extensions.keptJobs?.oldest(led);
+    return job === undefined ? [] : { ...job, partition: led.partition };
+  });
+  const kept = (await Promise.all(asked)).flat();
+  const byPartition = new Map(kept.map((job) => [job.partition, job]));
+  return {
+    forecast: forecastOf(broker, topic, limits, byPartition),
+    keptJobs: kept.length > 0 ? kept : undefined,
+  };
+}
+
+/** A tiered topic's records also lie elsewhere, so it has no forecast. */
+function forecastOf(
   { nodeId, partitions, runtime }: Services,
   topic: TopicImage,
-  limits: NonNullable<RequestOf<"describeTopics">["retention"]>,
-): ResponseOf<"describeTopics">["topics"][number]["forecast"] {
+  limits: Limits,
+  kept: ReadonlyMap<number, KeptJob>,
+): Outlook["forecast"] {
   const nowMs = runtime.clock.nowMs();
   return topic.partitions.flatMap(({ leader, partition }) => {
     const lookup = partitions.find(topic.topicId, partition);
@@ -28,7 +52,8 @@ export function forecastOf(
     }
     const { lastStableOffset: highWatermark, log } = lookup.partition;
     const { logStartOffset } = log;
-    const rules = { ...limits, highWatermark, logStartOffset, nowMs };
+    const keptOffset = kept.get(partition)?.offset;
+    const rules = { ...limits, highWatermark, keptOffset, logStartOffset, nowMs };
     return { partition, ...log.forecastRetention(rules) };
   });
 }
@@ -66,4 +91,22 @@ export function exceededLimits(
   return rollMs !== undefined && led.some(keepsOld)
     ? [{ topic: first.topic, key: "retention.ms" }]
     : [];
+}
+
+/** Resolves to the partitions in which an unfinished job holds retention back. */
+export async function heldLogsOf(
+  { extensions }: Services,
+  led: readonly Partition[],
+  access: Access,
+): Promise<NonNullable<ResponseOf<"describeStats">["heldLogs"]>> {
+  const asked = led.map(async (each) => {
+    const { partition, topic } = each;
+    const holder = await extensions.keptJobs?.holder(each);
+    if (holder === undefined || !access.shows("group", holder.queue)) {
+      return [];
+    }
+    const jobId = access.may("read", "topic", topic) ? holder.jobId : null;
+    return { ...holder, jobId, topic, partition };
+  });
+  return (await Promise.all(asked)).flat();
 }

@@ -89,6 +89,7 @@ const informational: readonly WorkProblem["kind"][] = [
   "exceeded-retention",
   "expiring-history",
   "failing-queue",
+  "held-log",
   "left-out",
   "long-jobs",
 ];

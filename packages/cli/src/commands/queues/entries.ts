@@ -29,6 +29,11 @@ export const queuesEntries: readonly CatalogueEntry[] = [
     load: async () => (await import("./queues-settings.js")).queuesPrioritizeCommand,
   },
   {
+    path: ["queues", "keep-unfinished"],
+    summary: "keep retention.ms from deleting unfinished jobs",
+    load: async () => (await import("./queues-settings.js")).queuesKeepUnfinishedCommand,
+  },
+  {
     path: ["queues", "keys"],
     summary: "list the keys that are at the limit per key",
     load: async () => (await import("./queues-keys.js")).queuesKeysCommand,

@@ -29,6 +29,7 @@ async function resetSettings({ queues }: Admin, name: string, signal: AbortSigna
     maxRunning: unlimit,
     maxRunningPerKey: unlimit,
     prioritized: () => queues.setPrioritized(name, false, { signal }),
+    keepUnfinished: () => queues.setKeepUnfinished(name, false, { signal }),
     rateLimit: () => queues.setRateLimit(name, null, { signal }),
     paused: () => queues.resume(name, { signal }),
   };

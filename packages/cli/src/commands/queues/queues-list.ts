@@ -38,6 +38,7 @@ function limitsOf(row: Row): string {
     rateLimit: row.rateLimit && formatRateLimit(row.rateLimit),
     ...runningLimitTexts(row),
     prioritized: row.prioritized && "by priority",
+    keepUnfinished: row.keepUnfinished && "keeps unfinished",
   };
   return Object.values(texts).filter(Boolean).join(", ") || "-";
 }

@@ -1,4 +1,4 @@
-// `millrace queues pause`, `resume`, `prioritize` and `limit`.
+// `millrace queues pause`, `resume`, `prioritize`, `keep-unfinished` and `limit`.
 
 import type { Admin, QueueAdmin, RateLimit } from "@millrace/client-admin";
 import { isMillraceError } from "@millrace/protocol";
@@ -63,7 +63,7 @@ async function alter(
   terminal.out(
     options.json
       ? jsonText({ queue, ...settings })
-      : `Queue ${escapeControls(queue)} is ${paused ? "paused" : "active"}, with ${limit}.${running && ` Its limit of running jobs is ${running}.`}${settings.prioritized ? " Its jobs start by priority." : ""}`,
+      : `Queue ${escapeControls(queue)} is ${paused ? "paused" : "active"}, with ${limit}.${running && ` Its limit of running jobs is ${running}.`}${settings.prioritized ? " Its jobs start by priority." : ""}${settings.keepUnfinished ? " It keeps its unfinished jobs." : ""}`,
   );
 }
 
@@ -115,6 +115,33 @@ export const queuesPrioritizeCommand: Definition = (command) =>
     )
     .examples(["millrace queues prioritize reports", "millrace queues prioritize reports --off"])
     .runs(prioritizeQueue);
+
+async function keepUnfinished(
+  context: CommandContext,
+  queue: string,
+  options: Options & { readonly off?: boolean },
+): Promise<void> {
+  const { signal, terminal } = context;
+  await alter(context, queue, options, (queues) =>
+    queues.setKeepUnfinished(queue, options.off !== true, { signal }),
+  );
+  if (options.off === true && !options.json) {
+    terminal.note(
+      "The next pass of retention deletes the unfinished jobs that are too old. A program whose definition has keepUnfinished: true turns the setting on again when it starts.",
+    );
+  }
+}
+
+export const queuesKeepUnfinishedCommand: Definition = (command) =>
+  command
+    .with(addQueue)
+    .option("--off", "let retention.ms delete unfinished jobs again")
+    .addHelpText("after", "\nThe first such queue prevents a rollback to 0.9.0, even after --off.")
+    .examples([
+      "millrace queues keep-unfinished reports",
+      "millrace queues keep-unfinished reports --off",
+    ])
+    .runs(keepUnfinished);
 
 interface LimitOptions extends Options {
   readonly maxRunning?: number | "none";

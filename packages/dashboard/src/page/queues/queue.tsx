@@ -141,6 +141,7 @@ function Head(props: {
     props.queue;
   const facts: Record<Exclude<keyof QueueSettings, "paused">, unknown> = {
     prioritized: prioritized && "by priority",
+    keepUnfinished: props.queue.keepUnfinished && "keeps unfinished jobs",
     rateLimit:
       rateLimit && `at most ${plural(rateLimit.max, "job")} in ${duration(rateLimit.perMs)}`,
     maxRunning: maxRunning && `at most ${count(maxRunning)} running`,

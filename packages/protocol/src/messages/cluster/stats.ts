@@ -91,8 +91,20 @@ const undeliveredRecords = tuple({ topic: text(249), reason: text(64), records: 
 /** `key` is `retention.ms` or `retention.bytes`. */
 const exceededLimit = tuple({ topic: text(249), key: text(64) });
 
+const heldLog = tuple({
+  topic: text(249),
+  partition: count,
+  queue: text(),
+  /** The offset of the queue's oldest unfinished job. */
+  offset: safeInteger,
+  /** null if the caller may not read the topic, or the job could not be read. */
+  jobId: nullable(text()),
+  /** The bytes that retention would delete without that job. */
+  heldBytes: safeInteger,
+});
+
 export const describeStatsResponse = withOptional<
-  "estimatedTopics" | "undelivered" | "exceededRetention"
+  "estimatedTopics" | "undelivered" | "exceededRetention" | "heldLogs"
 >()(
   map({
     nodeId: int32,
@@ -119,6 +131,8 @@ export const describeStatsResponse = withOptional<
       array(exceededLimit),
       undefined,
     ),
+    /** With `topics`: the led partitions in which an unfinished job holds retention back. */
+    heldLogs: sparse<readonly Infer<typeof heldLog>[] | undefined>(array(heldLog), undefined),
     topics: array(topicStats),
   }),
 );

@@ -201,6 +201,13 @@ const retentionForecast = tuple({
   /** The size of that segment. */
   keptSegmentBytes: integer(0),
 });
+const keptJob = tuple({
+  partition: count,
+  queue: text(),
+  /** The offset of the queue's oldest unfinished job. */
+  offset: integer(0),
+});
+type KeptJobs = readonly Infer<typeof keptJob>[] | undefined;
 type RetentionForecasts = readonly Infer<typeof retentionForecast>[] | undefined;
 
 const topicFields = {
@@ -224,9 +231,12 @@ export const topicDescription = map({
   readOnlyReason: sparse<string | undefined>(text(), undefined),
   /** What the request's `retention` would free now, for each partition that this broker leads and that is not tiered. */
   forecast: sparse<RetentionForecasts>(array(retentionForecast), undefined),
+  /** With the request's `retention`: the led partitions in which a queue keeps its unfinished jobs. */
+  keptJobs: sparse<KeptJobs>(array(keptJob), undefined),
 }) as Schema<
   Infer<ReturnType<typeof map<typeof topicFields>>> & {
     readonly forecast?: RetentionForecasts;
+    readonly keptJobs?: KeptJobs;
     readonly backup?: TopicBackup;
     readonly readOnlyReason?: string | undefined;
   }

@@ -59,7 +59,7 @@ export const describeQueueSettingsRequest = map({
 });
 
 export const describeQueueSettingsResponse = withOptional<
-  "createdTopics" | "maxRunning" | "maxRunningPerKey" | "prioritized"
+  "createdTopics" | "maxRunning" | "maxRunningPerKey" | "prioritized" | "keepUnfinished"
 >()(
   map({
     paused: boolean,
@@ -70,6 +70,8 @@ export const describeQueueSettingsResponse = withOptional<
     maxRunningPerKey: ifAny(count),
     /** Jobs start in the order of their priorities. */
     prioritized: ifAny(boolean),
+    /** `retention.ms` deletes no unfinished job. */
+    keepUnfinished: ifAny(boolean),
     /** The existing topics that the queue has created. */
     createdTopics: ifAny(array(topicName)),
   }),
@@ -83,7 +85,7 @@ export const claimQueueTopicRequest = map({
 
 export const claimQueueTopicResponse = map({});
 
-export const limitQueueRequest = withOptional<"prioritized">()(
+export const limitQueueRequest = withOptional<"prioritized" | "keepUnfinished">()(
   map({
     groupId,
     /** The most jobs that run at once. 0 removes the limit, and null changes nothing. */
@@ -92,13 +94,17 @@ export const limitQueueRequest = withOptional<"prioritized">()(
     maxRunningPerKey: nullable(integer(0, RUNNING_LIMIT_MAX)),
     /** Whether jobs start in the order of their priorities. */
     prioritized: ifAny(boolean),
+    /** Whether `retention.ms` deletes no unfinished job. */
+    keepUnfinished: ifAny(boolean),
   }),
 );
 
-export const limitQueueResponse = withOptional<"prioritized">()(
+export const limitQueueResponse = withOptional<"prioritized" | "keepUnfinished">()(
   map({
     /** Repeats the field of the request, which brokers up to 0.8.0 ignore. */
     prioritized: ifAny(boolean),
+    /** Repeats the field of the request, which brokers up to 0.9.0 ignore. */
+    keepUnfinished: ifAny(boolean),
   }),
 );
 

@@ -158,11 +158,13 @@ const sourceQuestion = map({
   withGroups: sparse<boolean | undefined>(boolean, undefined),
   /** The caller can store the setting `share.prioritized`. Others do not get it. */
   knowsPriorities: sparse<boolean | undefined>(boolean, undefined),
+  /** The same for `share.keep.unfinished`. */
+  knowsKeptJobs: sparse<boolean | undefined>(boolean, undefined),
 });
 
-export const describeMirrorSourceRequest = withOptional<"knowsPriorities" | "withGroups">()(
-  sourceQuestion,
-);
+export const describeMirrorSourceRequest = withOptional<
+  "knowsKeptJobs" | "knowsPriorities" | "withGroups"
+>()(sourceQuestion);
 
 const groupConfig = map({ groupId, config: textMap });
 const queueObject = map({
@@ -171,7 +173,7 @@ const queueObject = map({
   createdTopics: array(topicName),
 });
 
-export const describeMirrorSourceResponse = withOptional<"queues">()(
+export const describeMirrorSourceResponse = withOptional<"keptRetention" | "queues">()(
   map({
     /** With `withGroups`: the queues that the caller may describe. */
     queues: sparse<readonly Infer<typeof queueObject>[] | undefined>(array(queueObject), undefined),
@@ -183,6 +185,11 @@ export const describeMirrorSourceResponse = withOptional<"queues">()(
       array(groupConfig),
       undefined,
     ),
+    /**
+     * By name, the `retention.ms` of the topics whose unfinished jobs a queue keeps. Their `config`
+     * has -1 instead, so that a mirror without that queue's setting deletes no such job.
+     */
+    keptRetention: sparse<Readonly<Record<string, string>> | undefined>(textMap, undefined),
     /** The matching topics that the caller may read. */
     topics: array(
       map({

@@ -13,9 +13,11 @@ import { STORED } from "../../../partitions/partition.js";
 import { fetchRequest } from "../../../util/fetch-request.js";
 import { partitionKey } from "../../../util/partition-map.js";
 import { demandSuccess } from "../../cluster-requests.js";
+import { keepingQueues } from "../../queues/shared.js";
 import type { ScheduleEnd } from "../../scheduling/shared.js";
 import { fault } from "../problems.js";
 import type { MirrorBroker } from "../services.js";
+import { RETENTION_KEY } from "../topics.js";
 import { LoginBackoff } from "./login-backoff.js";
 import { RemoteCut } from "./remote-cut.js";
 import { checkClusterId, networkFor, type RemoteSettings } from "./settings.js";
@@ -67,7 +69,7 @@ export class MillraceSource implements Source {
     const answers = await Promise.allSettled(
       (await this.#brokers()).map(async (nodeId) => {
         const answer = await this.#client.request({ nodeId }, "describeMirrorSource", { pattern });
-        return { ...answer.body, nodeId };
+        return { ...answer.body, topics: this.#withKeptRetention(answer.body), nodeId };
       }),
     );
     const found = answers.flatMap((each) => (each.status === "fulfilled" ? [each.value] : []));
@@ -159,10 +161,30 @@ export class MillraceSource implements Source {
   async groupMetadata(): Promise<
     Pick<ResponseOf<"describeMirrorSource">, "groupConfigs" | "queues">
   > {
-    const knowsPriorities = allBrokersSupport(this.#broker.controller.image, "jobPriorities");
-    const request = { pattern: NO_TOPICS, withGroups: true, knowsPriorities };
+    const { image } = this.#broker.controller;
+    const knowsPriorities = allBrokersSupport(image, "jobPriorities");
+    const knowsKeptJobs = allBrokersSupport(image, "keptJobs");
+    const request = { pattern: NO_TOPICS, withGroups: true, knowsKeptJobs, knowsPriorities };
     const { body } = await this.#client.request("any", "describeMirrorSource", request);
     return body;
+  }
+
+  /** A topic's copy gets its retention only when a queue keeps the unfinished jobs here too. */
+  #withKeptRetention({
+    keptRetention,
+    topics,
+  }: Omit<Description, "nodeId">): Description["topics"] {
+    if (keptRetention === undefined) {
+      return topics;
+    }
+    const keepersOf = keepingQueues(this.#broker.controller.image);
+    const retentions = new Map(Object.entries(keptRetention));
+    return topics.map((topic) => {
+      const retention = retentions.get(topic.name);
+      return retention !== undefined && keepersOf(topic.name).length > 0
+        ? { ...topic, config: { ...topic.config, [RETENTION_KEY]: retention } }
+        : topic;
+    });
   }
 
   async #readRegistry(path: string): Promise<unknown> {

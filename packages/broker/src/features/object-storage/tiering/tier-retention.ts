@@ -18,12 +18,29 @@ export function expiredOnDisk(
   partition: Partition,
   { tier }: TieredCopy,
   nowMs: number,
+  keptOffset?: Offset,
 ): Promise<Offset> {
   const { lastStableOffset: highWatermark, log, logStartOffset, wholeLog } = partition;
   const isFirst = !wholeLog.isRemote(logStartOffset) || isExpired(log, tier.newestMs, nowMs);
   const retentionMs = isFirst ? log.config.retentionMs : -1;
   const { retentionBytes } = log.config;
-  return log.expiredEnd({ retentionMs, retentionBytes, logStartOffset, highWatermark, nowMs });
+  return log.expiredEnd({
+    retentionMs,
+    retentionBytes,
+    logStartOffset,
+    highWatermark,
+    keptOffset,
+    nowMs,
+  });
+}
+
+interface StoreRules {
+  readonly nowMs: number;
+  /** No record from here on is deleted for its age. */
+  readonly keptOffset?: Offset | undefined;
+  /** Gets the size of the chunks that only `keptOffset` keeps. */
+  readonly onHeld?: (bytes: number) => void;
+  readonly openArchive: () => Promise<Archive>;
 }
 
 /**
@@ -33,26 +50,36 @@ export function expiredOnDisk(
 export async function expiredInStore(
   { log, partition, topicId }: Partition,
   copy: TieredCopy,
-  { nowMs, openArchive }: { readonly nowMs: number; readonly openArchive: () => Promise<Archive> },
+  { keptOffset = Number.POSITIVE_INFINITY, nowMs, onHeld, openArchive }: StoreRules,
 ): Promise<Offset> {
   const { tier } = copy;
   const { retentionBytes } = log.config;
   let totalBytes = log.segmentSizes
     .filter(({ baseOffset }) => baseOffset >= tier.endOffset)
     .reduce((sum, { sizeBytes }) => sum + sizeBytes, tier.sizeBytes);
-  const goes = ({ endOffset, newestMs, sizeBytes }: NonNullable<typeof tier.oldest>): boolean =>
+  type Chunk = NonNullable<typeof tier.oldest>;
+  const goes = (
+    { endOffset, newestMs, sizeBytes }: Chunk,
+    kept = Number.POSITIVE_INFINITY,
+  ): boolean =>
     endOffset <= copy.startOffset ||
-    isExpired(log, newestMs, nowMs) ||
+    (isExpired(log, newestMs, nowMs) && endOffset <= kept) ||
     (retentionBytes >= 0 && totalBytes - sizeBytes >= retentionBytes);
   let end = 0;
+  let heldBytes = 0;
   if (tier.oldest !== null && goes(tier.oldest)) {
     for await (const chunk of chunksOf(await openArchive(), { ...copy, topicId, partition })) {
       if (chunk.endOffset > tier.endOffset || !goes(chunk)) {
         break;
       }
+      if (heldBytes === 0 && goes(chunk, keptOffset)) {
+        end = chunk.endOffset;
+      } else {
+        heldBytes += chunk.sizeBytes;
+      }
       totalBytes -= chunk.sizeBytes;
-      end = chunk.endOffset;
     }
   }
+  onHeld?.(heldBytes);
   return end;
 }

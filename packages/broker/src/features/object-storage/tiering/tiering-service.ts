@@ -56,7 +56,7 @@ export class TieringService {
   readonly #uploads = new Set<Promise<unknown>>();
 
   constructor(context: BackupContext, uploader: Uploader, faults: ReadFaults) {
-    const { config, partitions, runtime } = context.broker;
+    const { config, extensions, partitions, runtime } = context.broker;
     this.#context = context;
     this.#uploader = uploader;
     this.reader = new TierReader(context, faults, uploader.layouts);
@@ -71,12 +71,15 @@ export class TieringService {
     this.stopped = Promise.all([
       this.#every(TICK_MS, () => this.#tick()),
       this.#every(retentionMs, () =>
-        this.#expire(DISK_RETENTION, (it, copy) => expiredOnDisk(it, copy, nowMs())),
+        this.#expire(DISK_RETENTION, (it, copy, keptOffset) =>
+          expiredOnDisk(it, copy, nowMs(), keptOffset),
+        ),
       ),
       this.#every(retentionMs, () =>
-        this.#expire(STORE_RETENTION, (it, copy) =>
-          expiredInStore(it, copy, { nowMs: nowMs(), openArchive }),
-        ),
+        this.#expire(STORE_RETENTION, (it, copy, keptOffset) => {
+          const onHeld = (bytes: number): void => extensions.keptJobs?.noteHeldInStore(it, bytes);
+          return expiredInStore(it, copy, { nowMs: nowMs(), keptOffset, onHeld, openArchive });
+        }),
       ),
     ]).then(() => {
       this.#led.detach();
@@ -173,8 +176,9 @@ export class TieringService {
     const { partition } = tier;
     const commit = partition.wholeLog.copy?.commit ?? 0;
     if (commit !== tier.evictedCommit && tier.evictAtMs <= clock.monotonicMs()) {
+      // If the log is no longer tiered, its deletion is left to retention, which asks the queues.
       const isDone = await this.#attempt(EVICTION, partition, () =>
-        partition.log.applyRetention(deletionTime(clock), partition.lastStableOffset),
+        partition.log.applyRetention(deletionTime(clock), partition.lastStableOffset, 0),
       );
       if (isDone) {
         tier.evictedCommit = commit;
@@ -186,15 +190,23 @@ export class TieringService {
 
   async #expire(
     operation: string,
-    expiredEnd: (partition: Partition, copy: TieredCopy) => Promise<Offset>,
+    expiredEnd: (partition: Partition, copy: TieredCopy, keptOffset?: Offset) => Promise<Offset>,
   ): Promise<void> {
-    await this.#context.broker.cuts.whenBackedUp();
-    for (const { partition } of this.#led.all()) {
+    const { cuts, extensions } = this.#context.broker;
+    await cuts.whenBackedUp();
+    const led = this.#led.all().map(({ partition }) => partition);
+    const kept = await Promise.all(
+      led.map(async (it) => await extensions.keptJobs?.keptOffset(it)),
+    );
+    for (const [index, partition] of led.entries()) {
       const { leaderEpoch, wholeLog } = partition;
       const { copy } = wholeLog;
       if (copy !== undefined && !this.#context.signal.aborted) {
         await this.#attempt(operation, partition, async () => {
-          const offset = Math.max(await expiredEnd(partition, copy), wholeLog.startOffset);
+          const offset = Math.max(
+            await expiredEnd(partition, copy, kept[index]),
+            wholeLog.startOffset,
+          );
           if (partition.isLeading && partition.leaderEpoch === leaderEpoch) {
             const {
               partitions: { undelivered },

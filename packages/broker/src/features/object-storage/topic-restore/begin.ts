@@ -21,6 +21,7 @@ import { incompleteOf, isOneMoment, sizeOf } from "../backups/backups.js";
 import type { StorageBroker } from "../services.js";
 import type { BackupContext } from "../uploads/uploader.js";
 import { chooseBackup, type Found, timeText } from "./backup-choice.js";
+import { keepRestoredJobs } from "./kept-jobs.js";
 import { entriesOf } from "./part.js";
 import { queueWarnings } from "./queue-warnings.js";
 import { restoredConfig } from "./restored-config.js";
@@ -143,10 +144,12 @@ export async function beginRestore(
     );
   }
   const { atMs, name, requestId } = request;
+  const kept = await keepRestoredJobs(broker, found, name);
+  warnings.push(...kept.warnings);
   if (name === source.name) {
     warnings.push(...queueWarnings(found, controller.image, atMs));
   }
-  const config = restoredConfig(backup, source.name, controller.image);
+  const config = { ...restoredConfig(backup, source.name, controller.image), ...kept.config };
   const planned = {
     broker,
     caller,

@@ -1,5 +1,5 @@
-// The requests that set a queue's limits of running jobs or make it prioritized, and that list
-// the keys at their limit.
+// The requests that set a queue's limits of running jobs or turn on its priorities and
+// `keepUnfinished`, and that list the keys at their limit.
 
 import {
   groupConfig,

@@ -1,0 +1,200 @@
+// Retention and the unfinished jobs of a queue with `keepUnfinished`.
+
+import { loadMirrors } from "@millrace/broker/internal";
+import { defineQueue, Millrace } from "millrace";
+import { expect, it } from "vitest";
+import { Site } from "../../harnesses/sim/site.js";
+import { simulated } from "../sdk/sdk-world.js";
+import { earlierRelease } from "../settings/earlier-release.js";
+import { evicted, hostOf, stateOf, tiered } from "../tiering/fixtures.js";
+
+await loadMirrors();
+
+const RETENTION_MS = 10_000;
+const trials = defineQueue("trials", { keepUnfinished: true });
+const broker = { "log.retention.check.interval.ms": "1000", "remote.storage.chunk.bytes": "4096" };
+const padding = "x".repeat(600);
+
+/** Leaves ten done jobs, the postponed job "held" at offset 10, and ten more done jobs. */
+async function withHeldJob({ client, world }, config = {}, definition = trials) {
+  await client.admin().createTopic("trials", {
+    partitions: 1,
+    config: { "retention.ms": RETENTION_MS, "segment.bytes": 2000, ...config },
+  });
+  const queue = client.queue(definition);
+  const worker = queue.worker();
+  void worker.run((job) => (job.id === "held" ? job.postpone({ delayMs: "1h" }) : undefined));
+  for (let number = 0; number < 21; number++) {
+    await queue.add(padding, { id: number === 10 ? "held" : `job-${number}` });
+  }
+  await world.simulation.sleep(1_000);
+  await worker.close();
+  return queue;
+}
+
+const clientOf = ({ simulation }, site) =>
+  new Millrace({
+    bootstrap: site.host.urls,
+    runtime: simulation.node(`${site.name}-app`).runtime(),
+  });
+
+async function expectToRun(queue, sleep) {
+  const ran = [];
+  const worker = queue.worker();
+  void worker.run(({ id }) => ran.push(id));
+  expect(await queue.retryNow("held")).toBe(true);
+  await sleep(8_000);
+  await worker.close();
+  expect(ran).toEqual(["held"]);
+}
+
+const startOf = async ({ admin }) =>
+  (await admin.describeTopic("trials")).partitions[0].logStartOffset;
+const heldLogs = async ({ admin }) => (await admin.describeStats({ include: ["topics"] })).heldLogs;
+
+it("keeps a job on every replica, and deletes the jobs before it and then the rest", () =>
+  simulated(
+    async (scene) => {
+      const { sleep, world } = scene;
+      const queue = await withHeldJob(scene);
+      for (let failover = 0; failover < 3; failover++) {
+        await sleep(2 * RETENTION_MS);
+        const { leaderId, logStartOffset } = await stateOf(world, "trials");
+        expect(logStartOffset).toBeGreaterThan(6);
+        expect(logStartOffset).toBeLessThanOrEqual(10);
+        hostOf(world, leaderId).crash({ powerLoss: true }, 12_000);
+      }
+      await sleep(2 * RETENTION_MS);
+      await expectToRun(queue, sleep);
+      expect(await stateOf(world, "trials")).toMatchObject({ logStartOffset: 21, sizeBytes: 0 });
+    },
+    { nodes: 3, broker },
+  ));
+
+it("keeps a job in the object store, and still frees the disk", () =>
+  simulated(
+    async (scene) => {
+      const { sleep, world } = scene;
+      const queue = await withHeldJob(scene, tiered);
+      await sleep(3 * RETENTION_MS);
+      await evicted(world, "trials");
+      expect(await startOf(world.prod)).toBeGreaterThan(0);
+      await heldLogs(world.prod);
+      const [held] = await heldLogs(world.prod);
+      expect(held).toMatchObject({ queue: "trials", jobId: "held", offset: 10 });
+      expect(held.heldBytes).toBeGreaterThan(4_000);
+      await expectToRun(queue, sleep);
+      expect(await startOf(world.prod)).toBe(21);
+    },
+    { broker },
+  ));
+
+it("keeps the jobs that precede the queue's group", () =>
+  simulated(
+    async ({ client, sleep, world }) => {
+      await client.admin().createTopic("trials", { config: { "retention.ms": RETENTION_MS } });
+      await client.admin().queues.setKeepUnfinished("trials", true);
+      await world.prod.write("trials", ["1"]);
+      await sleep(2 * RETENTION_MS);
+      expect(await startOf(world.prod)).toBe(0);
+    },
+    { broker },
+  ));
+
+it.each([
+  [
+    "retention.bytes",
+    ({ admin }) => admin.alterConfig({ topic: "trials" }, { set: { "retention.bytes": "1" } }),
+  ],
+  ["a trim", ({ admin }) => admin.deleteRecords("trials", [{ partition: 0, beforeOffset: 15 }])],
+  ["turning the setting off", ({ admin }) => admin.queues.setKeepUnfinished("trials", false)],
+])("lets %s delete the job", (_, act) =>
+  simulated(
+    async (scene) => {
+      await withHeldJob(scene);
+      await scene.sleep(2 * RETENTION_MS);
+      expect(await heldLogs(scene.world.prod)).toMatchObject([{ jobId: "held" }]);
+      await act(scene.world.prod);
+      await scene.sleep(2_000);
+      expect(await startOf(scene.world.prod)).toBeGreaterThan(10);
+    },
+    { broker },
+  ),
+);
+
+it("keeps a job in a restored cluster", () =>
+  simulated(
+    async (scene) => {
+      const { sleep, world } = scene;
+      await withHeldJob(scene);
+      await sleep(2 * RETENTION_MS);
+      await world.prod.admin.backups.create();
+      const { site } = await world.restore({
+        broker: { "log.retention.check.interval.ms": "100" },
+      });
+      await sleep(RETENTION_MS);
+      await using client = clientOf(world, site);
+      await expectToRun(client.queue(defineQueue("trials")), sleep);
+    },
+    { broker },
+  ));
+
+it("keeps a job in a restored topic, although its queue was deleted", () =>
+  simulated(
+    async (scene) => {
+      const { connect, sleep, world } = scene;
+      const { admin } = world.prod;
+      await withHeldJob(scene);
+      await sleep(2 * RETENTION_MS);
+      await admin.backups.create();
+      await admin.queues.setKeepUnfinished("trials", false);
+      await admin.deleteGroup("trials");
+      await admin.deleteTopic("trials");
+      const copy = await admin.restoreTopic("trials", { as: "copy" });
+      const original = await admin.restoreTopic("trials");
+      expect(copy.warnings).toEqual([expect.stringContaining("retention.ms=-1")]);
+      expect(original.warnings).toContainEqual(
+        expect.stringContaining("keeps its unfinished jobs"),
+      );
+      await sleep(RETENTION_MS);
+      expect((await stateOf(world, "copy")).logStartOffset).toBeLessThanOrEqual(10);
+      await expectToRun(connect().queue(defineQueue("trials")), sleep);
+    },
+    { broker },
+  ));
+
+it.each([
+  ["this release", {}, String(RETENTION_MS)],
+  ["an earlier release", earlierRelease(() => true, { maxMetadataVersion: 18 }), "-1"],
+])("keeps a job in a mirror of %s, also after its promotion", (_, planted, retention) =>
+  simulated(
+    async (scene) => {
+      const { sleep, world } = scene;
+      await withHeldJob(scene);
+      await sleep(2 * RETENTION_MS);
+      const options = { planted, broker: { "log.retention.check.interval.ms": "100" } };
+      const site = await Site.start(world.simulation, "dr", options);
+      await site.admin.mirrors.create("trials", { from: world.prod.address });
+      await site.caughtUp();
+      await sleep(RETENTION_MS);
+      await site.admin.mirrors.promote("trials");
+      await site.mirror(({ state }) => state === "promoted");
+      await sleep(RETENTION_MS);
+      const { config } = await site.admin.describeTopic("trials");
+      expect(config.find(({ key }) => key === "retention.ms").value).toBe(retention);
+      await using client = clientOf(world, site);
+      await expectToRun(client.queue(defineQueue("trials")), sleep);
+    },
+    { broker },
+  ),
+);
+
+it("is refused while a broker runs an earlier release", () =>
+  simulated(
+    async ({ client }) => {
+      await expect(client.queue(trials).add(1)).rejects.toMatchObject({
+        code: "UNSUPPORTED_VERSION",
+      });
+    },
+    { nodes: 3, planted: earlierRelease((nodeId) => nodeId === 2, { maxMetadataVersion: 18 }) },
+  ));
