@@ -26,10 +26,6 @@ export interface ClusterMetadata {
   readonly removalHistory?: Readonly<RemovalHistory>;
   /** @internal Resolves when this node can take no further part in the metadata. Never rejects. */
   readonly failed?: Promise<Error>;
-  /** @internal The brokers' epochs as this node's disk knew them at its start. */
-  readonly brokerEpochsAtStart?: ReadonlyMap<NodeId, number>;
-  /** @internal Whether this node's disk knew at its start that a partition had gone on without it. */
-  readonly wasAbsentAtStart?: (topicId: string, partition: number) => boolean;
   readonly quorum: QuorumStatus;
   /** How far this node's own disk has what is committed of the metadata log. */
   readonly storedOffset: Offset;

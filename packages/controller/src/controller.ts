@@ -29,7 +29,6 @@ import { NEWEST_KNOWN } from "./image/metadata-version.js";
 import type { MetadataListener, PartitionChanges, RemovalHistory } from "./image/metadata-view.js";
 import { MetadataStore } from "./log/metadata-store.js";
 import { SecretEraser } from "./log/secret-eraser.js";
-import { type AbsenceTest, unplannedAbsences } from "./log/unplanned-absences.js";
 import { Quorum } from "./quorum/quorum.js";
 import { quorumStatus } from "./quorum/quorum-status.js";
 import { whenDecidedElsewhere } from "./quorum/refetch-metadata.js";
@@ -60,10 +59,6 @@ export class Controller implements ClusterMetadata {
   readonly nodeId: NodeId;
   /** The requests that this node serves for the others. */
   readonly link: ControllerLink;
-  /** @internal */
-  readonly brokerEpochsAtStart: ReadonlyMap<NodeId, number>;
-  /** @internal */
-  readonly wasAbsentAtStart: AbsenceTest;
   #resolveFailed: (error: Error) => void = () => undefined;
   /** @internal Resolves when this node can take no further part in the metadata. Never rejects. */
   readonly failed: Promise<Error> = new Promise((resolve) => {
@@ -99,8 +94,6 @@ export class Controller implements ClusterMetadata {
     this.#eraser = new SecretEraser(common);
     this.#news = new Waiters(runtime.clock);
     this.#openedOffset = store.log.logEndOffset;
-    this.brokerEpochsAtStart = store.nodes.brokerEpochs();
-    this.wasAbsentAtStart = unplannedAbsences(nodeId, store.view.image, store.openRecords);
     this.#brokerEpoch = this.brokerEpochOf(nodeId);
     const quorum = new Quorum({
       ...common,

@@ -385,7 +385,7 @@ export class PartitionSet {
   async close(): Promise<void> {
     this.#unsubscribe();
     this.#confirmed.close();
-    this.#options.replication?.close();
+    await this.#options.replication?.close();
     await this.settled();
   }
 

@@ -9,6 +9,7 @@ import { SharedRun } from "@millrace/runtime/internal";
 import type { Log, LogManager } from "@millrace/storage";
 import { decodeProducerSnapshot } from "@millrace/storage/internal";
 import type { NodeRequests } from "../nodes/node-requests.js";
+import type { CheckedRestartsFile } from "./comparing/checked-restarts-file.js";
 import { Comparisons } from "./comparing/comparisons.js";
 import { MissedRestarts } from "./comparing/missed-restarts.js";
 import { SetAside } from "./comparing/set-aside.js";
@@ -33,6 +34,7 @@ export interface ReplicationOptions {
   readonly incarnationId: string;
   /** `replica.lag.time.max.ms`. */
   readonly lagMaxMs: number;
+  readonly checkedRestarts: CheckedRestartsFile;
 }
 
 export interface FollowOptions {
@@ -82,7 +84,13 @@ export class Replication {
     this.#guards = {
       controller,
       comparisons: new Comparisons({ clock, nodes, nodeId, brokerEpoch: this.#brokerEpoch }),
-      restarts: new MissedRestarts(controller, logs),
+      restarts: new MissedRestarts({
+        controller,
+        logs,
+        file: options.checkedRestarts,
+        logger: this.#logger,
+        isRegistered: () => this.isRegistered,
+      }),
       setAside: this.setAside,
     };
   }
@@ -175,15 +183,16 @@ export class Replication {
     return this.#isClosed;
   }
 
-  close(): void {
+  /** Stops at once. The promise waits for a write that has begun, and never rejects. */
+  close(): Promise<void> {
     this.#isClosed = true;
     this.#timer?.cancel();
-    this.#guards.restarts.close();
     this.#isrChanges.close();
     this.#watermarks.close();
     for (const follower of [...this.#followers]) {
       this.stopFollowing(follower);
     }
+    return this.#guards.restarts.close();
   }
 
   /** Whether a move adds this replica to a partition that is safe and writable without it. */

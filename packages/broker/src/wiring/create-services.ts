@@ -32,6 +32,7 @@ import { RefusedNodes } from "../nodes/refused-nodes.js";
 import { Registration } from "../nodes/registration.js";
 import { PartitionSet } from "../partitions/partition-set.js";
 import { ProducerIds } from "../partitions/producers/producer-ids.js";
+import { CheckedRestartsFile } from "../replication/comparing/checked-restarts-file.js";
 import { Replication } from "../replication/replication.js";
 import { ByteBudget } from "../requests/byte-budget.js";
 import { Callers } from "../security/access.js";
@@ -109,8 +110,10 @@ export async function register(options: MonitoredOptions): Promise<Registered> {
   await registration.begin();
   fitness.links.reviewClocks();
   const lagMaxMs = config["replica.lag.time.max.ms"];
+  const checkedRestarts = await CheckedRestartsFile.open(runtime.fileSystem, logs.path);
   const replication =
-    nodes && new Replication({ runtime, controller, logs, nodes, incarnationId, lagMaxMs });
+    nodes &&
+    new Replication({ runtime, controller, logs, nodes, incarnationId, lagMaxMs, checkedRestarts });
   const extensions: Extensions = {};
   const partitions = await PartitionSet.open({
     runtime,

@@ -42,11 +42,6 @@ export class KnownNodes {
     return this.#registrations;
   }
 
-  /** Returns the epoch of each node's newest registration. */
-  brokerEpochs(): ReadonlyMap<NodeId, number> {
-    return new Map(Array.from(this.#registrations, ([id, { brokerEpoch }]) => [id, brokerEpoch]));
-  }
-
   /** By directory id: how far that disk had the metadata log at its last stored heartbeat. */
   get storedOffsets(): ReadonlyMap<string, Offset> {
     return this.#storedOffsets;

@@ -24,7 +24,7 @@ import { KnownNodes } from "./known-nodes.js";
 import { openMetadataLog, SNAPSHOT_INTERVAL_BYTES_DEFAULT } from "./metadata-log.js";
 import { MetadataSnapshots } from "./metadata-snapshots.js";
 import { readAll } from "./read-log.js";
-import { VoteFile } from "./vote-file.js";
+import { VOTE_FILE, VoteFile } from "./vote-file.js";
 
 /** Other work of the node waits at most this long while entries are applied. */
 const SLICE_MS = 5;
@@ -113,7 +113,7 @@ export class MetadataStore {
       // founder of a cluster whose log names no voters would take itself for the only one.
       const isCut = isFounder && mayForget !== undefined && store.#lacksVoters;
       // A voter that may have lost entries could elect a leader that lacks them.
-      const doubt = mayForget && store.nodes.voters.length > 1 ? log.doubt : undefined;
+      const doubt = mayForget && store.nodes.voters.length > 1 ? store.#doubt : undefined;
       const damage =
         log.damage ?? doubt ?? (isCut ? `${log.directory} has lost its end` : undefined);
       if (damage !== undefined) {
@@ -122,7 +122,7 @@ export class MetadataStore {
       return store;
     } catch (error) {
       const isDamage = isMillraceError(error) && error.code !== "UNSUPPORTED_VERSION";
-      const isOnlyCopy = isFounder && votes.state === undefined;
+      const isOnlyCopy = isFounder && votes.state === undefined && store.nodes.voters.length < 2;
       if (!isDamage || isOnlyCopy || mayForget === undefined) {
         throw error;
       }
@@ -152,6 +152,12 @@ export class MetadataStore {
     return state !== undefined && state.hasLostLog !== true && this.nodes.voters.length === 0;
   }
 
+  /** Without its vote, one of several voters could vote twice in a term. */
+  get #doubt(): string | undefined {
+    const lacksVote = this.votes.state === undefined && this.nodes.isVoter;
+    return lacksVote ? `${this.log.directory}/${VOTE_FILE} is missing or cut` : this.log.doubt;
+  }
+
   /** Whether this log has everything before this place, as all logs with this place have it. */
   holds({ endOffset, epoch }: SnapshotEnd): boolean {
     return endOffset <= this.log.logEndOffset && this.#epochBefore(endOffset) === epoch;
@@ -159,11 +165,6 @@ export class MetadataStore {
 
   #epochBefore(offset: Offset): LeaderEpoch | undefined {
     return epochStarts(this).findLast(({ startOffset }) => startOffset < offset)?.epoch;
-  }
-
-  /** The records that follow the view's image in the log. */
-  get openRecords(): readonly MetadataRecord[] {
-    return this.#open.flatMap(({ records }) => records);
   }
 
   get end(): LogEnd {

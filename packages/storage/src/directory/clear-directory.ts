@@ -2,6 +2,7 @@
 
 import { type FileSystem, joinPath } from "@millrace/runtime";
 import {
+  CHECKED_RESTARTS_FILE,
   CLEAN_SHUTDOWN_FILE,
   CLEANER_OFFSET_FILE,
   COMMITTED_OFFSET_FILE,
@@ -23,6 +24,7 @@ import { SCRUB_PLACE_FILE } from "./scrubber.js";
 const OWN_DIRECTORIES: readonly string[] = [SET_ASIDE_DIRECTORY, TRIAL_DIRECTORY];
 /** The directory's identity comes last, so that an interrupted deletion can be repeated. */
 const OWN_FILES: readonly string[] = [
+  CHECKED_RESTARTS_FILE,
   CLEAN_SHUTDOWN_FILE,
   CLEANER_OFFSET_FILE,
   COMMITTED_OFFSET_FILE,

@@ -52,6 +52,8 @@ export const CLEAN_SHUTDOWN_FILE = ".millrace_cleanshutdown";
 export const RESERVE_FILE = ".millrace_reserve";
 /** Holds copies of records that this broker removed as a follower. */
 export const SET_ASIDE_DIRECTORY = "set-aside";
+/** Names the runs of other brokers with which this one has compared its logs. */
+export const CHECKED_RESTARTS_FILE = "checked-restarts";
 /** Exists for a moment while the broker tests its disk. */
 export const TRIAL_DIRECTORY = ".millrace_trial";
 

@@ -7,8 +7,9 @@ export { placeholderBatches } from "@millrace/protocol/internal";
 export type { OtherReplicas } from "../compaction/coordinated-log.js";
 export { clearDataDirectory, findFalsePartition } from "../directory/clear-directory.js";
 export { START_EMPTY } from "../directory/remedies.js";
-export { removeIfPresent, replaceFile, writeFully } from "../files/files.js";
+export { readTextIfPresent, removeIfPresent, replaceFile, writeFully } from "../files/files.js";
 export {
+  CHECKED_RESTARTS_FILE,
   METADATA_LOG,
   parsePartitionDirectory,
   SET_ASIDE_DIRECTORY,

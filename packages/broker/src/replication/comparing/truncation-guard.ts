@@ -1,5 +1,5 @@
-// What a follower does before it removes records on its leader's word (ADR 63). It offers to lead if
-// it has the leader's log and more. Otherwise it keeps a copy of what may have been acknowledged.
+// Guards a follower's records against a truncation on its leader's word (ADR 63). The follower offers to
+// lead if it has the leader's log and more. Otherwise it copies the records that may have been acknowledged.
 
 import type { ClusterMetadata } from "@millrace/controller";
 import { mirroredTopics } from "@millrace/controller/internal";
@@ -50,7 +50,8 @@ export class TruncationGuard {
   }
 
   agreed(): void {
-    this.#services.restarts.agreed(this.#follower.log);
+    const { leaderEpoch, log } = this.#follower;
+    this.#services.restarts.agreed(log, leaderEpoch);
   }
 
   /** Compares the last batch with the leader's. */
@@ -113,7 +114,7 @@ export class TruncationGuard {
       return "lost";
     }
     // The stored high watermark lags by seconds.
-    return this.#services.restarts.mayHave(log) ? "unconfirmed" : undefined;
+    return this.#services.restarts.has(log) ? "unconfirmed" : undefined;
   }
 
   /** A mirror truncates its copy on purpose, until the promotion and at its cut. */
