@@ -254,7 +254,7 @@ export class LinkWatch {
       link.wasLogged = true;
       logger.error(
         { nodeId: link.nodeId, url: broker.nodeUrl, reason },
-        "other nodes cannot reach this broker where it says it is: correct its --node-url, or the network between them",
+        "other nodes cannot reach this broker where it says it is. If it runs, correct its --node-url, or the network between them",
       );
     }
   }

@@ -22,6 +22,7 @@ import { sessionTimeoutMs, sessionTimer } from "./brokers/broker-session.js";
 import type { CommandHandler, Doubts, MetadataCommand, TopicPolicy } from "./command.js";
 import { type CommandName, commands } from "./index.js";
 import { balanceTimer } from "./replicas/elect-leaders.js";
+import { uncleanElectionRecords } from "./replicas/report-losses.js";
 import { withRequiredVersion } from "./required-version.js";
 import { policyInForce } from "./settings/effective-policy.js";
 
@@ -111,7 +112,8 @@ export function metadataMachine({
         return records;
       }
       // A leader hands over only to a replica that has all of its committed records.
-      for (const election of name === "alterPartition" ? [] : uncleanElections(image, records)) {
+      const elections = name === "alterPartition" ? [] : [...uncleanElections(image, records)];
+      for (const election of elections) {
         logger?.warn(
           election,
           "unclean leader election: records that the new leader lacks are lost",
@@ -121,7 +123,9 @@ export function metadataMachine({
         logger?.warn(fields, message);
       }
       const mayUseReserve = !NEEDS_ROOM.has(name);
-      return { answer: response, records, isDivisible, timers, mayUseReserve };
+      const reports = uncleanElectionRecords(image, elections, nowMs);
+      const all = reports.length === 0 ? records : [...reports, ...records];
+      return { answer: response, records: all, isDivisible, timers, mayUseReserve };
     },
     apply(state, record, { offset }) {
       const { image, store, lastChangeOffset, newConfigs } = state;

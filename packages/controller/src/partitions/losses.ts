@@ -54,9 +54,10 @@ export function* lossProblems(image: MetadataImage): Iterable<Problem> {
   };
   const list = pasteable`millrace cluster losses`;
   const clear = `Afterwards end this warning: ${list} --clear`;
-  const [lost, damaged, unconfirmed] = [
+  const [lost, damaged, unclean, unconfirmed] = [
     describe("lost"),
     describe("damaged"),
+    describe("unclean"),
     describe("unconfirmed"),
   ];
   if (lost !== undefined) {
@@ -66,6 +67,11 @@ export function* lossProblems(image: MetadataImage): Iterable<Problem> {
   if (damaged !== undefined) {
     const message = `The newest records may be lost in ${damaged.where}, because the only complete replica, on ${damaged.who}, was damaged or out of date: list the offsets (${list}), and send again what is missing. ${clear}`;
     yield { code: "records-lost", severity: "warning", message };
+  }
+  // The operator has allowed this, and scripts go on after it if health ends with 0.
+  if (unclean !== undefined) {
+    const message = `Acknowledged records may be lost in ${unclean.where}, because an unclean election let ${unclean.who} lead without being in sync. Send again what is missing, and then end this notice: ${list} --clear`;
+    yield { code: "unclean-election", severity: "notice", message };
   }
   if (unconfirmed !== undefined) {
     const message = `Records that the leader lacked after a restart are set aside for a day in ${unconfirmed.where}, on ${unconfirmed.who}. They were probably never acknowledged. If a disk was damaged or restored, look at them (${list}).`;

@@ -26,6 +26,7 @@ export const problemCodes = [
   "replicas-lost",
   "records-lost",
   "records-set-aside",
+  "unclean-election",
   "below-minimum",
   "disk-full",
   "broker-down",

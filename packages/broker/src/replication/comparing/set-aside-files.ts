@@ -91,6 +91,11 @@ export class SetAsideFiles {
     return { ...recordLoss.fromWire(stored, ""), isReported, sizeBytes, topic };
   }
 
+  /** Returns when the folder's note was last written. */
+  async modifiedMs(folder: string): Promise<number> {
+    return (await this.#fileSystem.status(`${this.#directory}/${folder}/${NOTE_FILE}`)).modifiedMs;
+  }
+
   /** Durable when it resolves. */
   async storeNote(folder: string, note: Note): Promise<void> {
     const directory = await this.#create(folder);

@@ -38,8 +38,8 @@ function withBroker(test) {
   });
   const controller = { nodeId: 1, image: { topicsById: new Map([[topicId, {}]]) }, submit };
   const logs = { path: "/data", isDiskFull: false };
-  const start = () => {
-    const setAside = new SetAside({ runtime, controller, logs });
+  const start = (options) => {
+    const setAside = new SetAside({ runtime, controller, logs, ...options });
     return {
       async keep(log, kind) {
         await setAside.keep(log, { kind, firstOffset: 0, highWatermark: 1, leaderId: 2 });
@@ -51,7 +51,7 @@ function withBroker(test) {
   const read = async ({ file }) => Buffer.from(await runtime.fileSystem.readFile(file)).toString();
   return simulation.run(async () => {
     await runtime.fileSystem.createDirectory(logs.path);
-    await test({ logs, read, start, submit, table });
+    await test({ disk: simulation.node("broker").disk, logs, read, start, submit, table });
   });
 }
 
@@ -92,4 +92,24 @@ it("beside an older controller, fails only for records that are known to be lost
     submit.mockImplementation(upgraded);
     await broker.tend();
     expect([...table.values()].map(({ kind }) => kind)).toEqual(["unconfirmed", "lost"]);
+  }));
+
+it("keeps room for lost records", () =>
+  withBroker(async ({ start, table }) => {
+    const broker = start({ bytesMax: 200 });
+    for (const [partition, kind] of ["unconfirmed", "unconfirmed", "lost"].entries()) {
+      await broker.keep({ ...logWith("one"), partition }, kind);
+    }
+    expect([...table.values()].map(({ file }) => file !== null)).toEqual([true, false, true]);
+  }));
+
+it("erases a copy with a damaged note after a week", () =>
+  withBroker(async ({ disk, read, start, table }) => {
+    await start().keep(logWith("one"), "lost");
+    const [lost] = table.values();
+    disk.flipBit(lost.file.replace(/[^/]+$/, "note.json"), 0);
+    await start().tend(6 * DAY_MS);
+    expect(await read(lost)).toContain("one");
+    await start().tend(8 * DAY_MS);
+    await expect(read(lost)).rejects.toMatchObject({ code: "NOT_FOUND" });
   }));

@@ -42,6 +42,8 @@ export class SetAside {
   readonly #files: SetAsideFiles;
   /** By folder. */
   readonly #notes = new Map<string, Note>();
+  /** The times at which the folders with unreadable notes are erased. */
+  readonly #unreadable = new Map<string, number>();
   readonly #mutex = new Mutex();
   readonly #reporting = new SharedRun(() => this.#reportOnce());
   #isLoaded = false;
@@ -69,6 +71,12 @@ export class SetAside {
     this.#reachedMs = nowMs;
     await this.#mutex.run(async () => {
       await this.#load();
+      for (const [folder, erasesAtMs] of this.#unreadable) {
+        if (nowMs >= erasesAtMs) {
+          await this.#files.remove(folder);
+          this.#unreadable.delete(folder);
+        }
+      }
       const { topicsById } = this.#options.controller.image;
       for (const [folder, note] of this.#notes) {
         if (note.file !== null && (nowMs >= note.erasesAtMs || !topicsById.has(note.topicId))) {
@@ -93,8 +101,10 @@ export class SetAside {
     await this.#load().catch((error: unknown) => {
       this.#logger.warn({ error }, "the earlier copies of removed records could not be listed");
     });
-    const folder = folderOf(log, firstOffset, this.#notes);
-    const copy = await this.#copy(folder, log, firstOffset);
+    const folder = folderOf(log, firstOffset, {
+      has: (name) => this.#notes.has(name) || this.#unreadable.has(name),
+    });
+    const copy = await this.#copy(folder, log, removed);
     const atMs = Math.round(runtime.clock.nowMs());
     const note: Note = {
       ...{ kind, nodeId: controller.nodeId, topic, topicId, partition, atMs },
@@ -110,11 +120,17 @@ export class SetAside {
     await this.#store(folder, note);
   }
 
-  async #copy(folder: string, log: Log, firstOffset: Offset): Promise<Copy | undefined> {
+  async #copy(
+    folder: string,
+    log: Log,
+    { firstOffset, kind }: RemovedRecords,
+  ): Promise<Copy | undefined> {
     const { bytesMax = SET_ASIDE_BYTES_MAX, logs } = this.#options;
     try {
       const usedBytes = [...this.#notes.values()].reduce((sum, note) => sum + note.sizeBytes, 0);
-      const maxBytes = logs.isDiskFull ? 0 : bytesMax - usedBytes;
+      // Half of the room stays for records that are known to be lost.
+      const roomBytes = kind === "lost" ? bytesMax : bytesMax / 2;
+      const maxBytes = logs.isDiskFull ? 0 : roomBytes - usedBytes;
       return await this.#files.copy(folder, log, { firstOffset, maxBytes });
     } catch (error) {
       this.#logger.error({ folder, error }, "the removed records could not be copied");
@@ -144,11 +160,11 @@ export class SetAside {
 
   async #load(): Promise<void> {
     for (const folder of this.#isLoaded ? [] : await this.#files.folders()) {
-      await this.#loadNote(folder).catch((error: unknown) => {
-        this.#logger.warn(
-          { folder, error },
-          "records that were set aside are not erased: remove them",
-        );
+      await this.#loadNote(folder).catch(async (error: unknown) => {
+        const erasesAtMs = (await this.#files.modifiedMs(folder)) + KEPT_MS.lost;
+        this.#unreadable.set(folder, erasesAtMs);
+        const message = "the note about removed records is unreadable: their copy stays for 7 days";
+        this.#logger.warn({ folder, error }, message);
       });
     }
     this.#isLoaded = true;

@@ -21,6 +21,13 @@ interface LossesOptions extends ClientOptions {
   readonly clear?: boolean;
 }
 
+function offsetsText({ firstOffset, lastOffset }: Loss): string {
+  if (firstOffset < 0) {
+    return "unknown";
+  }
+  return lastOffset < 0 ? `from ${firstOffset}` : `${firstOffset} to ${lastOffset}`;
+}
+
 function copyText({ copiedEndOffset, file, lastOffset }: Loss): string {
   if (file === null) {
     return "none";
@@ -31,11 +38,7 @@ function copyText({ copiedEndOffset, file, lastOffset }: Loss): string {
 const columns: readonly Column<Loss>[] = [
   { title: "Partition", value: ({ partition, topic }) => `${topic}-${partition}` },
   { title: "Kind", value: ({ kind }) => kind },
-  {
-    title: "Offsets",
-    value: ({ firstOffset, lastOffset }) =>
-      lastOffset < 0 ? `from ${firstOffset}` : `${firstOffset} to ${lastOffset}`,
-  },
+  { title: "Offsets", value: offsetsText },
   { title: "Broker", value: ({ nodeId }) => String(nodeId), align: "right" },
   { title: "Found", value: ({ atMs }) => formatTimestamp(atMs), isOptional: true },
   {

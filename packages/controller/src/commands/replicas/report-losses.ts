@@ -1,9 +1,17 @@
 // Brokers report lost records, and an operator clears the reports.
 
+import type { NodeId } from "@millrace/protocol";
 import type { MetadataImage } from "../../image/metadata-image.js";
 import type { MetadataRecord } from "../../image/metadata-record.js";
 import { LOSSES_MAX, type Loss, losses, lossKey } from "../../partitions/losses.js";
 import type { CommandOutcome } from "../command.js";
+
+const RANKS: Readonly<Record<Loss["kind"], number>> = {
+  lost: 0,
+  damaged: 1,
+  unclean: 2,
+  unconfirmed: 3,
+};
 
 export interface ReportLossesRequest {
   readonly added: readonly Loss[];
@@ -18,7 +26,31 @@ export function reportLosses(
   return { ok: true, records: lossRecords(image, added, erased), response: null };
 }
 
-/** Returns the changes of the table. If it is full, the unconfirmed records give way. */
+/** Reports each election at once, because the broker that has the missing records may never return. */
+export function uncleanElectionRecords(
+  image: MetadataImage,
+  elections: readonly {
+    readonly topic: string;
+    readonly partition: number;
+    readonly leader: NodeId;
+  }[],
+  nowMs: number,
+): readonly MetadataRecord[] {
+  const unknown = {
+    firstOffset: -1,
+    lastOffset: -1,
+    file: null,
+    copiedEndOffset: -1,
+    erasesAtMs: -1,
+  };
+  const added = elections.map(({ leader: nodeId, partition, topic }): Loss => {
+    const topicId = image.topicsByName.get(topic)?.topicId ?? "";
+    return { kind: "unclean", nodeId, topicId, partition, atMs: Math.round(nowMs), ...unknown };
+  });
+  return lossRecords(image, added);
+}
+
+/** Returns the changes of the table. If it is full, the less certain losses give way. */
 export function lossRecords(
   image: MetadataImage,
   added: readonly Loss[],
@@ -36,10 +68,9 @@ export function lossRecords(
     const withoutCopy = { ...loss, file: null, copiedEndOffset: loss.firstOffset };
     return loss.kind === "unconfirmed" ? [] : [withoutCopy];
   });
-  const isNotice = ({ kind }: Loss): number => Number(kind === "unconfirmed");
   const kept = [...staying, ...added.filter((loss) => !before.has(lossKey(loss)))]
     .filter(({ topicId }) => image.topicsById.has(topicId))
-    .sort((one, other) => isNotice(one) - isNotice(other))
+    .sort((one, other) => RANKS[one.kind] - RANKS[other.kind])
     .slice(0, LOSSES_MAX);
   const after = new Map(kept.map((loss) => [lossKey(loss), loss]));
   return [

@@ -161,14 +161,15 @@ export const compareLogsResponse = map({
 const lossFields = {
   /**
    * "lost": a follower has removed committed records. "unconfirmed": it does not know whether they were committed. "damaged":
-   * the last complete replica may have lost its end.
+   * the last complete replica may have lost its end. "unclean": a replica was elected that may lack committed records.
    */
-  kind: oneOf("lost", "unconfirmed", "damaged"),
-  /** The broker that had the records. */
+  kind: oneOf("lost", "unconfirmed", "damaged", "unclean"),
+  /** The broker that had the records; with "unclean", the one that was elected. */
   nodeId: int32,
   /** As text, because the metadata stores a loss as JSON. */
   topicId: text(36),
   partition: count,
+  /** -1: not known. */
   firstOffset: safeInteger,
   /** -1: not known. */
   lastOffset: safeInteger,

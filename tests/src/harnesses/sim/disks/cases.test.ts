@@ -308,3 +308,78 @@ it("a replica that restarts again before it truncates still keeps and reports it
     { planted: { changeBroker } },
   );
 });
+
+it("a broker stores another's restart once its logs are checked, also if they are idle", () =>
+  withCluster(async ({ kill, send, start }, [, b, c]) => {
+    const stored = () => Buffer.from(diskOf(b).peek("/data/checked-restarts")).toString();
+    await send("one");
+    const before = stored();
+    kill(c);
+    await start(c);
+    expect(stored()).toMatch(/^1 \S+\n3 \S+\n$|^3 \S+\n1 \S+\n$/);
+    expect(stored()).not.toBe(before);
+  }));
+
+it("a replica that is still in sync by its own disk keeps its records through two restarts", () => {
+  let isCutOff = false;
+  const unlessCutOff = (body) => {
+    if (isCutOff) {
+      throw new Error("the leader cannot be reached");
+    }
+    return body;
+  };
+  const changeBroker = (parts) =>
+    asking("fetch", unlessCutOff)(asking("compareLogs", unlessCutOff)(parts));
+  return withCluster(
+    async ({ kill, losses, read, send, simulation, start }, [a, b, c]) => {
+      await send("one");
+      await simulation.sleep(6_000);
+      const before = [a, c].map((member) => diskOf(member).peek(SEGMENT));
+      await send("two");
+      kill(a, b, c);
+      dropLastBatch(a, before[0]);
+      dropLastBatch(c, before[1]);
+      isCutOff = true;
+      await start(a, c);
+      await start(b);
+      kill(b);
+      isCutOff = false;
+      await start(b);
+      const isKept = (await read()).includes("two");
+      expect(await losses()).toMatchObject(isKept ? [] : [{ nodeId: 2, firstOffset: 1 }]);
+    },
+    { planted: { changeBroker } },
+  );
+});
+
+it("health names an unclean election at once, and until it is cleared", () =>
+  withCluster(async ({ cluster, kill, losses, problems, send, simulation, start }, [a, b, c]) => {
+    kill(c);
+    await simulation.sleep(3_000);
+    await send("one", "two");
+    kill(a, b);
+    diskOf(a).flipBit(SEGMENT, 8 * (diskOf(a).peek(SEGMENT).length - 3));
+    await start(a, c);
+    await cluster.command((admin) => admin.electLeaders("unclean"));
+    await simulation.sleep(3_000);
+    const notice = expect.objectContaining({ code: "unclean-election", severity: "notice" });
+    expect(await problems(a)).toContainEqual(notice);
+    expect(await losses("clearLosses")).toMatchObject([{ kind: "unclean", topic: "orders" }]);
+    await simulation.sleep(1_000);
+    expect(await problems(a)).not.toContainEqual(notice);
+  }));
+
+it.each([0, 1])("a voter without its vote fetches the metadata again (broker %i)", (index) =>
+  withCluster(async ({ cluster, kill, read, send, start }, members) => {
+    const [faulty] = members.slice(index);
+    const [second, third] = members.filter((member) => member !== faulty);
+    await send("one");
+    kill(...members);
+    diskOf(faulty).replaceContent("/data/__cluster_metadata-0/quorum-state", new Uint8Array(40));
+    await start(faulty, second);
+    expect(second.host.isServing).toBe(false);
+    await start(third);
+    await cluster.untilHealthy();
+    expect(await read()).toEqual(["one"]);
+  }),
+);
