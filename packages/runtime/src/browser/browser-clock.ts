@@ -9,10 +9,25 @@ import { sleepOn } from "../timing/sleep.js";
 const { clearTimeout, performance, setTimeout } = globalThis;
 const nowMs = Date.now;
 
-const startTimer = (delayMs: number, callback: () => void): (() => void) => {
-  const timer = setTimeout(callback, delayMs);
-  return () => clearTimeout(timer);
-};
+const isHidden = (): boolean =>
+  (globalThis as { document?: { visibilityState?: string } }).document?.visibilityState ===
+  "hidden";
+
+/**
+ * In a hidden tab, Chrome runs a chain of timers only once a minute, which would end sessions and
+ * locks. A callback that runs as a task of its own begins a new chain.
+ */
+const timersOn =
+  (defer: Clock["defer"]) =>
+  (delayMs: number, callback: () => void): (() => void) => {
+    let isCancelled = false;
+    const run = (): void => (isCancelled ? undefined : callback());
+    const timer = setTimeout(() => (isHidden() ? defer(run) : run()), delayMs);
+    return () => {
+      isCancelled = true;
+      clearTimeout(timer);
+    };
+  };
 
 /** Runs callbacks as tasks, in order, without the 4 ms that browsers add to nested timers. */
 function createDefer(): (callback: () => void) => void {
@@ -42,12 +57,14 @@ function createDefer(): (callback: () => void) => void {
 }
 
 export const createBrowserClock = (): Clock => {
+  const defer = createDefer();
+  const startTimer = timersOn(defer);
   const clock: Clock = {
     nowMs,
     monotonicMs: () => performance.now(),
     setTimer: (delayMs, callback) => startLongTimer(startTimer, delayMs, callback),
     sleep: (delayMs, signal) => sleepOn(clock, delayMs, signal),
-    defer: createDefer(),
+    defer,
   };
   return clock;
 };
