@@ -97,6 +97,7 @@ export class Group implements PartitionSource {
       member: this.#member,
       taken: this.#taken,
       backoff: this.#backoff,
+      isListDone: () => this.#news.isListDone(),
       onFenced: (owned) => {
         if (this.#member.fenced(owned)) {
           this.#handover.lose([owned]);
@@ -152,6 +153,10 @@ export class Group implements PartitionSource {
 
   get isInListener(): boolean {
     return this.#news.isInListener;
+  }
+
+  get hasRunningListener(): boolean {
+    return this.#news.hasRunningListener;
   }
 
   get memberId(): string {

@@ -41,6 +41,8 @@ const COMMIT_MS = 10_000;
 const LAST_COMMIT_MS = 5_000;
 
 export interface PositionsOptions {
+  /** Returns whether the caller of `commit` is done with the poll's list, if there is one. */
+  isListDone?(): boolean | Promise<boolean>;
   readonly runtime: ClientRuntime;
   readonly config: GroupConfig;
   readonly link: CoordinatorLink;
@@ -137,7 +139,10 @@ export class Positions implements GroupJournal {
   async commit(positions?: readonly (TopicPartition & CommittedPosition)[]): Promise<void> {
     const { delivery, states, taken } = this.#options;
     if (positions === undefined) {
-      delivery.settle();
+      const isListDone = this.#options.isListDone?.() ?? true;
+      if (isListDone === true || (await isListDone)) {
+        delivery.settle();
+      }
       await this.#persist(() => this.#news(states()));
       return;
     }
