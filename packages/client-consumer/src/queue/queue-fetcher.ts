@@ -324,6 +324,7 @@ export class QueueFetcher {
       partitions,
       confirmsSuspects: true,
       claimsLocks: true,
+      asksAgain: maxWaitMs > SHORT_WAIT_MS,
       holdsIn: this.#locks.indexesWithJobs(partitions),
       skipsSuspects: this.#isolation.hasSuspect,
       ranks: this.#priority === undefined ? [] : partitions.map(this.#priority.rankOf),

@@ -228,3 +228,47 @@ it("leaves credits to a new consumer beside many idle ones", () => {
     expect(await msUntil(() => records.length > 0)).toBeLessThan(1_000);
   });
 });
+
+describe("a job for idle workers", () => {
+  /** Starts workers on machines of their own, whose fetches then grow old in this order. */
+  async function startWorkers({ simulation, site }, count) {
+    const starts = [];
+    const machines = Array.from({ length: count }, (_, index) =>
+      simulation.node(`worker-${index}`),
+    );
+    for (const [index, machine] of machines.entries()) {
+      const client = new Millrace({ runtime: machine.runtime(), bootstrap: site.host.urls });
+      const handler = () => {
+        starts.push(index);
+        return simulation.sleep(5_000);
+      };
+      void client.queue(defineQueue("renders")).work(handler, { concurrency: 2 });
+      await simulation.sleep(300);
+    }
+    await simulation.sleep(1_000);
+    return { machines, starts };
+  }
+
+  it("passes over those whose processes compute", () =>
+    withCluster({ nodes: 1 }, async (world) => {
+      const { machines, starts } = await startWorkers(world, 3);
+      machines[0].pause(20_000);
+      machines[1].pause(20_000);
+      await world.client.queue(defineQueue("renders")).add("small");
+      expect(await world.msUntil(() => starts.length > 0)).toBeLessThan(1_000);
+      await world.simulation.sleep(60_000);
+      expect(starts).toEqual([2]);
+    }));
+
+  it("goes to the one that has waited longest, and a burst to as many as it needs", () =>
+    withCluster({ nodes: 1 }, async (world) => {
+      const { starts } = await startWorkers(world, 5);
+      const queue = world.client.queue(defineQueue("renders"));
+      await queue.add("one");
+      await world.simulation.sleep(1_000);
+      expect(starts).toEqual([0]);
+      await Promise.all([1, 2, 3, 4].map((data) => queue.add(data)));
+      await world.simulation.sleep(100);
+      expect(starts.sort()).toEqual([0, 1, 1, 2, 2]);
+    }));
+});

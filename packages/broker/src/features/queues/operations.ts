@@ -119,6 +119,7 @@ export const queueFetch: ConnectionOperation<"queueFetch", QueueBroker> = {
       maxRecords,
       maxBytes,
       maxWaitMs,
+      asksAgain: request.asksAgain,
       isExact: true,
     };
     const polled = await pollQueues(broker, poll, call);

@@ -82,7 +82,7 @@ export const queueHeartbeatResponse = map({
 });
 
 export const queueFetchRequest = withOptional<
-  "claimsLocks" | "holdsIn" | "confirmsSuspects" | "skipsSuspects" | "ranks"
+  "asksAgain" | "claimsLocks" | "holdsIn" | "confirmsSuspects" | "skipsSuspects" | "ranks"
 >()(
   map({
     groupId,
@@ -109,6 +109,11 @@ export const queueFetchRequest = withOptional<
      */
     claimsLocks: sparse(boolean, false),
     holdsIn: sparse(array(count, PARTITIONS_MAX), []),
+    /**
+     * After half a second of waiting, new records end the fetch with an empty response, and the member
+     * asks again. So a process that is blocked gets none.
+     */
+    asksAgain: sparse(boolean, false),
   }),
 );
 

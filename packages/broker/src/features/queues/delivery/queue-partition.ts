@@ -40,6 +40,7 @@ import type { PagePermits } from "../storage/page-permit.js";
 import { windowOf } from "../storage/queue-progress.js";
 import { LEASE_MS } from "../storage/queue-store.js";
 import { ClaimPeriod, FIND_LEADER_MS } from "./claim-period.js";
+import { Invitations } from "./invitations.js";
 import { JobChanges } from "./job-changes.js";
 import { JobEndings } from "./job-endings.js";
 import { QueueDelivery } from "./queue-delivery.js";
@@ -85,6 +86,7 @@ export class QueuePartition implements HeldQueue {
   readonly attempts: AttemptHistory;
   /** The parked fetches and their members, longest wait first. */
   readonly waiters = new Map<() => void, QueueHolder>();
+  readonly invitations: Invitations;
   /** The held renewals, which end when the queue closes, or a running job is removed. */
   readonly heldRenewals = new Set<() => void>();
   /** False if the queue is new or was reset, so that no worker can have one of its jobs. */
@@ -105,6 +107,7 @@ export class QueuePartition implements HeldQueue {
     this.notes = options.notes;
     this.attempts = options.attempts;
     this.#options = options;
+    this.invitations = new Invitations(options.runtime.clock, () => this.wake());
     this.#unwatch = partition.watch(() => {
       if (partition.isRemoved || !partition.isLeading || partition.leaderEpoch !== leaderEpoch) {
         this.close(new MillraceError("NOT_LEADER_OR_FOLLOWER"));
@@ -264,11 +267,21 @@ export class QueuePartition implements HeldQueue {
     }
     for (const [wake, holder] of this.waiters) {
       if (this.hasWorkFor(holder)) {
-        wake();
+        if (!this.#isPromised(holder)) {
+          wake();
+        }
         return true;
       }
     }
     return false;
+  }
+
+  /** Whether the invited workers have room for all the work. Under a rate limit, one at a time suffices. */
+  #isPromised(holder: QueueHolder): boolean {
+    const { jobCount } = this.invitations;
+    return (
+      jobCount > 0 && (this.gate.isLimited || jobCount >= (this.delivery?.workFor(holder) ?? 0))
+    );
   }
 
   /** Forgets the locks. The next use loads the durable state again. */
@@ -281,6 +294,7 @@ export class QueuePartition implements HeldQueue {
     this.#unwatch();
     this.#timer?.timer.cancel();
     this.#claimPeriod?.cancel();
+    this.invitations.close();
     this.#options.store.close(reason);
     this.#options.onClosed();
     for (const holder of this.#holders) {

@@ -16,6 +16,8 @@ export interface QueuePoll extends TakeLimits {
   readonly holder: QueueHolder;
   readonly partitionNames: readonly PartitionName[];
   readonly maxWaitMs: number;
+  /** The member repeats a fetch that ends early without records. */
+  readonly asksAgain?: boolean | undefined;
   readonly ranks?: PartitionRanks | undefined;
   /** For a member that claims its locks: the partitions in which it may have running jobs. */
   readonly holdsIn?: readonly PartitionName[] | undefined;
@@ -35,6 +37,8 @@ export const PARTITION_NAME_BYTES = 128;
  * that becomes due ends no wait while the block cache is full, because only a fetch may displace a block.
  */
 const SHORT_WAIT_MS = 500;
+/** An older fetch does not show that its worker can begin a job now. */
+const FRESH_MS = 500;
 
 /** Returns the queue, if the caller may read its topic. See `Queues.attach`. */
 export function attachQueue(
@@ -76,14 +80,11 @@ async function takeOrWait(
   const { holder } = poll;
   holder.endFetch();
   const { fetchCount } = holder;
-  let deadlineMs = clock.monotonicMs() + poll.maxWaitMs;
-  const maxRecords = call.mayRead === false || poll.maxBytes <= 0 ? 0 : poll.maxRecords;
-  const maxBytes = Math.min(
-    poll.maxBytes,
-    broker.config["fetch.max.bytes"],
-    broker.quotas.maxAnswerBytes(call.caller),
-  );
-  const limits = { maxRecords, maxBytes, isExact: poll.isExact };
+  const askedAtMs = clock.monotonicMs();
+  let deadlineMs = askedAtMs + poll.maxWaitMs;
+  const limits = takeLimits(broker, poll, call);
+  const { maxRecords } = limits;
+  const freshUntilMs = askedAtMs + freshMs(poll);
   for (;;) {
     const { failed, queues } = await attachAll(broker, poll, call);
     hearClaims(poll, queues);
@@ -93,9 +94,7 @@ async function takeOrWait(
     const withSuspect = ordered.find((queue) => queue.delivery?.hasSuspectFor(holder));
     const chosen = withSuspect === undefined ? ordered : [withSuspect];
     const taken = await call.caller.inTurn(() => takeAllowed(broker, chosen, holder, limits));
-    for (const queue of queues) {
-      queue.wake();
-    }
+    wakeNext(holder, queues);
     if (withSuspect !== undefined || queues.some(hasTieredJobs)) {
       deadlineMs = Math.min(deadlineMs, clock.monotonicMs() + SHORT_WAIT_MS);
     }
@@ -111,6 +110,9 @@ async function takeOrWait(
     if (!isWoken) {
       return [];
     }
+    if (clock.monotonicMs() > freshUntilMs) {
+      return invite(holder, chosen, maxRecords);
+    }
     if (poll.holdsIn?.length && queues.some(({ window }) => window === undefined)) {
       // The reopened queue waits for claims, and only a new fetch says which jobs still run.
       deadlineMs = clock.monotonicMs();
@@ -118,6 +120,34 @@ async function takeOrWait(
     authorizeAgain(holder, call);
   }
 }
+
+function wakeNext(holder: QueueHolder, queues: readonly QueuePartition[]): void {
+  for (const queue of queues) {
+    queue.invitations.end(holder);
+    queue.wake();
+  }
+}
+
+/** Ends a fetch without records, and lets the jobs wait for its member's next one. */
+function invite(holder: QueueHolder, queues: readonly QueuePartition[], jobCount: number): [] {
+  for (const queue of queues.filter((it) => it.hasWorkFor(holder))) {
+    queue.invitations.add(holder, jobCount);
+  }
+  return [];
+}
+
+function takeLimits({ config, quotas }: QueueBroker, poll: QueuePoll, call: Call): TakeLimits {
+  const maxRecords = call.mayRead === false || poll.maxBytes <= 0 ? 0 : poll.maxRecords;
+  const maxBytes = Math.min(
+    poll.maxBytes,
+    config["fetch.max.bytes"],
+    quotas.maxAnswerBytes(call.caller),
+  );
+  return { maxRecords, maxBytes, isExact: poll.isExact };
+}
+
+const freshMs = ({ asksAgain }: QueuePoll): number =>
+  asksAgain === true ? FRESH_MS : Number.POSITIVE_INFINITY;
 
 const hasTieredJobs = ({ partition, window }: QueuePartition): boolean =>
   window !== undefined &&
@@ -257,12 +287,14 @@ async function waitForWork(
   let wake = (): void => {};
   const isReady = (queue: QueuePartition): boolean =>
     queue.window === undefined || (queue.gate.isOpen && queue.hasWorkFor(holder));
+  const isMissed = (queue: QueuePartition): boolean =>
+    isReady(queue) && queue.invitations.jobCount === 0;
   const parked = parkedFetches.park({
     watched: [],
     isolation: 0,
     minBytes: 1,
     maxWaitMs: waitMs,
-    findWork: () => (all.activeFetches === 0 ? queues.find(isReady)?.partition : undefined),
+    findWork: () => (all.activeFetches === 0 ? queues.find(isMissed)?.partition : undefined),
     onCancel(end) {
       all.activeFetches -= 1;
       wake = () => {
