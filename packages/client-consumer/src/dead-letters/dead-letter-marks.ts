@@ -7,7 +7,7 @@ import {
   deadLetterMarksGroup,
   encodeMarks,
   finishedLetters,
-  GROUP_ID_LENGTH_MAX,
+  groupBesideMarks,
   HAS_RETRIES,
   type LetterSpan,
   mergeSpans,
@@ -18,9 +18,6 @@ import { firstIndexWhere, Mutex } from "@millrace/runtime/internal";
 import { entryOf, inRequests } from "../groups/committer.js";
 import { CoordinatorLink } from "../groups/coordinator-link.js";
 import { withGroupLock } from "../groups/group-lock.js";
-
-const LOCK_SUFFIX = "~lock";
-const SUPERSEDED_SUFFIX = "~superseded";
 
 export interface LockOptions {
   readonly signal?: AbortSignalLike | undefined;
@@ -43,9 +40,6 @@ interface Topic {
   readonly topicId: string;
 }
 
-const groupBeside = (topic: Topic, suffix: string): string =>
-  deadLetterMarksGroup(topic).slice(0, GROUP_ID_LENGTH_MAX - suffix.length) + suffix;
-
 export class DeadLetterMarks {
   /** Whether a job has run again under a generated id. It is stored with the next marks. */
   hasRetries = false;
@@ -67,7 +61,7 @@ export class DeadLetterMarks {
     this.#client = client;
     this.#topic = topic;
     this.#finished = finished;
-    this.#groupId = finished ? groupBeside(topic, SUPERSEDED_SUFFIX) : deadLetterMarksGroup(topic);
+    this.#groupId = finished ? groupBesideMarks(topic, "~superseded") : deadLetterMarksGroup(topic);
     this.#link = new CoordinatorLink(client, this.#groupId);
   }
 
@@ -110,7 +104,7 @@ export class DeadLetterMarks {
 
   /** Runs the work with the newest marks, while no other program does so for this topic. */
   exclusively<T>({ needsLock, signal, warn }: LockOptions, work: () => Promise<T>): Promise<T> {
-    const groupId = groupBeside(this.#topic, LOCK_SUFFIX);
+    const groupId = groupBesideMarks(this.#topic, "~lock");
     const onLapsed = (): void =>
       warn(
         "This replay may have lost its lock. If a second one ran meanwhile, both can have sent the same letters.",

@@ -147,6 +147,15 @@ const numbers = new RegExp(`(${codes.source})|${particulars.source}`, "gi");
 export const kindOfFailure = (cause: string): string =>
   cause.replace(numbers, (_, code?: string) => code ?? "#");
 
+/** Chooses, under the lock, which letters are still due. Its `afterSend` must not reject. */
+export type ReplayGuard = (
+  letters: readonly FailedRecord[],
+  warn: (text: string) => void,
+) => Promise<{
+  readonly due: readonly FailedRecord[];
+  afterSend?(sent: readonly FailedRecord[]): Promise<void>;
+}>;
+
 interface ReplayStep extends LockOptions {
   /** Whether every group gets the letter's record. One such record finishes the letters of all groups. */
   readonly isForAll: (letter: FailedRecord) => boolean;
@@ -154,8 +163,7 @@ interface ReplayStep extends LockOptions {
   readonly to?: string | undefined;
   /** `jobId` is undefined for a record that is no job in its target. */
   readonly send: (letter: FailedRecord, jobId: string | undefined) => Promise<unknown>;
-  /** Is asked under the lock. Nothing is sent if it resolves to false. */
-  readonly isStillWanted?: (() => Promise<boolean>) | undefined;
+  readonly guard?: ReplayGuard | undefined;
 }
 
 export interface ReplayOutcome {
@@ -340,7 +348,7 @@ export class DeadLetterTopic {
    */
   async replay(
     letters: readonly FailedRecord[],
-    { isForAll, isStillWanted, send, to, ...lock }: ReplayStep,
+    { guard, isForAll, send, to, ...lock }: ReplayStep,
   ): Promise<ReplayOutcome> {
     const source = this.#source;
     const { groups, marks, place } = source;
@@ -360,9 +368,11 @@ export class DeadLetterTopic {
           due.set(name, letter);
         }
       }
-      const chosen = [...due.values()];
-      await marks.demandWritable(this.#spansOf(chosen, isForAll));
-      if (chosen.length === 0 || (await isStillWanted?.()) === false) {
+      const open = [...due.values()];
+      await marks.demandWritable(this.#spansOf(open, isForAll));
+      const guarded = open.length > 0 ? await guard?.(open, lock.warn) : undefined;
+      const chosen = guarded?.due ?? open;
+      if (chosen.length === 0) {
         return { sentCount: 0, errors: [] };
       }
       throwIfAborted(lock.signal);
@@ -370,9 +380,14 @@ export class DeadLetterTopic {
         chosen.map((letter) => send(letter, keptJobId(source, letter, topicOf(letter), lock.warn))),
       );
       const sent = chosen.filter((_, at) => outcomes[at]?.status === "fulfilled");
-      await marks.add(this.#spansOf(sent, isForAll)).catch((cause: unknown) => {
+      const checked = guarded?.afterSend?.(sent);
+      try {
+        await marks.add(this.#spansOf(sent, isForAll));
+      } catch (cause) {
         throw unmarkedError(place.topic, sent.length, cause);
-      });
+      } finally {
+        await checked;
+      }
       const errors = outcomes.flatMap((each) => (each.status === "rejected" ? [each.reason] : []));
       return { sentCount: sent.length, errors };
     });

@@ -88,6 +88,7 @@ export async function retryFailedJobs(
     ...options,
     signal,
     needsLock: true,
+    guard: verdicts.guard,
   });
   const [cause] = errors;
   if (errors.length > 0) {

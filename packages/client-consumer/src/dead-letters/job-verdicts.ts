@@ -13,12 +13,12 @@ import type { AbortSignalLike } from "@millrace/runtime";
 import { counted, groupBy } from "@millrace/runtime/internal";
 import type { DeadLetterMarks } from "./dead-letter-marks.js";
 import { subjectOf } from "./dead-letter-source.js";
-import type { DeadLetterTopic, FailedRecord } from "./dead-letter-topic.js";
+import type { DeadLetterTopic, FailedRecord, ReplayGuard } from "./dead-letter-topic.js";
 import { firstRecordOf, hasOwnId, jobIdOfLetter } from "./job-letters.js";
-import type { JobLookUps } from "./later-jobs.js";
+import type { JobLookUps, QueueHistory } from "./later-jobs.js";
 import { afterPredecessors, type ChosenLetters, letterName } from "./letter-order.js";
 import { undefinedIfRefused } from "./replay-history.js";
-import { type Failure, isSuperseded, judgeFailures, type Verdict } from "./supersession.js";
+import { type Failure, isSuperseded, judgeFailures, oldestJobFirst, type Verdict } from "./supersession.js";
 
 export interface VerdictContext {
   readonly client: ClusterClient;
@@ -44,15 +44,38 @@ const LISTED_IDS_MAX = 5;
 
 const isHeld = (job: Failure): boolean => isSuperseded(job) || job.verdict === "busy";
 
+const byQueue = (jobs: readonly JobLetter[]): Iterable<JobLetter[]> =>
+  groupBy(jobs, ({ groupId, topic }) => `${topic}/${groupId}`).values();
+
 const isReplacement = ({ record }: FailedRecord): boolean => {
   const mark = record.header(RECORD_MARK_HEADER);
   return mark !== null && parseIdMark(record.recordId ?? "", mark)?.rule === "replace";
 };
 
-function listIds(jobs: readonly Failure[]): string {
+function listIds(jobs: readonly Pick<Failure, "jobId">[]): string {
   const jobIds = [...new Set(jobs.map(({ jobId }) => jobId))];
   const listed = jobIds.slice(0, LISTED_IDS_MAX).map((id) => JSON.stringify(id));
   return listed.join(", ") + (jobIds.length > listed.length ? ", and more" : "");
+}
+
+/** Resolves to a warning if a job may have slipped in between the verdicts and their retries. Never rejects. */
+async function doubtAfterSend(
+  history: QueueHistory,
+  jobs: readonly Failure[],
+): Promise<string | undefined> {
+  // After a refusal, the verdicts have warned already.
+  if (jobs.length === 0 || history.refusal !== undefined) {
+    return undefined;
+  }
+  const ids = groupBy(jobs, ({ jobId }) => jobId);
+  try {
+    const added = await history.findAdded(new Map(Array.from(ids, ([id, own]) => [id, own.length])));
+    return added.length === 0
+      ? undefined
+      : `A new job was added while the retry of its id was being sent, so old data may replace new. Add the current data again for: ${listIds(added.map((jobId) => ({ jobId })))}.`;
+  } catch (error) {
+    return `Cannot tell whether new jobs were added during the retry (${reasonOf(error)}). A retry may put old data over new: ${listIds(jobs)}.`;
+  }
 }
 
 export class JobVerdicts {
@@ -77,11 +100,15 @@ export class JobVerdicts {
     for await (const page of pages) {
       await verdicts.#take(page);
     }
-    const queues = groupBy([...verdicts.#jobs.values()], (it) => `${it.topic}/${it.groupId}`);
-    for (const jobs of queues.values()) {
-      await verdicts.#judge(jobs);
+    for (const jobs of byQueue([...verdicts.#jobs.values()])) {
+      const ids = [...groupBy(jobs, ({ jobId }) => jobId).values()];
+      const lists = ids.filter((list) => list.some(({ isChosen }) => isChosen));
+      await verdicts.#judge(lists.flat());
+      for (const list of lists) {
+        verdicts.#lists.push(list.filter(({ isChosen }) => isChosen).sort(oldestJobFirst));
+      }
     }
-    await verdicts.#store();
+    await verdicts.#store(verdicts.#jobs.values());
     return verdicts;
   }
 
@@ -119,6 +146,15 @@ export class JobVerdicts {
 
   /** Says which letters stay open, and what to do with them. */
   get heldNotes(): string[] {
+    return this.#heldNotesOf(this.#lists.flat());
+  }
+
+  /** Says what could not be checked or stored. */
+  get warnings(): string[] {
+    return this.#warningsOf(this.#lists.flat());
+  }
+
+  #heldNotesOf(all: readonly JobLetter[]): string[] {
     const topic = this.#deadTopic;
     const left = (jobs: readonly Failure[], reason: string, advice: string): string[] =>
       jobs.length === 0
@@ -129,21 +165,20 @@ export class JobVerdicts {
     const drop = pasteable`millrace dead drop ${topic} --only-superseded`;
     return [
       ...left(
-        this.#chosen(isSuperseded),
+        all.filter(isSuperseded),
         "a newer job with the same id supersedes the older data",
         `To drop such letters: ${drop}`,
       ),
       ...left(
-        this.#chosen(({ verdict }) => verdict === "busy"),
+        all.filter(({ verdict }) => verdict === "busy"),
         "another job with the same id is unfinished",
         "Retry again when it has ended.",
       ),
     ];
   }
 
-  /** Says what could not be checked or stored. */
-  get warnings(): string[] {
-    const unproven = this.#chosen(({ verdict }) => verdict === "unproven");
+  #warningsOf(all: readonly JobLetter[]): string[] {
+    const unproven = all.filter(({ verdict }) => verdict === "unproven");
     const reason =
       this.#refusal === undefined
         ? "the queue's older records are deleted"
@@ -176,6 +211,41 @@ export class JobVerdicts {
     }
     return afterPredecessors(this.#dueIn(pages, withHeld), predecessors);
   }
+
+  /**
+   * Judges some due letters again just before they are sent, because a retry can take long. No broker
+   * makes a write depend on an id's jobs, so one that arrives during the write itself gets a warning.
+   */
+  readonly guard: ReplayGuard = async (letters, warn) => {
+    const jobsOf = (some: readonly FailedRecord[]): JobLetter[] =>
+      some.flatMap((it) => this.#jobs.get(letterName(it)) ?? []).filter((it) => it.hasOwnId);
+    const jobs = jobsOf(letters);
+    const before = new Map(jobs.map((job) => [job, job.verdict]));
+    const histories = new Map<JobLetter[], QueueHistory | undefined>();
+    for (const ofQueue of byQueue(jobs)) {
+      histories.set(ofQueue, await this.#judge(ofQueue));
+    }
+    const changed = jobs.filter((job) => job.verdict !== before.get(job));
+    if (changed.length > 0) {
+      await this.#store(changed);
+      for (const text of [...this.#heldNotesOf(changed), ...this.#warningsOf(changed)]) {
+        warn(text);
+      }
+    }
+    return {
+      due: letters.filter((letter) => this.isDue(letter)),
+      async afterSend(sent) {
+        const retried = new Set(jobsOf(sent));
+        for (const [ofQueue, history] of histories) {
+          const own = ofQueue.filter((job) => retried.has(job));
+          const doubt = history && (await doubtAfterSend(history, own));
+          if (doubt !== undefined) {
+            warn(doubt);
+          }
+        }
+      },
+    };
+  };
 
   async *#dueIn(pages: Pages, withHeld: boolean): AsyncGenerator<ChosenLetters> {
     for await (const { chosen, letters } of pages) {
@@ -234,22 +304,20 @@ export class JobVerdicts {
     };
   }
 
-  async #judge(jobs: readonly JobLetter[]): Promise<void> {
+  /** The jobs are of one queue. */
+  async #judge(jobs: readonly JobLetter[]): Promise<QueueHistory | undefined> {
+    if (jobs[0] === undefined) {
+      return undefined;
+    }
     const { client, lookUpsOf, signal } = this.#context;
-    const [{ groupId, topic }] = jobs as [JobLetter];
-    const all = [...groupBy(jobs, ({ jobId }) => jobId)];
-    const byId = new Map(all.filter(([, list]) => list.some(({ isChosen }) => isChosen)));
-    if (byId.size === 0) {
-      return;
-    }
+    const { groupId, topic } = jobs[0];
     const queue = { client, signal, groupId, topic, ...lookUpsOf(groupId, topic) };
-    this.#refusal = (await judgeFailures(queue, byId)) ?? this.#refusal;
-    for (const list of byId.values()) {
-      this.#lists.push(list.filter(({ isChosen }) => isChosen));
-      for (const { subject } of list.filter(isHeld)) {
-        this.#heldSubjects.add(subject);
-      }
+    const history = await judgeFailures(queue, groupBy(jobs, ({ jobId }) => jobId));
+    this.#refusal = history.refusal ?? this.#refusal;
+    for (const { subject } of jobs.filter(isHeld)) {
+      this.#heldSubjects.add(subject);
     }
+    return history;
   }
 
   async #isStored({ offset, partition }: JobLetter["own"]): Promise<boolean> {
@@ -258,9 +326,9 @@ export class JobVerdicts {
     return this.#stored?.isDone(partition, offset) === true;
   }
 
-  async #store(): Promise<void> {
+  async #store(jobs: Iterable<JobLetter>): Promise<void> {
     const added: JobLetter["own"][] = [];
-    for (const { own } of [...this.#jobs.values()].filter(isSuperseded)) {
+    for (const { own } of [...jobs].filter(isSuperseded)) {
       if (!(await this.#isStored(own))) {
         added.push(own);
       }

@@ -14,6 +14,7 @@ import {
   resultsTopicOf,
   SEARCHED_NAMES_MAX,
 } from "@millrace/protocol/internal";
+import { groupBy } from "@millrace/runtime/internal";
 import { type JobPlace, parseFirstRecord, placeName } from "../job-age.js";
 import { type FoundRecord, logStartOf, partitionsOf, search, searchAll } from "./find-letters.js";
 import type { Source } from "./replay-evidence.js";
@@ -51,6 +52,21 @@ export interface LaterRecord extends AgedJob {
 /** The first record of the oldest failed job of each id. */
 export type Oldest = ReadonlyMap<string, JobPlace>;
 
+/** The ids that are examined at once. */
+const CONCURRENCY = 32;
+
+export async function forEachId<Item>(
+  items: IterableIterator<Item>,
+  examine: (item: Item) => Promise<void>,
+): Promise<void> {
+  const work = async (): Promise<void> => {
+    for (const item of items) {
+      await examine(item);
+    }
+  };
+  await Promise.all(Array.from({ length: CONCURRENCY }, work));
+}
+
 const headerOf = ({ headers }: FoundRecord, name: string): string | undefined =>
   headers.findLast(({ key }) => key === name)?.value;
 
@@ -64,6 +80,8 @@ export class QueueHistory {
   #delayed = new Set<string>();
   /** The partitions that may have a later record of each id. Most ids have none. */
   readonly #candidates = new Map<string, number[]>();
+  /** For each partition and id, an offset behind the id's records and before those that were added since. */
+  readonly #unseenFrom = new Map<number, Map<string, Offset>>();
   /** The offset of each partition's first record. */
   #starts: Promise<number[] | undefined> | undefined;
   #hasResults = true;
@@ -104,6 +122,36 @@ export class QueueHistory {
       await this.#ask(read(partition));
     }
     return [...records.values()];
+  }
+
+  /**
+   * Resolves to the ids that have got a new job since the history was read.
+   * @param retries the number of retries that the caller has sent for each id meanwhile
+   */
+  async findAdded(retries: ReadonlyMap<string, number>): Promise<string[]> {
+    const added = new Set(await this.#source.findDelayed([...retries.keys()]));
+    for (const [partition, unseenFrom] of this.#unseenFrom) {
+      const ids = [...retries.keys()].filter((jobId) => unseenFrom.has(jobId));
+      const suspects: string[] = [];
+      for (const [offset, names] of groupBy(ids, (jobId) => unseenFrom.get(jobId) ?? 0)) {
+        const request = { partition, offset, name: names[0] ?? null, names, withCounts: true };
+        // Brokers up to 0.9.0 do not count, so each id is searched for there.
+        const { counts } = await search(this.#source, request);
+        // Another partition may have got the retry.
+        const expected = (jobId: string): number =>
+          this.#unseenFrom.size === 1 ? (retries.get(jobId) ?? 0) : 0;
+        suspects.push(...names.filter((it, at) => (counts?.[at] ?? Infinity) > expected(it)));
+      }
+      await forEachId(suspects.values(), async (name) => {
+        const wanted = { partition, name, offset: unseenFrom.get(name) ?? 0 };
+        for await (const found of searchAll(this.#source, wanted)) {
+          if (headerOf(found, RECORD_COPY_HEADER) === undefined) {
+            added.add(name);
+          }
+        }
+      });
+    }
+    return [...added];
   }
 
   /** Resolves to whether the history may lack a job that is newer than this record. */
@@ -151,6 +199,7 @@ export class QueueHistory {
   async #findCandidates(oldest: Oldest): Promise<void> {
     const all = [...oldest];
     for (const partition of await partitionsOf(this.#source)) {
+      const unseenFrom = new Map<string, Offset>();
       for (let from = 0; from < all.length; from += SEARCHED_NAMES_MAX) {
         const some = all.slice(from, from + SEARCHED_NAMES_MAX);
         const starts = some.map(([, it]) => (it.partition === partition ? it.offset + 1 : 0));
@@ -158,10 +207,15 @@ export class QueueHistory {
         const request = { partition, offset: Math.min(...starts), name: names[0] ?? null, names };
         // Brokers up to 0.8.0 do not answer for a list, so each id is searched for there.
         const { lastOffsets } = await search(this.#source, request);
+        const end = Math.max(...starts, ...(lastOffsets ?? []).map((last) => last + 1));
         for (const [at, jobId] of names.entries()) {
+          unseenFrom.set(jobId, end);
           if ((lastOffsets?.[at] ?? Number.POSITIVE_INFINITY) >= (starts[at] ?? 0)) {
             this.#candidates.set(jobId, [...(this.#candidates.get(jobId) ?? []), partition]);
           }
+        }
+        if (lastOffsets !== undefined) {
+          this.#unseenFrom.set(partition, unseenFrom);
         }
       }
     }

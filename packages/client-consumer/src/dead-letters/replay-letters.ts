@@ -4,7 +4,7 @@ import { type ClusterClient, throwIfAborted } from "@millrace/client-core";
 import { isMillraceError } from "@millrace/protocol";
 import { Budget } from "@millrace/runtime/internal";
 import type { LockOptions } from "./dead-letter-marks.js";
-import type { DeadLetterTopic, FailedRecord, ReplayOutcome } from "./dead-letter-topic.js";
+import type { DeadLetterTopic, FailedRecord, ReplayGuard, ReplayOutcome } from "./dead-letter-topic.js";
 import { planReplay, type ReplayVerdict, replayOf } from "./replay-plan.js";
 
 /** The letters between two marks. After a crash, at most this many are sent and still open. */
@@ -28,7 +28,7 @@ export interface ReplayOptions extends LockOptions {
   readonly to?: string | undefined;
   /** The id of the one job, if a broker has told it. Default: the id that each letter shows. */
   readonly jobId?: string;
-  readonly isStillWanted?: () => Promise<boolean>;
+  readonly guard?: ReplayGuard | undefined;
   readonly onProgress?: (sentCount: number) => void;
 }
 

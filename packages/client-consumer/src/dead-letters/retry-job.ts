@@ -6,7 +6,7 @@ import { isMillraceError } from "@millrace/protocol";
 import { deadLetterTopicOf, type JobRecord, jobIdAt } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { Mutex } from "@millrace/runtime/internal";
-import { DeadLetterTopic } from "./dead-letter-topic.js";
+import { DeadLetterTopic, type ReplayGuard } from "./dead-letter-topic.js";
 import { findLetters } from "./find-letters.js";
 import { failedRecordId, hasOwnId } from "./job-letters.js";
 import { JobVerdicts } from "./job-verdicts.js";
@@ -89,7 +89,8 @@ async function replayFailure(context: RetryContext, job: FailedJob): Promise<Ret
     const current = await find({ jobId });
     return isFailed(current) && jobIdAt(current) === jobIdAt(job);
   };
-  const options = { signal, send, warn, jobId, needsLock: true, isStillWanted: isUnchanged };
+  const guard: ReplayGuard = async (open) => ({ due: (await isUnchanged()) ? open : [] });
+  const options = { signal, send, warn, jobId, needsLock: true, guard };
   const plan = await planRetries(context, topic, letters, own);
   const { errors, sentCount } = await replayLetters([plan], options);
   if (errors.length > 0) {

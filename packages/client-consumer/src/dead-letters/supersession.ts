@@ -6,7 +6,7 @@
 // - A stored verdict counts once the history has a gap. Until then the newer job may still fail or be removed.
 
 import { byAge, type JobPlace, placeName } from "../job-age.js";
-import { type AgedJob, QueueHistory, type QueueSource } from "./later-jobs.js";
+import { type AgedJob, forEachId, QueueHistory, type QueueSource } from "./later-jobs.js";
 
 /**
  * - `"done"`, `"unfinished"`, `"failed"`: the state of the newer job that supersedes this one.
@@ -28,9 +28,6 @@ export interface Failure extends AgedJob {
   /** Resolves to whether an earlier call has found it superseded. */
   readonly wasSuperseded: () => Promise<boolean>;
 }
-
-/** The ids that are examined at once. */
-const CONCURRENCY = 32;
 
 const ENDED = ["done", "failed", "removed", "unknown"];
 
@@ -67,9 +64,9 @@ async function weighRecords(history: QueueHistory, failures: Failure[]): Promise
   const oldest = failures.sort(oldestJobFirst).find(({ verdict }) => verdict !== "retried");
   const newer = others.filter((it) => oldest !== undefined && byAge(oldest.first, it.first) < 0);
   for (const record of newer.sort(oldestJobFirst).reverse()) {
-    const { state, jobId: ownId = jobId } = (await history.find(record)) ?? { state: "unknown" };
-    // A record that has only copied the id is a job of another id.
-    if (ownId === jobId && state !== "failed" && state !== "removed") {
+    const { state, jobId: ownId = jobId } = (await history.find(record)) ?? {};
+    // A refused look-up proves nothing. A record that has only copied the id is a job of another id.
+    if (state !== undefined && ownId === jobId && state !== "failed" && state !== "removed") {
       supersede(failures, record.first, ENDED.includes(state) ? "done" : "unfinished");
       if (ENDED.includes(state)) {
         return;
@@ -111,7 +108,9 @@ async function weighReplacements(
     const isOwn = failures.some(
       (it) => it.partition === job?.partition && it.offset === job.offset,
     );
-    if (job !== undefined && !ENDED.includes(job.state) && !isOwn) {
+    if (job === undefined) {
+      newest.verdict = "unproven";
+    } else if (!ENDED.includes(job.state) && !isOwn) {
       newest.verdict = "busy";
     }
   }
@@ -133,23 +132,17 @@ async function judgeId(history: QueueHistory, failures: Failure[]): Promise<void
 
 /**
  * Gives each failure its verdict, and sorts those of each id by their age.
- * @returns the error of a question that was refused, if there was one
+ * @returns the history on which the verdicts rest
  */
 export async function judgeFailures(
   queue: QueueSource,
   byId: ReadonlyMap<string, Failure[]>,
-): Promise<unknown> {
+): Promise<QueueHistory> {
   const oldest = new Map<string, JobPlace>();
   for (const [jobId, failures] of byId) {
     oldest.set(jobId, (failures.sort(oldestJobFirst)[0] as Failure).first);
   }
   const history = await QueueHistory.of(queue, oldest);
-  const lists = byId.values();
-  const examine = async (): Promise<void> => {
-    for (const failures of lists) {
-      await judgeId(history, failures);
-    }
-  };
-  await Promise.all(Array.from({ length: CONCURRENCY }, examine));
-  return history.refusal;
+  await forEachId(byId.values(), (failures) => judgeId(history, failures));
+  return history;
 }

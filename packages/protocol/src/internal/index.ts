@@ -60,6 +60,8 @@ export { countsFor, type RecordReader, readers } from "../marks/counts-for.js";
 export {
   DEAD_LETTER_MARKS_PREFIX,
   deadLetterMarksGroup,
+  groupBesideMarks,
+  marksGroupOfCopy,
   encodeMarks,
   finishedLetters,
   HAS_RETRIES,

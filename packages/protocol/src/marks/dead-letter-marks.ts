@@ -21,6 +21,24 @@ export function deadLetterMarksGroup(topic: {
     : `${whole.slice(0, GROUP_ID_LENGTH_MAX - topic.topicId.length - 1)}~${topic.topicId}`;
 }
 
+type MarkedTopic = Parameters<typeof deadLetterMarksGroup>[0];
+
+/** Returns the group by which replays take turns, or the one that marks superseded letters. */
+export const groupBesideMarks = (topic: MarkedTopic, suffix: "~lock" | "~superseded"): string =>
+  deadLetterMarksGroup(topic).slice(0, GROUP_ID_LENGTH_MAX - suffix.length) + suffix;
+
+/** Returns the id that a group of marks has for a topic's copy; undefined for any other group. */
+export function marksGroupOfCopy(
+  groupId: string,
+  original: MarkedTopic,
+  copy: MarkedTopic,
+): string | undefined {
+  if (groupId === groupBesideMarks(original, "~superseded")) {
+    return groupBesideMarks(copy, "~superseded");
+  }
+  return groupId === deadLetterMarksGroup(original) ? deadLetterMarksGroup(copy) : undefined;
+}
+
 /** The offsets from `from` to just before `to`. */
 export interface LetterSpan {
   readonly from: Offset;

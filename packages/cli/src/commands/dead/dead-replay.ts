@@ -68,12 +68,13 @@ interface Replay {
   /** The number of chosen letters. */
   readonly count: number;
   readonly options: ReplayOptions;
+  readonly guard: JobVerdicts["guard"] | undefined;
 }
 
 /** Returns the number of records sent, and of the letters that stay open by the newest plan. @throws CliError when some letters stay open */
 async function sendAll(
   pages: AsyncIterable<PlannedPage>,
-  { client, context: { signal, terminal }, count, options }: Replay,
+  { client, context: { signal, terminal }, count, guard, options }: Replay,
 ): Promise<{ sent: number } & Pick<Survey, "groupless" | "outdated">> {
   const progress = new Progress({ terminal, label: "sending", format: formatCount });
   await using producer = new Producer({ client, compressToFit: true });
@@ -88,9 +89,10 @@ async function sendAll(
   }
   const { errors, sentCount } = await replayLetters(tallied(), {
     signal,
+    guard,
     to: options.to,
     send: (record) => producer.send(record),
-    warn: (text) => terminal.note(text),
+    warn: (text) => terminal.note(escapeControls(text)),
     onProgress: (sent) => progress.update(sent, "records"),
   }).finally(() => progress.stop());
   if (errors.length > 0) {
@@ -153,19 +155,22 @@ async function replay(
     // The plan is made again, because keys and ids may have got new values while the question was open.
     jobs = options.yes || count === 0 ? jobs : await judge();
     noteOnce(jobNotes(jobs, withHeld));
-    const superseded = withHeld ? 0 : jobs.supersededCount;
+    const heldBefore = jobs.heldCount;
     const { sent, ...leftOut } = await sendAll(plan(jobs.due(all, { withHeld })), {
       client,
       context,
       count,
       options,
+      guard: withHeld ? undefined : jobs.guard,
     });
+    const superseded = withHeld ? 0 : jobs.supersededCount;
+    const handled = sent + leftOut.groupless + leftOut.outdated + jobs.heldCount - heldBefore;
     terminal.out(
       options.json
         ? jsonText({ topic, sent, topics, ...(superseded > 0 && { superseded }) })
         : `Sent ${counted(sent, "record")}${topics.length === 0 ? "" : ` to ${topics.join(", ")}`}.`,
     );
-    if (sent + leftOut.groupless + leftOut.outdated < count + groupless + outdated) {
+    if (handled < count + groupless + outdated) {
       terminal.note("Another program has finished the other letters meanwhile.");
     }
     reportLeftOut(context, topic, { ...survey, ...leftOut });

@@ -65,7 +65,7 @@ export const findDuplicatesResponse = withOptional<"restsMs">()(
 /** The most `names` of one `searchRecords`. */
 export const SEARCHED_NAMES_MAX = 1_000;
 
-export const searchRecordsRequest = withOptional<"names" | "withBatch">()(
+export const searchRecordsRequest = withOptional<"names" | "withBatch" | "withCounts">()(
   map({
     topicId,
     /** A partition that this broker leads. */
@@ -89,12 +89,14 @@ export const searchRecordsRequest = withOptional<"names" | "withBatch">()(
     ),
     /** Asks for `batch`. */
     withBatch: sparse<boolean | undefined>(boolean, undefined),
+    /** With `names`, asks for `counts`. */
+    withCounts: sparse<boolean | undefined>(boolean, undefined),
   }),
 );
 
 const content = nullable(bytes(0x7fffffff));
 
-export const searchRecordsResponse = withOptional<"lastOffsets" | "batch">()(
+export const searchRecordsResponse = withOptional<"lastOffsets" | "batch" | "counts">()(
   map({
     record: nullable(
       map({
@@ -117,5 +119,7 @@ export const searchRecordsResponse = withOptional<"lastOffsets" | "batch">()(
     ),
     /** An uncompressed batch with only the whole `record`. It is left out if that has more than 1 MiB. */
     batch: sparse<Uint8Array | undefined>(bytes(0x7fffffff), undefined),
+    /** For each of `names`, the number of records from `offset` on that may have it. */
+    counts: sparse<readonly number[] | undefined>(array(integer(0), SEARCHED_NAMES_MAX), undefined),
   }),
 );

@@ -5,7 +5,7 @@ import { isHidden } from "@millrace/controller/internal";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import {
   DEAD_LETTER_MARKS_PREFIX,
-  deadLetterMarksGroup,
+  marksGroupOfCopy,
   GROUP_ID_LENGTH_MAX,
 } from "@millrace/protocol/internal";
 import { inParallel } from "../../../partitions/in-parallel.js";
@@ -205,9 +205,9 @@ function defaultsHere(pass: Pass, there: QueueDefaults | undefined): QueueDefaul
 /** The group that marks the dead letters of a topic with a long name ends with the topic's id. */
 function idHere(pass: Pass, groupId: string): string {
   const isShortened = groupId.startsWith(DEAD_LETTER_MARKS_PREFIX) && groupId.includes("~");
-  const own = (isShortened ? pass.topics("copying") : []).find(
-    ({ entry, topic: { name } }) =>
-      deadLetterMarksGroup({ name, topicId: entry.sourceTopicId }) === groupId,
+  const ids = (isShortened ? pass.topics("copying") : []).flatMap(
+    ({ entry, topic }) =>
+      marksGroupOfCopy(groupId, { name: topic.name, topicId: entry.sourceTopicId }, topic) ?? [],
   );
-  return own ? deadLetterMarksGroup(own.topic) : groupId;
+  return ids[0] ?? groupId;
 }

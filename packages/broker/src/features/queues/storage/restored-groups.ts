@@ -2,7 +2,7 @@
 
 import { changedPages } from "@millrace/groups/internal";
 import { encodeGroupRecord } from "@millrace/protocol";
-import { deadLetterMarksGroup } from "@millrace/protocol/internal";
+import { marksGroupOfCopy } from "@millrace/protocol/internal";
 import type { Position } from "../../../cuts/coordinator-state.js";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import type { RestoredCluster, RestoredLog, StoredGroup, TopicPart } from "../../feature-state.js";
@@ -44,10 +44,9 @@ function withinLog(position: Position, target: RestoredLog | undefined): Positio
 /** Gives the groups of one coordinator their positions in a restored topic. */
 export async function loadGroups(part: TopicPart): Promise<void> {
   const { broker, groups, partition, restore, restoreId: topicId } = part;
-  const formerMarks = deadLetterMarksGroup(restore.source);
   const load = async ([storedId, group]: readonly [string, StoredGroup]): Promise<void> => {
     const groupId =
-      storedId === formerMarks ? deadLetterMarksGroup({ name: restore.name, topicId }) : storedId;
+      marksGroupOfCopy(storedId, restore.source, { name: restore.name, topicId }) ?? storedId;
     if (broker.groups.partitionOf(groupId) !== partition.partition) {
       return;
     }

@@ -78,6 +78,7 @@ async function replay(
       retried = hasGeneratedId(letter) ? letter : retried;
     },
     warn: (text) => notify(text),
+    guard: withHeld ? undefined : jobs.guard,
   });
   if (errors.length > 0) {
     throw errors[0];

@@ -62,7 +62,8 @@ export const searchRecords: NativeOperation<"searchRecords", QueueBroker> = {
       const names = request.names.map(jobName);
       const offsets = await offsetsOfNames(broker, partition, names, { from: offset });
       const lastOffsets = offsets.map((own) => own.reduce((last, it) => Math.max(last, it), -1));
-      return { body: { record: null, nextOffset: null, lastOffsets } };
+      const counts = request.withCounts ? offsets.map((own) => new Set(own).size) : undefined;
+      return { body: { record: null, nextOffset: null, lastOffsets, counts } };
     }
     const wanted = textBytes(header?.value ?? "");
     let found: Match | undefined;
