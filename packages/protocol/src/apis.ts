@@ -275,6 +275,7 @@ export const apis = {
   countJobs: forClients(1174, jobs.countJobsRequest, jobs.countJobsResponse),
   listEndedJobs: forClients(1200, jobs.listEndedJobsRequest, jobs.listEndedJobsResponse),
   readEndedJobs: forNodes(1201, jobs.readEndedJobsRequest, jobs.readEndedJobsResponse),
+  countDoneJobs: forClients(1202, jobs.countDoneJobsRequest, jobs.countDoneJobsResponse),
   recallChange: forNodes(1177, jobs.recallChangeRequest, jobs.recallChangeResponse),
   readFailures: forNodes(1178, jobs.readFailuresRequest, jobs.readFailuresResponse),
   readJobs: forNodes(1175, jobs.readJobsRequest, jobs.readJobsResponse),

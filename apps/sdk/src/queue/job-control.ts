@@ -78,13 +78,17 @@ export type ClearedState = "delayed" | "waiting" | "retrying" | "failed";
 
 /** Resolves to the number of removed jobs. A missing right to the dead letters changes nothing. */
 export async function clearJobs(
-  { admin, cluster: client }: QueueParts,
+  { admin, cluster: client, workers }: QueueParts,
   { groupId, options: { signal } }: JobQuery,
   given: readonly ClearedState[],
+  filter: NonNullable<Parameters<typeof prepareDrop>[1]>,
 ): Promise<number> {
   const topic = groupId;
+  if (filter.jobIds !== undefined) {
+    await underSignal(workers.whenFailuresStored(filter.jobIds), signal);
+  }
   const drop = given.includes("failed")
-    ? await prepareDrop({ client, groupId, topic, signal })
+    ? await prepareDrop({ client, groupId, topic, signal }, filter)
     : undefined;
   const states = given.filter((state) => state !== "failed");
   const removed =

@@ -1,16 +1,32 @@
 // The result of `queue.counts()`.
 
+import { countDone, countStates, type JobQuery } from "@millrace/client-admin/internal";
 import { listOf, oneOf, type Rule, refusal } from "@millrace/client-core";
 
 /** A state whose jobs `counts` can count. */
-export type CountedState = "delayed" | "waiting" | "running" | "retrying" | "failed";
+export type CountedState = "delayed" | "waiting" | "running" | "retrying" | "failed" | "done";
 
 export const countedStates: Rule<readonly CountedState[]> = listOf((value, name) => {
-  if (value === "done" || value === "completed") {
-    throw refusal(`${name}: done jobs are not counted; list them with jobs({ state: "done" })`);
+  if (value === "completed") {
+    throw refusal(`${name}: no state is named "completed"; write "done"`);
   }
-  return oneOf("delayed", "waiting", "running", "retrying", "failed")(value, name);
+  return oneOf("delayed", "waiting", "running", "retrying", "failed", "done")(value, name);
 });
+
+/** Done jobs are counted last, so that a job which ends meanwhile is not missed. */
+export async function countChosen(
+  query: JobQuery,
+  states: readonly CountedState[],
+  { withResult }: { readonly withResult: boolean },
+): Promise<Record<string, number | undefined>> {
+  const topic = query.groupId;
+  const others = states.filter((state) => state !== "done");
+  const counts = others.length === 0 ? {} : await countStates(query, topic, others);
+  if (others.length < states.length) {
+    counts["done"] = (await countDone(query, { topic, withResult })).count;
+  }
+  return Object.fromEntries(states.map((state) => [state, counts[state]]));
+}
 
 /** The unfinished jobs of a queue, by state. */
 export type JobCounts = Readonly<Record<"delayed" | "retrying" | "running" | "waiting", number>>;

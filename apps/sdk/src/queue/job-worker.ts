@@ -53,6 +53,10 @@ export interface JobOf<Data, Result = unknown>
   readonly id: string | undefined;
   /** The id that its `add` has returned. It is the same in every attempt. */
   readonly jobId: string;
+  /** The earlier attempts that count against `attempts`, from 0. Unlike `attempt`, it leaves out a job's first two crashes. */
+  readonly failedAttempts: number;
+  /** Whether `retry` and `retryFor` leave no further attempt. `isRetriable` can end a job earlier. */
+  readonly isLastAttempt: boolean;
   /** The `priority` of its `add`, or 0. It is absent unless the queue is defined with `prioritized`. */
   readonly priority?: number;
   /** Finishes the job before the handler returns. In a queue with results, it takes the result. */
@@ -100,7 +104,7 @@ const hints = {
 const aFunction = rule<unknown>("a function", (value) => typeof value === "function");
 
 interface Parts<Data, Result> {
-  readonly definition: Pick<QueueDefinition, "deadLetter" | "prioritized" | "retry" | "retryFor">;
+  readonly definition: Pick<QueueDefinition, "deadLetter" | "keepFailed" | "prioritized" | "retry" | "retryFor">;
   readonly consumer: QueueConsumer;
   readonly decoding: Decoding<Uint8Array | null, Data>;
   readonly runtime: ClientRuntime;
@@ -131,6 +135,9 @@ export class JobWorker<Data, Result = unknown> {
         return job && retryFor(job);
       });
     }
+    if (parts.definition.keepFailed === false) {
+      QueueConsumer.dropFailed(parts.consumer);
+    }
     if (parts.results !== undefined) {
       QueueConsumer.keepResults(parts.consumer, parts.results);
     }
@@ -153,12 +160,20 @@ export class JobWorker<Data, Result = unknown> {
       const checked = checkedJobId(query, record, id);
       const jobId =
         typeof checked === "string" ? checked : this.#failures.noteCheckedId(record, await checked);
-      const job = Object.assign(typed, { data: typed.value, id, jobId });
+      const held = QueueRecord.jobOf(record);
+      const failedAttempts = held.chargedAttempts - 1;
+      const job = Object.assign(typed, { data: typed.value, id, jobId, failedAttempts });
+      if (definition.retryFor === undefined) {
+        Object.assign(job, { isLastAttempt: held.run?.isLastAttempt(held) });
+      } else {
+        // A job that succeeds causes no call of `retryFor`, unless its handler asks.
+        Object.defineProperty(job, "isLastAttempt", { get: () => held.run?.isLastAttempt(held) });
+      }
       if (definition.prioritized === true) {
         Object.assign(job, { priority: priorityIn(record.headers) ?? 0 });
       }
       const typedJob = job as unknown as JobOf<Data, Result>;
-      const noteResult = this.#watch(QueueRecord.jobOf(record), typedJob);
+      const noteResult = this.#watch(held, typedJob);
       return noteResult(await handler(typedJob, context));
     };
     await this.#prepare(options.signal);

@@ -75,9 +75,14 @@ export interface QueueOptions<In, Out, ResultIn = unknown, ResultOut = ResultIn>
   readonly retry?: RetryOptions<Duration> | undefined;
   /**
    * Overrides options of `retry` for one job, such as `(job) => ({ attempts: job.data.attempts })`.
-   * Workers call it at each failure and each repeated delivery. It must be synchronous.
+   * Workers call it at each failure, at each repeated delivery, and for `job.isLastAttempt`. It must be synchronous.
    */
   readonly retryFor?: RetryFor<Out> | undefined;
+  /**
+   * With false, a handler's last failure writes no dead letter, so the job cannot be retried. Data
+   * that does not fit, and a job that crashes its workers, still get one. Default: true.
+   */
+  readonly keepFailed?: boolean | undefined;
   /**
    * The most jobs that all workers together start, such as `"10/s"` or `"100/15m"`. A starting
    * worker sets it, and null removes it. Default: the queue keeps its limit.
@@ -115,6 +120,7 @@ export interface QueueDefinition<In = unknown, Out = In, ResultIn = unknown, Res
   readonly keepUnfinished?: boolean | undefined;
   readonly retry: RetryOptions<Duration>;
   readonly retryFor?: RetryFor<Out> | undefined;
+  readonly keepFailed?: boolean | undefined;
   readonly limit: RateLimit | null | undefined;
   readonly maxRunning?: number | null | undefined;
   readonly maxRunningPerKey?: number | null | undefined;
@@ -170,6 +176,7 @@ const queueOptions = {
       (value) => Object.prototype.toString.call(value) === "[object Function]",
     ),
   ),
+  keepFailed: optional(trueOrFalse),
   limit: optional(limit),
   maxRunning: optional(runningLimit),
   maxRunningPerKey: optional(runningLimit),
@@ -185,7 +192,7 @@ const hints: OptionHints = {
   limiter: 'write limit: "10/s"',
   priority: "write prioritized: true, and then add(data, { priority })",
   removeOnComplete: "write keepMs for results, and retentionMs for jobs",
-  removeOnFail: "write retentionMs",
+  removeOnFail: "write keepFailed: false",
   schema: "write data",
   unique: "that is for add(data, { id, unique: true })",
 };

@@ -3,7 +3,6 @@
 import type { Admin, JobStatus, NewSchedule, ScheduleListing } from "@millrace/client-admin";
 import {
   countJobs,
-  countStates,
   findJob,
   hasMetOlderBrokers,
   type JobOutcome,
@@ -40,7 +39,7 @@ import {
   retryMany,
   retryOne,
 } from "./job-control.js";
-import { type CountedState, countedStates, type QueueCounts, queueCountsOf } from "./job-counts.js";
+import { type CountedState, countChosen, countedStates, type QueueCounts, queueCountsOf } from "./job-counts.js";
 import { withData, withoutData } from "./job-data.js";
 import { jobIdOfSent } from "./job-id.js";
 import { type JobListOptions, type JobPage, type ListedState, readJobPage } from "./job-pages.js";
@@ -114,6 +113,10 @@ export interface CountOptions<State extends CountedState = CountedState> extends
 export interface ClearOptions extends QueueCallOptions {
   /** The states of the jobs to remove. Default: delayed, waiting and retrying. */
   readonly states?: readonly ClearedState[] | undefined;
+  /** Only the failed jobs with these ids; an empty list clears nothing. It needs `states: ["failed"]`. */
+  readonly jobIds?: readonly string[] | undefined;
+  /** Only the jobs that failed at least this long ago. It needs `states: ["failed"]`. */
+  readonly olderThanMs?: Duration | undefined;
 }
 
 interface QueueClient extends TopicClient {
@@ -135,7 +138,11 @@ const callOptions = { signal: optional(abortSignal) };
 const lookupOptions = { ...callOptions, data: optional(trueOrFalse) };
 const retryFailedOptions = { ...callOptions, jobIds: optional(listOf(jobId)) };
 const countOptions = { ...callOptions, states: optional(countedStates) };
-const clearOptions = { ...callOptions, states: optional(listOf(oneOf(...clearedStates))) };
+const clearOptions = {
+  ...retryFailedOptions,
+  states: optional(listOf(oneOf(...clearedStates))),
+  olderThanMs: optional(duration(integerFrom(0, Number.MAX_SAFE_INTEGER))),
+};
 const resultOptions = { ...callOptions, timeoutMs: optional(duration(integerFrom(0, 0x7fffffff))) };
 const scheduleOptions = {
   cron: passed,
@@ -492,24 +499,29 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
 
   /**
    * Removes all delayed, waiting and retrying jobs, or those in `states`, and resolves to their number.
-   * `"failed"` finishes the queue's dead letters. Running jobs and schedules stay.
+   * `"failed"` finishes the queue's dead letters, or those that `jobIds` and `olderThanMs` select. Running jobs and schedules stay.
    * @throws MillraceError `UNSUPPORTED_VERSION` while a broker runs 0.5.0 or an earlier release
    */
   async clear(options: ClearOptions = {}): Promise<number> {
-    const { signal, states = ["delayed", "waiting", "retrying"] as const } = readOptions(
+    const { jobIds, olderThanMs, signal, states = ["delayed", "waiting", "retrying"] as const } = readOptions(
       options,
       clearOptions,
       { 0: "pass { states: [...] }" },
       refuseUnknown,
     );
+    if ((jobIds ?? olderThanMs) !== undefined && states.join() !== "failed") {
+      throw refusal(
+        `${jobIds ? "jobIds" : "olderThanMs"}: it selects only failed jobs, so write states: ["failed"]; remove(jobId) ends an unfinished job`,
+      );
+    }
     return await this.#call({ signal }, (given) =>
-      clearJobs(this.#parts, this.#parts.queryOf(given), states),
+      clearJobs(this.#parts, this.#parts.queryOf(given), states, { jobIds, olderThanMs }),
     );
   }
 
   /**
    * Counts the jobs in these states, and resolves to a plain object with one number for each.
-   * @throws MillraceError `UNSUPPORTED_VERSION` for `"failed"` with a broker up to 0.7.0
+   * @throws MillraceError `UNSUPPORTED_VERSION` for `"failed"` with a broker up to 0.7.0, and for `"done"` with one up to 0.9.0
    */
   counts<State extends CountedState>(options: CountOptions<State>): Promise<Record<State, number>>;
   /** Counts the unfinished jobs, and the failed ones. */
@@ -521,7 +533,7 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
       const query = this.#parts.queryOf(given);
       return states === undefined
         ? queueCountsOf(await countJobs(query, this.name))
-        : await countStates(query, this.name, states);
+        : await countChosen(query, states, { withResult: this.#results !== undefined });
     });
   }
 

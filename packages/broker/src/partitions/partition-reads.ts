@@ -3,6 +3,7 @@
 
 import type { Offset, TopicId } from "@millrace/protocol";
 import type { KeyedSemaphore } from "../util/keyed-semaphore.js";
+import type { OffsetSet } from "./offset-set.js";
 import type { RecordCounter } from "./record-count.js";
 
 /** The offsets from `from` to just before `to`, of which `gaps` have no job. */
@@ -26,5 +27,7 @@ export interface PartitionReads {
   /** By isolation level. The spans are in the order of their offsets, without overlaps. */
   backlogGaps?: { readonly version: string; readonly spans: GapSpan[] }[];
   openLetters?: { readonly version: string; readonly known: Fingerprints };
+  /** The offsets that a count of done jobs has read, by group and isolation level. */
+  doneJobs?: { readonly version: string; readonly sets: Map<string, OffsetSet> };
   recordCounter?: RecordCounter;
 }

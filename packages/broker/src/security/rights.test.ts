@@ -319,6 +319,7 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
     before: null,
     limit: 1,
   }),
+  countDoneJobs: () => ({ groupId: GROUP, topic: TOPIC, source: "jobs", partition: 0, from: 0 }),
   countJobs: () => ({ groupId: GROUP, topic: TOPIC }),
   limitQueue: () => ({ groupId: GROUP, maxRunning: null, maxRunningPerKey: null }),
   listLimitedKeys: ({ topicId }) => ({ groupId: GROUP, topicId, partition: 0 }),

@@ -5,6 +5,7 @@
 
 export type { QueueActivity } from "@millrace/protocol/internal";
 export { mapBounded } from "../calls/map-bounded.js";
+export { countDone } from "../features/jobs/done-count.js";
 export { countJobs, countStates, endOf, findJob, resultOf } from "../features/jobs/job-answers.js";
 export {
   type JobList,

@@ -301,8 +301,11 @@ export class DeadLetterTopic {
     this.#source.marks.check(this.#spansOf(letters));
   }
 
-  /** @internal As `checkFinish`, and proves the caller's right to finish letters. */
+  /** @internal As `checkFinish`, and proves that the caller may finish letters for good. */
   async demandFinish(letters: readonly FailedRecord[]): Promise<void> {
+    if (letters.length > 0) {
+      await demandOwnTopic(this.#source.place);
+    }
     await this.#source.marks.demandWritable(this.#spansOf(letters));
   }
 
@@ -417,6 +420,18 @@ export class DeadLetterTopic {
       }
     }
     return spans;
+  }
+}
+
+/** A mirror takes its marks from its source, which would open the letters again. */
+async function demandOwnTopic({ client, signal, topic }: Source): Promise<void> {
+  const { body } = await client.retry(
+    () => client.request("any", "describeTopics", { topics: [topic] }, { signal }),
+    { signal, timeoutMs: client.requestTimeoutMs, isIdleTimeout: true },
+  );
+  const reason = body.topics[0]?.readOnlyReason;
+  if (reason !== undefined) {
+    throw new MillraceError("POLICY_VIOLATION", `the letters cannot be dropped here: ${reason}`);
   }
 }
 

@@ -99,18 +99,33 @@ export async function retryFailedJobs(
   return { sentCount, supersededCount: verdicts.supersededCount };
 }
 
+export interface FailedJobFilter extends Pick<RetryFailedOptions, "jobIds"> {
+  /** Only the jobs that failed at least this long ago. */
+  readonly olderThanMs?: number | undefined;
+}
+
 /** Checks that the queue's open letters can be finished. The returned function does so, and resolves to their number. */
-export async function prepareDrop(queue: Queue): Promise<() => Promise<number>> {
-  const pages = await readOwnLetters(queue);
-  for await (const { chosen, letters } of pages) {
-    await letters.demandFinish(chosen);
+export async function prepareDrop(
+  queue: Queue,
+  { jobIds, olderThanMs = 0 }: FailedJobFilter = {},
+): Promise<() => Promise<number>> {
+  const pages = await readOwnLetters(queue, jobIds);
+  let failedByMs: number | undefined;
+  const oldOnes = ({ chosen, letters }: ChosenLetters): readonly FailedRecord[] => {
+    failedByMs ??= letters.replayTime() - olderThanMs;
+    const limitMs = failedByMs;
+    return olderThanMs === 0 ? chosen : chosen.filter(({ failedAtMs }) => failedAtMs <= limitMs);
+  };
+  for await (const page of pages) {
+    await page.letters.demandFinish(oldOnes(page));
   }
   return async () => {
     let count = 0;
-    for await (const { chosen, letters } of pages) {
+    for await (const page of pages) {
       throwIfAborted(queue.signal);
-      await letters.finish(chosen);
-      count += chosen.length;
+      const dropped = oldOnes(page);
+      await page.letters.finish(dropped);
+      count += dropped.length;
     }
     return count;
   };

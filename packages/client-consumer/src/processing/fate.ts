@@ -66,10 +66,13 @@ export function retryPolicy(retry: RetryConfig | undefined, random: Random): Ret
   return { retry, backoff: new Backoff({ initialMs: 2 * minMs, minMs, maxMs, random }) };
 }
 
+export const isLastAttempt = (attempts: number, { retry }: RetryPolicy): boolean =>
+  attempts >= (retry?.attempts ?? 1);
+
 /** @param attempts the attempts that the record has used, with this one */
 export function fateOf(outcome: Outcome, attempts: number, policy: RetryPolicy): Fate {
   const { retry } = policy;
-  const isLast = attempts >= (retry?.attempts ?? 1);
+  const isLast = isLastAttempt(attempts, policy);
   switch (outcome.kind) {
     case "returned":
       return { kind: "done" };

@@ -120,6 +120,11 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
   }
 
   /** @internal */
+  static dropFailed(consumer: QueueConsumer): void {
+    consumer.#context.dropsFailed = true;
+  }
+
+  /** @internal */
   static memberIdOf(consumer: QueueConsumer): string {
     return consumer.#context.link.name.memberId;
   }

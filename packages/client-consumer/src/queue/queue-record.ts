@@ -91,6 +91,8 @@ export class Job {
    * is a promise if a dead letter has to be written first, and rejects if that fails.
    */
   judge: ((failure: FailureByHand) => number | Promise<number>) | undefined;
+  /** The run that has called its handler. */
+  run: { isLastAttempt(job: Job): boolean } | undefined;
   /** Resolves when the dead letter of a failure by hand is written, or given up. */
   burial: Promise<unknown> | undefined;
   /** The settlement that the user asked for. */

@@ -17,7 +17,7 @@ import { FetchHealth } from "../partitions/contact.js";
 import { DeadLetterWriter } from "../processing/dead-letter-writer.js";
 import { deadLetterHeaders, noOutlet } from "../processing/dead-letters.js";
 import type { FailureLog } from "../processing/failure-log.js";
-import { type Fate, fateOf, isUnfit, type RetryPolicy, retryPolicy } from "../processing/fate.js";
+import { type Fate, fateOf, isLastAttempt, isUnfit, type RetryPolicy, retryPolicy } from "../processing/fate.js";
 import { type RunConfig, type RunOptions, readRunOptions } from "../processing/run-options.js";
 import { failedRecords } from "./failed-records.js";
 import { errorNote } from "./job-notes.js";
@@ -53,6 +53,8 @@ export interface QueueContext {
   readonly expiry: Expiry | undefined;
   results?: ResultKeeper | undefined;
   retryFor?: RetryChooser | undefined;
+  /** A handler's failure gets no dead letter. Unfit data and a job that crashes its workers still do. */
+  dropsFailed?: boolean;
 }
 
 const NOT_BURIED =
@@ -184,6 +186,10 @@ export class QueueRun implements JobSink {
     this.end();
   }
 
+  isLastAttempt(job: Job): boolean {
+    return isLastAttempt(job.chargedAttempts, this.#policyOf(job));
+  }
+
   /** No handler starts any more. */
   end(): void {
     this.#stop.abort("the run has ended");
@@ -243,6 +249,7 @@ export class QueueRun implements JobSink {
         reportJob(this.#context, job, fate.cause, fate, record.attempt - 1);
         await this.#reject(job, fate.cause, record.attempt - 1);
       } else {
+        job.run = this;
         job.runEnd = this.#stop.signal;
         job.judge = this.#judge.bind(this, job);
         job.turns = supervisor.slicer;
@@ -324,7 +331,8 @@ export class QueueRun implements JobSink {
       job.settle(queueActions.release, restMs(chargedAttempts - (retry?.attempts ?? 1)));
       this.fail(error);
     } else if (fate.kind === "dead") {
-      await this.#reject(job, error ?? new Error(String(error)));
+      const isDropped = this.#context.dropsFailed === true && !outcome.isUnfit;
+      await this.#reject(job, isDropped ? undefined : (error ?? new Error(String(error))));
     }
   }
 
@@ -336,14 +344,16 @@ export class QueueRun implements JobSink {
       return queueActions.release;
     }
     const fate = fateOf(failure, job.chargedAttempts, this.#policyOf(job));
-    const error = isRelease && fate.kind === "dead" ? fate.cause : failure.error;
+    const { dropsFailed = false } = this.#context;
+    // Without a letter, the report is the only trace of a rejection.
+    const error = (isRelease || dropsFailed) && fate.kind === "dead" ? fate.cause : failure.error;
     if (error !== undefined) {
       reportJob(this.#context, job, error, fate);
     }
     if (fate.kind !== "dead") {
       return queueActions.release;
     }
-    if (!hasDeadLetters) {
+    if (!hasDeadLetters || dropsFailed) {
       return queueActions.reject;
     }
     return this.#bury(job, fate.cause, job.record.attempt).then((isBuried) => {

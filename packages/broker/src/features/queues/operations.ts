@@ -36,6 +36,7 @@ import { admitPages } from "./storage/copied-pages.js";
 export { readFailures } from "./answers/leader/read-failures.js";
 export { readJobs } from "./answers/leader/read-jobs.js";
 export { searchRecords } from "./answers/leader/search-records.js";
+export { countDoneJobs } from "./answers/lists/count-done.js";
 export { listEndedJobs } from "./answers/lists/list-ended.js";
 export { readEndedJobs } from "./answers/lists/read-ended.js";
 export { awaitJobs } from "./answers/waits/operations.js";

@@ -30,7 +30,7 @@ async function drop(context: CommandContext, topic: string, options: DropOptions
     noteSince(context, options);
     let count = 0;
     for await (const { chosen, letters } of pages) {
-      letters.checkFinish(chosen);
+      await letters.demandFinish(chosen);
       count += chosen.length;
     }
     const question = `Drop ${counted(count, "record")} of ${topic}?`;

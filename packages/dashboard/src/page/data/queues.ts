@@ -1,8 +1,9 @@
 // The figures of the queue views: each queue's jobs by state, and its settings.
 
-import { brokerFactsOf, type QueueActivity } from "@millrace/client-admin/internal";
+import { brokerFactsOf, countDone, type QueueActivity } from "@millrace/client-admin/internal";
 import type { DeadLetterTopic, QueueSettings, ScheduledRecords } from "millrace";
 import { admin, cluster, reason } from "./cluster.js";
+import { count } from "./format.js";
 import { client } from "./records.js";
 import { readWork } from "./work.js";
 
@@ -93,6 +94,14 @@ async function readFigures(groupId: string, { counts }: ScheduledRecords): Promi
     oldestTimestamp: times.length === 0 ? null : Math.min(...times),
     isFull: partitions.some(({ isFull }) => isFull),
   };
+}
+
+/** Returns the text for the number of done jobs. A long log is read over several calls, which give lower bounds. */
+export async function readDoneCount(groupId: string, topics: readonly string[]): Promise<string> {
+  const query = { context: { client: cluster(), timeoutMs: TIMEOUT_MS }, groupId, options: {} };
+  const counts = await Promise.all(topics.map((topic) => countDone(query, { topic, stepsMax: 2 })));
+  const sum = counts.reduce((total, own) => total + own.count, 0);
+  return `${count(sum)}${counts.every(({ isComplete }) => isComplete) ? "" : "+"}`;
 }
 
 export interface FailedCounts {

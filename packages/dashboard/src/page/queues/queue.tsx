@@ -9,6 +9,7 @@ import { type Polled, usePolling } from "../data/polling.js";
 import {
   type FailedCounts,
   type QueueFigures,
+  readDoneCount,
   readFailedCounts,
   readQueue,
 } from "../data/queues.js";
@@ -47,6 +48,11 @@ export const jobCountOf = (
 export function QueueView({ groupId }: { readonly groupId: string }): JSX.Element {
   const { data: queue, error, reload } = usePolling(() => readQueue(groupId), 2_000);
   const failed = usePolling(readFailedCounts, 10_000);
+  const done = usePolling(
+    async () => queue && (await readDoneCount(groupId, queue.topics)),
+    5_000,
+    queue?.topics.join(),
+  );
   const [revision, setRevision] = useState<number>();
   const firstTab = useRef<keyof typeof tabs>(undefined);
   if (queue === undefined) {
@@ -60,6 +66,7 @@ export function QueueView({ groupId }: { readonly groupId: string }): JSX.Elemen
   const linked = route.value.query.get("state")?.replace(/^dead$/, "failed");
   const state = states.find((each) => each === linked) ?? firstTab.current ?? "waiting";
   const { topics } = queue;
+  const ended = { failed: failedCountOf(groupId, failed.data), done: done.data ?? "–" };
   const refresh = (): void => {
     reload();
     setRevision(Date.now());
@@ -98,11 +105,7 @@ export function QueueView({ groupId }: { readonly groupId: string }): JSX.Elemen
             aria-current={each === state ? "page" : undefined}
           >
             {tabs[each]}{" "}
-            {each !== "done" && (
-              <b>
-                {each === "failed" ? failedCountOf(groupId, failed.data) : jobCountOf(queue, each)}
-              </b>
-            )}
+            <b>{each === "failed" || each === "done" ? ended[each] : jobCountOf(queue, each)}</b>
           </a>
         ))}
       </nav>

@@ -366,6 +366,25 @@ export const listEndedJobsResponse = map({
   next: nullable(array(offset)),
 });
 
+export const countDoneJobsRequest = map({
+  groupId,
+  /** The topic of the jobs. */
+  topic: topicName,
+  /** Whether the count comes from that topic, or from its topic of results. */
+  source: oneOf("jobs", "results"),
+  /** A partition of the source that this broker leads. */
+  partition: count,
+  /** The `next` of the previous response; 0 at first. */
+  from: offset,
+});
+
+export const countDoneJobsResponse = map({
+  /** The done jobs from `from` to just before `next`. */
+  count: integer(0),
+  /** null at the end of the partition. */
+  next: nullable(offset),
+});
+
 export const readEndedJobsRequest = map({
   groupId,
   /** The topic of the jobs. */

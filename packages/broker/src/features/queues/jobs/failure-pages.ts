@@ -144,6 +144,18 @@ export class FailurePages extends ChangedPages {
     );
   }
 
+  /** Returns the next run of failed or unknown offsets, or an empty run at the end of the offset's page. */
+  notDoneFrom(offset: Offset): Pick<FailedRun, "first" | "last"> {
+    const from = this.#from ?? Number.POSITIVE_INFINITY;
+    if (offset < from) {
+      return { first: 0, last: from - 1 };
+    }
+    this.#encode();
+    const number = numberOf(offset);
+    const end = startOf(number + 1);
+    return this.#runsIn(number).find(({ last }) => last >= offset) ?? { first: end, last: end - 1 };
+  }
+
   /** Makes the outcomes before the offset unknown. `trim` deletes their pages. */
   forgetBefore(offset: Offset): void {
     this.#from = this.#from === undefined ? undefined : Math.max(this.#from, offset);

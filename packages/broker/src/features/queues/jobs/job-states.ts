@@ -34,6 +34,18 @@ export function endOf(
   return window.removed.has(record.offset) ? "removed" : window.outcomes.of(record.offset);
 }
 
+/** Returns the next offsets whose jobs are done, without `to`. The range may be empty, but then it lies behind `offset`. */
+export function doneRangeFrom(window: Window, offset: Offset): { from: Offset; to: Offset } {
+  const unfinished = window.firstUnfinished(offset);
+  const runs = [
+    { first: unfinished, last: unfinished },
+    window.outcomes.notDoneFrom(offset),
+    window.removed.runFrom(offset) ?? { first: NEVER, last: NEVER },
+  ];
+  const from = Math.max(offset, ...runs.map((run) => (run.first <= offset ? run.last + 1 : 0)));
+  return { from, to: from > offset ? from : Math.min(...runs.map(({ first }) => first)) };
+}
+
 /** Counts the jobs before `next`, less all pending removals. The caller adds the undelivered jobs to `waiting`. */
 export function countByState(window: Window, nowMs: number): Record<Unfinished, number> {
   const due = window.parked.countDue(nowMs);

@@ -74,6 +74,15 @@ export class QueueOutcomes {
     return offset < this.#from ? this.pages.of(offset) : "done";
   }
 
+  /** Returns the next run of failed or unknown offsets. An empty run marks the end of a search. */
+  notDoneFrom(offset: Offset): Pick<FailedRun, "first" | "last"> {
+    if (offset >= this.#from) {
+      return this.#failed[this.#indexOf(offset)] ?? { first: Infinity, last: Infinity };
+    }
+    const { first, last } = this.pages.notDoneFrom(offset);
+    return { first: Math.min(first, this.#from), last: Math.min(last, this.#from - 1) };
+  }
+
   fail({ attempts, first, last }: FailedRun): void {
     this.pages.add({ attempts, first, last });
     if (last < this.#from) {

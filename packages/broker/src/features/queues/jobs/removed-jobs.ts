@@ -152,13 +152,18 @@ export class RemovedJobs extends ChangedPages {
 
   /** Whether the offset is listed, pending or not. */
   has(offset: Offset): boolean {
+    const run = this.runFrom(offset);
+    return run !== undefined && run.first <= offset;
+  }
+
+  /** Returns the first listed run that ends at or behind the offset. */
+  runFrom(offset: Offset): Run | undefined {
     if (this.isEmpty) {
-      return false;
+      return undefined;
     }
     this.#runs ??= joined([...this.#pages.values()].flatMap(({ entries }) => entries));
     const runs = this.#runs;
-    const run = runs[firstIndexWhere(runs.length, (at) => (runs[at] as Run).last >= offset)];
-    return run !== undefined && run.first <= offset;
+    return runs[firstIndexWhere(runs.length, (at) => (runs[at] as Run).last >= offset)];
   }
 
   /** Whether this very record has a pending removal. That of another record at its offset is dropped. */

@@ -269,6 +269,7 @@ function DropDialog({
 }: Choice & { readonly onClose: () => void }): JSX.Element {
   const subject = plural(chosen.length, "dead letter");
   const submit = async (): Promise<void> => {
+    await letters.demandFinish(chosen);
     await letters.finish(chosen);
     notify(`Removed ${subject}.`);
     onClose();

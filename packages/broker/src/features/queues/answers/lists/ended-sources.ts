@@ -23,7 +23,7 @@ import { currentState } from "../leader/queue-figures.js";
 import { inState, jobOf } from "../leader/queue-jobs.js";
 import { foundOf } from "../leader/search-records.js";
 
-type Request = RequestOf<"readEndedJobs">;
+type Request = Omit<RequestOf<"readEndedJobs">, "before" | "limit" | "topicId">;
 export type EndedJob = ResponseOf<"readEndedJobs">["jobs"][number];
 
 export interface EndedSource {

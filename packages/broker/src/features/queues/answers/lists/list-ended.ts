@@ -105,7 +105,7 @@ async function readPage(
     : { ...page, jobs };
 }
 
-async function isSecondResult(reader: QueueReader, ended: EndedJob): Promise<boolean> {
+export async function isSecondResult(reader: QueueReader, ended: EndedJob): Promise<boolean> {
   const { endOffset } = await findResult(reader, ended.jobId, placeOf(ended), false);
   return endOffset !== ended.source.offset;
 }

@@ -16,7 +16,7 @@ const OFFSETS_MAX = new Budget("queue.list.offsets", 20_000);
 /** A request begins no read after this time, so that slow object storage gives short responses. */
 export const LIST_TIME_MS = 1_000;
 
-interface Scan {
+export interface Scan {
   readonly broker: QueueBroker;
   readonly partition: Partition;
   readonly source: EndedSource;
@@ -112,7 +112,7 @@ async function hasLaterLetter(
 }
 
 /** Only the results whose id has an earlier one can be a job's second. */
-async function repeatsAmong(
+export async function repeatsAmong(
   { broker, partition }: Scan,
   jobs: readonly EndedJob[],
 ): Promise<Offset[]> {
