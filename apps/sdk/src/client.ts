@@ -216,7 +216,7 @@ export abstract class Client implements AsyncDisposable {
     };
     this.#keys = new ClientKeys({
       cluster: () => this.#shutdown.demandOpen(),
-      onWatch: (loop) => this.#shutdown.addReader(loop),
+      shutdown: this.#shutdown,
       pending: this.#lookUps,
       aroundSend: this.#tracing?.aroundSend,
     });

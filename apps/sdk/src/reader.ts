@@ -72,7 +72,7 @@ export class MillraceReader implements AsyncDisposable {
     this.#shutdown = new Shutdown(this.#cluster, pending);
     this.#keys = new ClientKeys({
       cluster: () => this.#shutdown.demandOpen(),
-      onWatch: (loop) => this.#shutdown.addReader(loop),
+      shutdown: this.#shutdown,
       pending,
       aroundSend: undefined,
     });

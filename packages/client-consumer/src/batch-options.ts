@@ -35,7 +35,7 @@ export interface RunBatchesOptions<Time = number>
   readonly retry?: RetryOptions<Time> | undefined;
   /**
    * The topic for records that fail alone. After a list's last attempt, or an error that
-   * `retry.isRetriable` refuses, each of its records runs as a list of its own, with new attempts.
+   * `retry.isRetriable` refuses, it is halved until the bad records run alone, with new attempts.
    * Default: none, and such a list ends the run.
    */
   readonly deadLetter?: string | undefined;

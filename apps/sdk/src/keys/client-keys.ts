@@ -5,6 +5,7 @@ import { type Warn, warnerOf } from "@millrace/client-core/internal";
 import type { ClientRuntime } from "@millrace/runtime";
 import type { PendingWork } from "../pending-work.js";
 import type { SendTracer } from "../send-tracer.js";
+import type { Shutdown } from "../shutdown.js";
 import { createKeyRequests, type KeyRequests } from "./requests/index.js";
 import { WatchLoop } from "./watch-loop.js";
 
@@ -13,8 +14,8 @@ export interface ClientKeysOptions {
   readonly cluster: () => ClusterClient;
   readonly pending: PendingWork;
   readonly aroundSend: SendTracer | undefined;
-  /** Makes the client's shutdown close the loop. Absent without a `Millrace`. */
-  readonly onWatch?: (loop: WatchLoop) => void;
+  /** It closes the loops, and waits for callbacks. Absent without a `Millrace`. */
+  readonly shutdown?: Pick<Shutdown, "addReader" | "callbacks">;
 }
 
 const ignore = (): void => {};
@@ -41,8 +42,13 @@ export class ClientKeys {
   /** Returns the loop of a watch that begins. */
   beginWatch(): WatchLoop {
     const loop = new WatchLoop(this.runtime);
-    this.#options.onWatch?.(loop);
+    this.#options.shutdown?.addReader(loop);
     return loop;
+  }
+
+  /** Runs users' code, which keeps every call of a closing client. */
+  asCallback<T>(work: () => Promise<T>): T | Promise<T> {
+    return this.#options.shutdown?.callbacks.call(work) ?? work();
   }
 
   /** Makes the client's `close` wait for the work. */

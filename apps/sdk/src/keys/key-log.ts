@@ -92,14 +92,14 @@ export class KeyLog<Value = Uint8Array | string | null, Record = ConsumerRecord>
     const { reads } = this.#keys.requests();
     const newest = await reads.latest(this.#codec, given);
     let { mayBeIncomplete } = newest;
-    let stored: Versioned<ConsumerRecord> | undefined = newest.records[0];
-    let record = stored && (await this.#decode(stored, given.onInvalid));
-    while (stored !== undefined && record === undefined) {
-      const range = { isBackward: true, from: stored.version, count: 1 };
+    let stored = newest.records;
+    let [record] = await this.#decodeAll(stored, given.onInvalid);
+    while (stored[0] !== undefined && record === undefined) {
+      const range = { isBackward: true, from: stored[0].version, count: 1 };
       const earlier = await reads.history(this.#codec, range, given);
       mayBeIncomplete ||= earlier.mayBeIncomplete;
-      stored = earlier.records[0];
-      record = stored && (await this.#decode(stored, given.onInvalid));
+      stored = earlier.records;
+      [record] = await this.#decodeAll(stored, given.onInvalid);
     }
     const { version } = newest;
     return { record, version, ...(mayBeIncomplete && { mayBeIncomplete }), ...signsOf(newest) };
@@ -189,10 +189,18 @@ export class KeyLog<Value = Uint8Array | string | null, Record = ConsumerRecord>
     const { watches } = this.#keys.requests();
     const loop = this.#keys.beginWatch();
     const { signal, unlink } = linkSignals([...signals, loop.signal]);
+    const asBody: OnInvalid =
+      typeof onInvalid === "function"
+        ? async (record, issues) => {
+            loop.beginBody();
+            await onInvalid(record, issues);
+            loop.endBody();
+          }
+        : onInvalid;
     try {
       for await (const records of watches.follow(this.#codec, after, signal)) {
         for (const record of records) {
-          const decoded = signal.aborted ? undefined : await this.#decode(record, onInvalid);
+          const decoded = signal.aborted ? undefined : await this.#decode(record, asBody);
           if (decoded !== undefined && !loop.signal.aborted) {
             loop.beginBody();
             yield decoded;
@@ -210,19 +218,22 @@ export class KeyLog<Value = Uint8Array | string | null, Record = ConsumerRecord>
     await loop.confirmEnd(signals);
   }
 
-  async #decodeAll(
+  /** A shutdown waits for it, because `onInvalid` may need the client. */
+  #decodeAll(
     records: Versioned<ConsumerRecord>[],
     onInvalid: OnInvalid,
-  ): Promise<Versioned<Record>[]> {
-    const all: Versioned<Record>[] = [];
-    for (const record of records) {
-      const result = this.#decode(record, onInvalid);
-      const decoded = result instanceof Promise ? await result : result;
-      if (decoded !== undefined) {
-        all.push(decoded);
+  ): Versioned<Record>[] | Promise<Versioned<Record>[]> {
+    return this.#keys.asCallback(async () => {
+      const all: Versioned<Record>[] = [];
+      for (const record of records) {
+        const result = this.#decode(record, onInvalid);
+        const decoded = result instanceof Promise ? await result : result;
+        if (decoded !== undefined) {
+          all.push(decoded);
+        }
       }
-    }
-    return all;
+      return all;
+    });
   }
 
   #decode(

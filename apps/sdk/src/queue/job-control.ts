@@ -1,21 +1,14 @@
 // Cancels a delayed job, retries failed ones, and clears a queue.
 
-import { changeRecord, type JobQuery, jobLookUps } from "@millrace/client-admin/internal";
+import { changeRecordOrJob, type JobQuery, jobLookUps } from "@millrace/client-admin/internal";
 import { prepareDrop, retryFailedJobs, retryJob } from "@millrace/client-consumer/internal";
 import { underSignal } from "@millrace/client-core";
-import { parseDelayedJobId, parseScheduleId } from "@millrace/protocol/internal";
 import type { QueueParts } from "./queue-parts.js";
 
 /** Resolves to false if no job with this id is delayed. It needs only the right to write the topic. */
-export async function cancelDelayed(query: JobQuery, jobId: string): Promise<boolean> {
+export function cancelDelayed(query: JobQuery, jobId: string): Promise<boolean> {
   const { context, groupId: topic, options } = query;
-  if (await changeRecord(context, { record: { topic, recordId: jobId }, time: null }, options)) {
-    return true;
-  }
-  const id = parseDelayedJobId(jobId) ?? parseScheduleId(jobId);
-  return id?.token
-    ? await changeRecord(context, { record: id, topic, time: null }, options)
-    : false;
+  return changeRecordOrJob(context, { record: { topic, recordId: jobId }, time: null }, options);
 }
 
 /** Resolves to false unless the job has failed, its dead letter is open, and no newer job of its id is done. */

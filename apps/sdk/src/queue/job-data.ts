@@ -75,6 +75,10 @@ export async function withData<State extends JobStatus, Data>(
       ? state
       : Object.defineProperties({ ...state, ...decoded(delayedValue, source) }, shownForms);
   }
+  if (job.offset < 0) {
+    // The job was removed while it was delayed, so it has no record.
+    return withoutData(state);
+  }
   const isWhole = (job.value?.length ?? 0) >= job.valueBytes;
   const found =
     (isWhole ? decoded(job.value, source) : undefined) ?? (await fromRecord(job, content, source));

@@ -5,7 +5,7 @@ import { hasMetOlderBrokers } from "@millrace/client-admin/internal";
 import { type Duration, underSignal } from "@millrace/client-core";
 import { isDefinite, type ProducerRecord, type RecordMetadata } from "@millrace/client-producer";
 import { UNIQUE } from "@millrace/client-producer/internal";
-import { isMillraceError, MillraceError } from "@millrace/protocol";
+import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { QueueParts } from "./queue-parts.js";
 import { isMissing } from "./queue-setup.js";
@@ -39,6 +39,8 @@ export class QueueCreation {
   /** The creation that is known to have succeeded, and the number of jobs that still wait for one. */
   #finishedCreation: Promise<void> | undefined;
   #heldCount = 0;
+  /** The topic that the last creation has met. */
+  #topicId: string | undefined;
   /** The queue is known to have started in this many partitions. */
   #partitionCount = 1;
 
@@ -93,6 +95,28 @@ export class QueueCreation {
     return true;
   }
 
+  /**
+   * Repeats the creation if another client has deleted the queue and created it again, which resets
+   * its settings. The caller's job is stored already, so a failure is only a warning.
+   */
+  async restoreSettings(): Promise<void> {
+    const topicId = this.#cachedTopicId;
+    if (topicId === undefined || topicId === this.#topicId) {
+      return;
+    }
+    this.#topicId = topicId;
+    this.#created = undefined;
+    await this.ensure().catch((error: unknown) =>
+      this.#parts.warnOnce(
+        `the queue was created again, and may ignore priorities until its next use: ${reasonOf(error)}`,
+      ),
+    );
+  }
+
+  get #cachedTopicId(): string | undefined {
+    return this.#parts.cluster.metadata.cachedTopic(this.#name)?.topicId;
+  }
+
   /** Runs a call on the created queue. */
   async use<T>(call: () => Promise<T>, signal?: AbortSignalLike): Promise<T> {
     await underSignal(this.ensure(), signal);
@@ -133,9 +157,14 @@ export class QueueCreation {
   #creation(): Promise<void> {
     if (this.#created === undefined) {
       this.#created = this.#create();
-      this.#created.catch(() => {
-        this.#created = undefined;
-      });
+      this.#created.then(
+        () => {
+          this.#topicId = this.#cachedTopicId;
+        },
+        () => {
+          this.#created = undefined;
+        },
+      );
     }
     return this.#created;
   }

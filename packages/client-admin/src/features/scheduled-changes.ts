@@ -15,6 +15,7 @@ import { deliveryMoment, duration } from "@millrace/client-core/internal";
 import { MillraceError, type RequestOf } from "@millrace/protocol";
 import {
   DELAY_MS_MAX,
+  parseDelayedJobId,
   parseScheduleId,
   type ScheduleId,
   tokenOf,
@@ -29,7 +30,7 @@ import {
 import { refuseUnknown } from "../calls/call-options.js";
 import { leaderOf, ownId } from "./schedule-leaders.js";
 
-/** A delayed record by the id that its sender gave it. */
+/** A delayed record by the id that its sender gave it, or a delayed job by its `jobId`. */
 export interface ScheduledName {
   readonly topic: string;
   readonly recordId: string;
@@ -96,6 +97,27 @@ const withoutEffect = new Set([
 /** Returns the id by which the schedule recognizes the repeat of a change. */
 export const newCallId = ({ client }: AdminContext): string =>
   tokenOf(client.runtime.random.fill(new Uint8Array(8)));
+
+/** Returns the schedule's id within a generated `jobId`; undefined for any other text. */
+export function generatedIdIn(jobId: string): ScheduleId | undefined {
+  const id = parseDelayedJobId(jobId) ?? parseScheduleId(jobId);
+  return id?.token ? id : undefined;
+}
+
+/** Like `changeRecord`, and a name may also be a generated `jobId`. A sender's own id comes first. */
+export async function changeRecordOrJob(
+  context: AdminContext,
+  change: Change,
+  options: CallOptions<Duration>,
+): Promise<boolean> {
+  const isChanged = await changeRecord(context, change, options);
+  if (isChanged || !("recordId" in change.record)) {
+    return isChanged;
+  }
+  const { recordId, topic } = change.record;
+  const record = generatedIdIn(recordId);
+  return record !== undefined && (await changeRecord(context, { ...change, record, topic }, options));
+}
 
 /** Resolves to false if no such record waits. */
 export async function changeRecord(

@@ -23,8 +23,9 @@ import { type AdminContext, type CallOptions, call, currentTopic } from "../call
 import { readCallOptions } from "../calls/call-options.js";
 import { leaderOf, leading, scheduleLeaders } from "./schedule-leaders.js";
 import {
-  changeRecord,
+  changeRecordOrJob,
   type DeliveryTime,
+  generatedIdIn,
   isId,
   readRecord,
   readTime,
@@ -245,7 +246,11 @@ export class ScheduledAdmin {
     const { recordId: id, topic } = readArgument(name, "record", scheduledName);
     const context = this.#context();
     const given = readCallOptions(context, options, callOptions);
-    return (await findScheduled(context, { topic, id }, given)).record;
+    const { record } = await findScheduled(context, { topic, id }, given);
+    const generated = record === undefined ? generatedIdIn(id) : undefined;
+    return generated
+      ? (await findScheduled(context, { topic, id: generated }, given)).record
+      : record;
   }
 
   /**
@@ -258,7 +263,7 @@ export class ScheduledAdmin {
     demandGuarantees(options);
     const change = { record: readRecord(id), time: null };
     const context = this.#context();
-    return await changeRecord(context, change, readCallOptions(context, options, callOptions));
+    return await changeRecordOrJob(context, change, readCallOptions(context, options, callOptions));
   }
 
   /**
@@ -273,6 +278,6 @@ export class ScheduledAdmin {
   ): Promise<boolean> {
     const change = { record: readRecord(id), time: readTime(time) };
     const context = this.#context();
-    return await changeRecord(context, change, readCallOptions(context, options, callOptions));
+    return await changeRecordOrJob(context, change, readCallOptions(context, options, callOptions));
   }
 }

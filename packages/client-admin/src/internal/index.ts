@@ -25,7 +25,7 @@ export type {
 } from "../features/jobs/job-query.js";
 export { hasMetOlderBrokers } from "../features/jobs/older-brokers/find-job.js";
 export { ResultPolls } from "../features/jobs/older-brokers/result-polls.js";
-export { changeRecord } from "../features/scheduled-changes.js";
+export { changeRecordOrJob } from "../features/scheduled-changes.js";
 export { brokerFactsOf } from "./broker-facts.js";
 export {
   type ClusterFigures,

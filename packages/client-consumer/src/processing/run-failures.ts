@@ -90,8 +90,8 @@ export class RunFailures {
       holdsPartition: true,
     } as const;
     const fate = this.#run.inContext(() => fateOf(outcome, attempts, this.#policy));
-    const wouldBeBuried = fate.kind === "dead" && topic !== undefined;
-    const parts = task.list && splitFailed(task.list, error, { wouldBeBuried });
+    const mayHalve = task.isHalf === true || (fate.kind === "dead" && topic !== undefined);
+    const parts = task.list && splitFailed(task.list, error, { mayHalve });
     const told = parts === undefined ? fate : ({ kind: "retry", delayMs: 0 } as const);
     this.#context.onFailed(this.log.report({ record, attempts, error, fate: told }));
     if (parts !== undefined) {

@@ -16,6 +16,7 @@ import type { Offset } from "@millrace/protocol";
 import { assertInvariant, YoungMap, YoungSet } from "@millrace/runtime/internal";
 import { ConsumerRecord } from "../consumer-record.js";
 import type { PartitionState } from "../partitions/partition-state.js";
+import type { ListParts } from "./failed-lists.js";
 import { ReadyLanes } from "./ready-lanes.js";
 import { type RunLimit, type RunRoomOptions, reachedLimit } from "./run-capacity.js";
 import {
@@ -282,7 +283,7 @@ export class RunSchedule {
   }
 
   /** Replaces a running list by its parts, which have had no attempt. */
-  split(task: RunTask, lists: readonly (readonly ConsumerRecord[])[]): void {
+  split(task: RunTask, { isHalved: isHalf, lists }: ListParts): void {
     const progress = this.#stop(task);
     const { lane } = task;
     if (progress === undefined) {
@@ -293,7 +294,7 @@ export class RunSchedule {
       // The memory is free only with the last part.
       const bytes = index === lists.length - 1 ? task.bytes : 0;
       const record = list[0] as ConsumerRecord;
-      return { ...task, record, list, bytes, attempts: 0, state: "waiting" };
+      return { ...task, record, list, isHalf, bytes, attempts: 0, state: "waiting" };
     });
     replace(lane.tasks, task, parts);
     replace(progress.tasks, task, parts);

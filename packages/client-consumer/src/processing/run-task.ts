@@ -10,6 +10,8 @@ export interface RunTask {
   record: ConsumerRecord;
   /** Undefined in a `run`. A list loses the records that expire. */
   list: readonly ConsumerRecord[] | undefined;
+  /** The list is a half of one that has failed finally. */
+  readonly isHalf?: boolean;
   readonly partitionState: PartitionState;
   readonly generation: number;
   readonly bytes: number;

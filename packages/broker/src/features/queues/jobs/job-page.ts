@@ -88,6 +88,20 @@ export function jobAt({ jobs, number }: QueuePage, offset: Offset): ParkedJob | 
   return undefined;
 }
 
+/** Returns the page's first neighbouring jobs from an offset on, and decodes none. The page must have such a job. */
+export function runIn({ jobs, number }: QueuePage, from: Offset): { first: Offset; last: Offset } {
+  const offsetAt = (at: number): Offset => number * PAGE_OFFSETS + (jobs[at] ?? Number.NaN);
+  let at = 0;
+  while (offsetAt(at) < from) {
+    at += JOB_BYTES;
+  }
+  const first = offsetAt(at);
+  while (offsetAt(at + JOB_BYTES) === offsetAt(at) + 1) {
+    at += JOB_BYTES;
+  }
+  return { first, last: offsetAt(at) };
+}
+
 /** Counts the page's jobs that are held back, by subqueue. */
 export function heldBackCounts({ jobs }: QueuePage): Map<number, number> {
   const view = viewOf(jobs);

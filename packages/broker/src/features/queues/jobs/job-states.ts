@@ -36,9 +36,8 @@ export function endOf(
 
 /** Returns the next offsets whose jobs are done, without `to`. The range may be empty, but then it lies behind `offset`. */
 export function doneRangeFrom(window: Window, offset: Offset): { from: Offset; to: Offset } {
-  const unfinished = window.firstUnfinished(offset);
   const runs = [
-    { first: unfinished, last: unfinished },
+    window.unfinishedFrom(offset),
     window.outcomes.notDoneFrom(offset),
     window.removed.runFrom(offset) ?? { first: NEVER, last: NEVER },
   ];

@@ -21,6 +21,7 @@ import {
   type ParkedJob,
   pageWith,
   pageWithout,
+  runIn,
   standsForKey,
 } from "./job-page.js";
 import { Subqueues } from "./subqueues.js";
@@ -137,6 +138,12 @@ export class ParkedJobs extends ChangedPages {
       }
     }
     return Number.POSITIVE_INFINITY;
+  }
+
+  /** Returns the first neighbouring jobs from `from` on, within one page. */
+  runFrom(from: Offset): { first: Offset; last: Offset } | undefined {
+    const page = this.#pages[this.#indexOf(from)];
+    return page && runIn(page, from);
   }
 
   /** Returns the start of the offset's page if all offsets of that page are parked, and else the offset. */

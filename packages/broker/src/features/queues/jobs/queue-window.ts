@@ -256,8 +256,14 @@ export class QueueWindow<Holder> {
 
   /** Returns the first unfinished offset from `from` on. */
   firstUnfinished(from: Offset): Offset {
-    const inWindow = Math.max(from, this.#ranges[this.#indexOf(from)]?.first ?? this.#next);
-    return Math.min(inWindow, this.parked.firstDueWithin(from, -NEVER, NEVER));
+    return Math.max(from, this.unfinishedFrom(from).first);
+  }
+
+  /** Returns the first neighbouring unfinished offsets that end at or behind `from`. */
+  unfinishedFrom(from: Offset): Span {
+    const inWindow = this.#ranges[this.#indexOf(from)] ?? { first: this.#next, last: NEVER };
+    const parked = this.parked.runFrom(from);
+    return parked !== undefined && parked.first < inWindow.first ? parked : inWindow;
   }
 
   /** Returns the offsets of the unfinished jobs that have a pending removal. */

@@ -278,7 +278,11 @@ async function withError(
   found: FoundJob,
   noted: string | undefined,
 ): Promise<FoundJob["job"]> {
-  const letter = noted === undefined ? await findLetter(reader, placeOf(found)) : undefined;
+  const search = findLetter(reader, placeOf(found));
+  // With the worker's note, only the time is missing, so the answer does not depend on the letters.
+  const letter = await (noted === undefined
+    ? search
+    : within(reader.broker.runtime.clock, RESULT_LOOKUP_TIMEOUT_MS, search).catch(() => undefined));
   return { ...found.job, error: noted ?? letter?.job.error, failedAt: letter?.job.failedAt };
 }
 

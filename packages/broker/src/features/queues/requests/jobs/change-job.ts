@@ -5,6 +5,7 @@ import { MillraceError, type RequestOf, type ResponseOf, type TopicId } from "@m
 import { changeResults, jobChanges, LISTED_JOBS_MAX } from "@millrace/protocol/internal";
 import { groupBy } from "@millrace/runtime/internal";
 import { itemError, noError } from "../../../../util/wire-error.js";
+import { within } from "../../../../util/within.js";
 import { asWriter } from "../../../scheduling/shared.js";
 import { adoptResult } from "../../answers/job/job-answer.js";
 import { type FoundJob, isUnfinished, lastOfEachPartition } from "../../answers/job/job-rules.js";
@@ -17,6 +18,7 @@ import { demandOwn } from "./leader-operations.js";
 /** The pause before another look for a job whose delivery has begun, and the most looks of a request. */
 export const DELIVERY_POLL_INTERVAL_MS = 20;
 const LOOKS_MAX = 100;
+const DELIVERY_WAIT_MS = 1_000;
 
 /** The number of jobs that a request has changed so far. */
 export interface Tally {
@@ -57,6 +59,9 @@ export async function changeJobsOfId(
         continue;
       }
       await changeStored(reader, change, unfinished, tally);
+      if (delayed !== undefined && change !== jobChanges.remove) {
+        await whenDelivered(reader, jobId, delayed);
+      }
       // A job whose delivery has begun is due already, so only a removal has to follow it.
       const mayHaveMore = isMissed || unfinished.length >= LISTED_JOBS_MAX - 1;
       if (change !== jobChanges.remove || !mayHaveMore) {
@@ -71,6 +76,20 @@ export async function changeJobsOfId(
   } catch (error) {
     return { ...tally, wasRemoved: false, isInDoubt, ...itemError(error) };
   }
+}
+
+/** Waits briefly for a due job to reach its topic, so that the caller's next look-up finds it there. Never rejects. */
+async function whenDelivered(reader: QueueReader, jobId: string, job: DelayedJob): Promise<void> {
+  const { clock } = reader.broker.runtime;
+  const look = async (): Promise<void> => {
+    for (let pauseMs = 2; pauseMs < DELIVERY_WAIT_MS / 2; pauseMs *= 2) {
+      await clock.sleep(pauseMs);
+      if ((await jobsOfId(reader, { jobId })).delayed?.token !== job.token) {
+        return;
+      }
+    }
+  };
+  await within(clock, DELIVERY_WAIT_MS, look()).catch(() => undefined);
 }
 
 function demandRights(
