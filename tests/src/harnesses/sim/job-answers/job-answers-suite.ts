@@ -6,6 +6,7 @@ import { loadModules } from "../everything/load-modules.js";
 import { withRequestBug } from "../request-bugs.js";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";
 import { type JobData, QUEUE } from "./application.js";
+import { RETRY_BUG } from "./bulk-retries.js";
 import type { Caller } from "./caller.js";
 import { events } from "./events.js";
 import { type Ending, judge } from "./judge.js";
@@ -80,6 +81,7 @@ async function runSeed({ bug, log, seed }: SeedOptions): Promise<SeedResult> {
     }
     await simulation.sleep(CALM_MS);
     await world.stopCallers();
+    history.problems.push(...(await world.retries.judge(world.site)));
     return await world.withCaller(async (caller) => {
       await drain(world, caller);
       return judge(history, await endingOf(world, caller, plan));
@@ -111,4 +113,4 @@ const suite = withRequestBug("takes-a-failure-for-a-success", {
   run: runSeed,
 });
 
-export const jobAnswersSuite: Suite = { ...suite, bugs: [...suite.bugs, UNIQUE_BUG] };
+export const jobAnswersSuite: Suite = { ...suite, bugs: [...suite.bugs, UNIQUE_BUG, RETRY_BUG] };

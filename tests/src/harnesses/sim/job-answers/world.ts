@@ -6,6 +6,7 @@ import type { Planted } from "../cluster/planted-bugs.js";
 import { punctualMachine } from "../everything/machines.js";
 import { Site } from "../site.js";
 import { Application, CLERK, QUEUE } from "./application.js";
+import { BulkRetries } from "./bulk-retries.js";
 import { Caller } from "./caller.js";
 import { overlookingDelayedJobs, UNIQUE_BUG } from "./planted-bug.js";
 
@@ -28,6 +29,7 @@ export interface Plan {
 export class World {
   readonly simulation: Simulation;
   readonly app: Application;
+  readonly retries: BulkRetries;
   readonly store: SimObjectStore;
   readonly #plan: Plan;
   site!: Site;
@@ -38,6 +40,7 @@ export class World {
   constructor(simulation: Simulation, plan: Plan) {
     this.simulation = simulation;
     this.app = new Application(simulation, plan.hasResults);
+    this.retries = new BulkRetries(simulation, plan.bug);
     this.store = new SimObjectStore(simulation.node("bucket").runtime());
     this.#plan = plan;
   }
@@ -110,13 +113,14 @@ export class World {
       callers.push(new Caller(app, site, { auth: CLERK, refusal: "GROUP_AUTHORIZATION_FAILED" }));
     }
     app.startWorkers(site);
+    this.retries.start(site);
     this.#isCalling = true;
     this.#calling = callers.map((caller) => this.#call(caller));
   }
 
   async stopCallers(): Promise<void> {
     this.#isCalling = false;
-    await Promise.all(this.#calling);
+    await Promise.all([...this.#calling, this.retries.stop()]);
   }
 
   async withCaller<T>(

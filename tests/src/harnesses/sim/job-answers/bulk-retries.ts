@@ -1,0 +1,191 @@
+// A second queue, whose unique and debounced ids are used again and again while an operator retries all
+// failures. Its model is a number for each id: the version of its data, which a retry must not turn back.
+
+import { REPLAY_ORIGIN_HEADER } from "@millrace/protocol/internal";
+import { silentLogger } from "@millrace/runtime";
+import type { Simulation } from "@millrace/simulation";
+import { defineQueue, type JobOf, json, Millrace } from "millrace";
+import { Client } from "millrace/internal";
+import { punctualMachine } from "../everything/machines.js";
+import type { Site } from "../site.js";
+
+export const RETRY_BUG = "retry-overlooks-newer-jobs";
+
+const ADDS_PER_ID = 8;
+const FINAL_RETRIES = 4;
+
+interface Price {
+  readonly id: string;
+  readonly version: number;
+}
+
+interface PriceRun extends Price {
+  readonly offset: number;
+  readonly isRetry: boolean;
+  readonly isDone: boolean;
+  readonly atMs: number;
+}
+
+const prices = defineQueue("prices", { data: json<Price>(), retry: { attempts: 1 } });
+
+/** The planted bug: the search for an id's other jobs finds none. */
+function overlookNewerJobs(client: Millrace): void {
+  const cluster = Client.clusterOf(client);
+  const request = cluster.request.bind(cluster);
+  cluster.request = async (target, api, body, options) => {
+    const answer = await request(target, api, body, options);
+    const none = { lastOffsets: Array(100).fill(-1), counts: Array(100).fill(0) };
+    return api === "searchRecords" ? { ...answer, body: { ...answer.body, ...none } } : answer;
+  };
+}
+
+export class BulkRetries {
+  readonly #simulation: Simulation;
+  readonly #hasBug: boolean;
+  readonly #runs: PriceRun[] = [];
+  /** The time at which each version's `add` began. */
+  readonly #addedAtMs: number[] = [];
+  /** The last version that each id has accepted. */
+  readonly #accepted = new Map<string, number>();
+  /** The retries' warnings of old data, and their errors, which concern every id. */
+  readonly #warnings: { readonly atMs: number; readonly text: string | undefined }[] = [];
+  #running: Promise<unknown> | undefined;
+  #isRunning = false;
+  #isMended = false;
+  #names = 0;
+
+  constructor(simulation: Simulation, bug: string | undefined) {
+    this.#simulation = simulation;
+    this.#hasBug = bug === RETRY_BUG;
+  }
+
+  start(site: Site): void {
+    this.#isRunning = true;
+    this.#running = this.#withWorker(site, (client) =>
+      Promise.all([this.#send(client, true), this.#send(client, false), this.#operate(client)]),
+    );
+  }
+
+  async stop(): Promise<void> {
+    this.#isRunning = false;
+    await this.#running;
+  }
+
+  /** Mends the target, retries what is left, and returns the faults in words. */
+  async judge(site: Site): Promise<string[]> {
+    this.#isMended = true;
+    await this.#withWorker(site, async (client) => {
+      const queue = client.queue(prices);
+      for (let round = 0; round < FINAL_RETRIES; round++) {
+        await site.until(async () => Object.values(await queue.counts()).every((it) => it === 0));
+        await queue.retryFailed();
+      }
+    });
+    const lost = [...this.#accepted].filter(
+      ([id, version]) =>
+        !this.#runs.some((it) => it.id === id && it.version >= version && it.isDone),
+    );
+    return [
+      ...lost.map(([id, version]) => `no retry has run version ${version}, the newest of ${id}`),
+      ...this.#runs.filter(({ isRetry }) => isRetry).flatMap((run) => this.#overwrites(run)),
+    ];
+  }
+
+  #overwrites(retry: PriceRun): string[] {
+    const { id, offset, version } = retry;
+    const own = this.#runs.filter((run) => run.id === id);
+    // A record whose lock was lost can succeed once, and still end as failed.
+    const isDone = (run: PriceRun): boolean =>
+      own.every((it) => it.offset !== run.offset || it.isDone);
+    const isWarnedOf = (newer: PriceRun): boolean =>
+      this.#warnings.some(
+        ({ atMs, text }) =>
+          atMs >= (this.#addedAtMs[newer.version] ?? 0) &&
+          (text === undefined
+            ? atMs <= retry.atMs + 60_000
+            : text.includes(`"${id}"`) || text.includes("and more")),
+      );
+    return own
+      .filter(
+        (run) => run.version > version && run.offset < offset && isDone(run) && !isWarnedOf(run),
+      )
+      .map(
+        (newer) =>
+          `a bulk retry ran version ${version} of ${id} at offset ${offset}, after version ${newer.version} at ${newer.offset}, without a warning`,
+      );
+  }
+
+  async #withWorker(site: Site, use: (client: Millrace) => Promise<unknown>): Promise<void> {
+    const warn = (_: object, text: string): void => {
+      if (/old data (may replace|over) new/.test(text)) {
+        this.#warnings.push({ atMs: this.#simulation.nowMs, text });
+      }
+    };
+    const client = new Millrace({
+      runtime: punctualMachine(this.#simulation, `shop${++this.#names}`).runtime(),
+      bootstrap: site.host.urls,
+      logger: { ...silentLogger, warn },
+    });
+    if (this.#hasBug) {
+      overlookNewerJobs(client);
+    }
+    const working = client.queue(prices).work((job) => this.#handle(job), { concurrency: 4 });
+    await use(client);
+    await Promise.all([client.close(), working]);
+  }
+
+  async #handle(job: JobOf<Price>): Promise<void> {
+    const { nowMs: atMs, random } = this.#simulation;
+    const isDone = this.#isMended || random.below(2) === 0;
+    const isRetry = job.headers.some(({ key }) => key === REPLAY_ORIGIN_HEADER);
+    this.#runs.push({ ...job.data, offset: job.offset, isRetry, isDone, atMs });
+    await this.#simulation.sleep(random.below(3) * 100);
+    if (!isDone) {
+      throw new Error("the target is down");
+    }
+  }
+
+  /** One sender has an id at a time, so versions reach the queue in their order. An add in doubt ends the id. */
+  async #send(client: Millrace, isUnique: boolean): Promise<void> {
+    const { random } = this.#simulation;
+    while (this.#isRunning) {
+      const id = `sku${++this.#names}`;
+      for (let left = ADDS_PER_ID; left > 0 && this.#isRunning; left--) {
+        const version = this.#addedAtMs.push(this.#simulation.nowMs) - 1;
+        const delayMs = 1 + random.below(2) * 300;
+        const options = isUnique ? { id, unique: true } : { id, delayMs, replace: true };
+        const added = await client
+          .queue(prices)
+          .add({ id, version }, options)
+          .catch(() => undefined);
+        if (added === undefined) {
+          left = 0;
+        } else if (added.duplicate !== true) {
+          this.#accepted.set(id, version);
+        }
+        await this.#simulation.sleep(random.below(1_200));
+      }
+    }
+  }
+
+  async #operate(client: Millrace): Promise<void> {
+    const { random } = this.#simulation;
+    const trim = async (): Promise<void> => {
+      const [{ startOffset: beforeOffset = 0 } = {}] = await client
+        .admin()
+        .describeQueue(prices.name);
+      await client.admin().deleteRecords(prices.name, [{ partition: 0, beforeOffset }]);
+    };
+    while (this.#isRunning) {
+      const jobIds = random.below(3) === 0 ? [...this.#accepted.keys()].slice(-2) : undefined;
+      await client
+        .queue(prices)
+        .retryFailed({ jobIds })
+        .catch(() => this.#warnings.push({ atMs: this.#simulation.nowMs, text: undefined }));
+      if (random.below(10) === 0) {
+        await trim().catch(() => undefined);
+      }
+      await this.#simulation.sleep(500 + random.below(2_500));
+    }
+  }
+}
