@@ -23,9 +23,16 @@ export class RunningCallbacks {
 
   call<T>(callback: () => T | Promise<T>): T | Promise<T> {
     const cohort = this.#supervisor.work.beginHandler();
-    const end = (): void => {
-      cohort.count -= 1;
-    };
+    let end!: () => void;
+    // The callback itself may begin the shutdown, before it returns its promise.
+    this.#pending.add(
+      new Promise((resolve) => {
+        end = () => {
+          cohort.count -= 1;
+          resolve();
+        };
+      }),
+    );
     let running: Promise<T> | undefined;
     try {
       const result = callback();
@@ -35,7 +42,7 @@ export class RunningCallbacks {
       if (running === undefined) {
         end();
       } else {
-        this.#pending.add(running.then(end, end));
+        running.then(end, end);
       }
     }
   }

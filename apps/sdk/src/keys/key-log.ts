@@ -92,7 +92,7 @@ export class KeyLog<Value = Uint8Array | string | null, Record = ConsumerRecord>
     const { reads } = this.#keys.requests();
     const newest = await reads.latest(this.#codec, given);
     let { mayBeIncomplete } = newest;
-    let stored = newest.records;
+    let stored: Versioned<ConsumerRecord>[] = newest.records;
     let [record] = await this.#decodeAll(stored, given.onInvalid);
     while (stored[0] !== undefined && record === undefined) {
       const range = { isBackward: true, from: stored[0].version, count: 1 };

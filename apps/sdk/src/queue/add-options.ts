@@ -90,7 +90,8 @@ const wrongOptionHints = {
   maxWait: "write maxDelayMs",
   recordId: "write id",
   removeOnComplete: byRetention,
-  removeOnFail: "that is for defineQueue(name, { keepFailed: false }); to reuse an id after its job, write unique: true",
+  removeOnFail:
+    "that is for defineQueue(name, { keepFailed: false }); to reuse an id after its job, write unique: true",
   repeat: "call queue.schedule()",
 };
 

@@ -104,7 +104,10 @@ const hints = {
 const aFunction = rule<unknown>("a function", (value) => typeof value === "function");
 
 interface Parts<Data, Result> {
-  readonly definition: Pick<QueueDefinition, "deadLetter" | "keepFailed" | "prioritized" | "retry" | "retryFor">;
+  readonly definition: Pick<
+    QueueDefinition,
+    "deadLetter" | "keepFailed" | "prioritized" | "retry" | "retryFor"
+  >;
   readonly consumer: QueueConsumer;
   readonly decoding: Decoding<Uint8Array | null, Data>;
   readonly runtime: ClientRuntime;

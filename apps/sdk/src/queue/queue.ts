@@ -39,7 +39,13 @@ import {
   retryMany,
   retryOne,
 } from "./job-control.js";
-import { type CountedState, countChosen, countedStates, type QueueCounts, queueCountsOf } from "./job-counts.js";
+import {
+  type CountedState,
+  countChosen,
+  countedStates,
+  type QueueCounts,
+  queueCountsOf,
+} from "./job-counts.js";
 import { withData, withoutData } from "./job-data.js";
 import { jobIdOfSent } from "./job-id.js";
 import { type JobListOptions, type JobPage, type ListedState, readJobPage } from "./job-pages.js";
@@ -509,12 +515,12 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
    * @throws MillraceError `UNSUPPORTED_VERSION` while a broker runs 0.5.0 or an earlier release
    */
   async clear(options: ClearOptions = {}): Promise<number> {
-    const { jobIds, olderThanMs, signal, states = ["delayed", "waiting", "retrying"] as const } = readOptions(
-      options,
-      clearOptions,
-      { 0: "pass { states: [...] }" },
-      refuseUnknown,
-    );
+    const {
+      jobIds,
+      olderThanMs,
+      signal,
+      states = ["delayed", "waiting", "retrying"] as const,
+    } = readOptions(options, clearOptions, { 0: "pass { states: [...] }" }, refuseUnknown);
     if ((jobIds ?? olderThanMs) !== undefined && states.join() !== "failed") {
       throw refusal(
         `${jobIds ? "jobIds" : "olderThanMs"}: it selects only failed jobs, so write states: ["failed"]; remove(jobId) ends an unfinished job`,

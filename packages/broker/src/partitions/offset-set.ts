@@ -16,7 +16,8 @@ interface Span {
 }
 
 const has = ({ bits, from }: Span, offset: Offset): boolean =>
-  bits === undefined || ((bits[(offset - from) >> 3] as number) & (1 << ((offset - from) & 7))) !== 0;
+  bits === undefined ||
+  ((bits[(offset - from) >> 3] as number) & (1 << ((offset - from) & 7))) !== 0;
 
 function spanOf(from: Offset, to: Offset, offsets: readonly Offset[]): Span {
   if (offsets.length === to - from) {

@@ -116,7 +116,9 @@ export async function changeRecordOrJob(
   }
   const { recordId, topic } = change.record;
   const record = generatedIdIn(recordId);
-  return record !== undefined && (await changeRecord(context, { ...change, record, topic }, options));
+  return (
+    record !== undefined && (await changeRecord(context, { ...change, record, topic }, options))
+  );
 }
 
 /** Resolves to false if no such record waits. */

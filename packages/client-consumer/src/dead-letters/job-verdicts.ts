@@ -18,7 +18,13 @@ import { firstRecordOf, hasOwnId, jobIdOfLetter } from "./job-letters.js";
 import type { JobLookUps, QueueHistory } from "./later-jobs.js";
 import { afterPredecessors, type ChosenLetters, letterName } from "./letter-order.js";
 import { undefinedIfRefused } from "./replay-history.js";
-import { type Failure, isSuperseded, judgeFailures, oldestJobFirst, type Verdict } from "./supersession.js";
+import {
+  type Failure,
+  isSuperseded,
+  judgeFailures,
+  oldestJobFirst,
+  type Verdict,
+} from "./supersession.js";
 
 export interface VerdictContext {
   readonly client: ClusterClient;
@@ -69,7 +75,9 @@ async function doubtAfterSend(
   }
   const ids = groupBy(jobs, ({ jobId }) => jobId);
   try {
-    const added = await history.findAdded(new Map(Array.from(ids, ([id, own]) => [id, own.length])));
+    const added = await history.findAdded(
+      new Map(Array.from(ids, ([id, own]) => [id, own.length])),
+    );
     return added.length === 0
       ? undefined
       : `A new job was added while the retry of its id was being sent, so old data may replace new. Add the current data again for: ${listIds(added.map((jobId) => ({ jobId })))}.`;
@@ -312,7 +320,10 @@ export class JobVerdicts {
     const { client, lookUpsOf, signal } = this.#context;
     const { groupId, topic } = jobs[0];
     const queue = { client, signal, groupId, topic, ...lookUpsOf(groupId, topic) };
-    const history = await judgeFailures(queue, groupBy(jobs, ({ jobId }) => jobId));
+    const history = await judgeFailures(
+      queue,
+      groupBy(jobs, ({ jobId }) => jobId),
+    );
     this.#refusal = history.refusal ?? this.#refusal;
     for (const { subject } of jobs.filter(isHeld)) {
       this.#heldSubjects.add(subject);

@@ -4,7 +4,12 @@ import { type ClusterClient, throwIfAborted } from "@millrace/client-core";
 import { isMillraceError } from "@millrace/protocol";
 import { Budget } from "@millrace/runtime/internal";
 import type { LockOptions } from "./dead-letter-marks.js";
-import type { DeadLetterTopic, FailedRecord, ReplayGuard, ReplayOutcome } from "./dead-letter-topic.js";
+import type {
+  DeadLetterTopic,
+  FailedRecord,
+  ReplayGuard,
+  ReplayOutcome,
+} from "./dead-letter-topic.js";
 import { planReplay, type ReplayVerdict, replayOf } from "./replay-plan.js";
 
 /** The letters between two marks. After a crash, at most this many are sent and still open. */

@@ -36,5 +36,7 @@ export function splitFailed(
     return { lists: parts.filter((part) => part.length > 0), isHalved: false };
   }
   const middle = Math.ceil(list.length / 2);
-  return mayHalve ? { lists: [list.slice(0, middle), list.slice(middle)], isHalved: true } : undefined;
+  return mayHalve
+    ? { lists: [list.slice(0, middle), list.slice(middle)], isHalved: true }
+    : undefined;
 }

@@ -17,7 +17,14 @@ import { FetchHealth } from "../partitions/contact.js";
 import { DeadLetterWriter } from "../processing/dead-letter-writer.js";
 import { deadLetterHeaders, noOutlet } from "../processing/dead-letters.js";
 import type { FailureLog } from "../processing/failure-log.js";
-import { type Fate, fateOf, isLastAttempt, isUnfit, type RetryPolicy, retryPolicy } from "../processing/fate.js";
+import {
+  type Fate,
+  fateOf,
+  isLastAttempt,
+  isUnfit,
+  type RetryPolicy,
+  retryPolicy,
+} from "../processing/fate.js";
 import { type RunConfig, type RunOptions, readRunOptions } from "../processing/run-options.js";
 import { failedRecords } from "./failed-records.js";
 import { errorNote } from "./job-notes.js";

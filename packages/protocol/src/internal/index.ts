@@ -60,12 +60,12 @@ export { countsFor, type RecordReader, readers } from "../marks/counts-for.js";
 export {
   DEAD_LETTER_MARKS_PREFIX,
   deadLetterMarksGroup,
-  groupBesideMarks,
-  marksGroupOfCopy,
   encodeMarks,
   finishedLetters,
+  groupBesideMarks,
   HAS_RETRIES,
   type LetterSpan,
+  marksGroupOfCopy,
   mergeSpans,
   TOO_MANY_MARKS,
 } from "../marks/dead-letter-marks.js";

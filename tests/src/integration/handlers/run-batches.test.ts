@@ -122,15 +122,28 @@ describe("a failed list", () => {
     }));
 
   it.each([
-    ["after its last attempt", retry, "0,1,2 0,1,2 0 1 1 2 3,4"],
-    ["at once after a refused error", { ...retry, isRetriable: () => false }, "0,1,2 0 1 2 3,4"],
-  ])("runs its records alone %s", (_, policy, expected) =>
+    ["after its last attempt", retry, "0,1,2 0,1,2 0,1 0 1 1 2 3,4"],
+    [
+      "at once after a refused error",
+      { ...retry, isRetriable: () => false },
+      "0,1,2 0,1 0 1 2 3,4",
+    ],
+  ])("is halved %s", (_, policy, expected) =>
     Shop.run({ records: 5 }, async (shop) => {
       const lists = await listsOf(shop, { ...letters, retry: policy, maxRecords: 3 }, refusing(1));
       expect(lists.join(" ")).toBe(expected);
       expect([await buried(shop), await committed(shop)]).toEqual([["1"], [5]]);
     }),
   );
+
+  it("takes two calls for each halving, and retries no half", () =>
+    Shop.run({ records: 64 }, async (shop) => {
+      const lists = await listsOf(shop, { ...letters, retry }, refusing(37));
+      expect(lists.map(({ length }) => length)).toEqual([
+        64, 64, 32, 32, 16, 8, 4, 4, 2, 1, 1, 1, 2, 8, 16,
+      ]);
+      expect([await buried(shop), await committed(shop)]).toEqual([["37"], [64]]);
+    }));
 
   it("fails at its time limit", () =>
     Shop.run({ records: 2 }, async (shop) => {

@@ -149,3 +149,59 @@ it.each(["deleted records", "a refusal"])("sends the job and warns after %s", (g
     expect(scene.warnings.at(-1)).toMatch(/^Cannot tell.*"sku"/);
   }),
 );
+
+it("sends the job and warns if it may not ask how the newer job has ended", () =>
+  simulated(async (scene) => {
+    const { add, retry, state } = shop(scene);
+    state.failing = ["old"];
+    await add("old");
+    await add("new");
+    const cluster = Client.clusterOf(scene.client);
+    const request = cluster.request.bind(cluster);
+    cluster.request = (target, api, ...rest) =>
+      api === "findJob" && rest[0].place?.offset === 1
+        ? Promise.reject(new MillraceError("GROUP_AUTHORIZATION_FAILED"))
+        : request(target, api, ...rest);
+    expect(await retry([])).toBe(1);
+    expect(scene.warnings.at(-1)).toMatch(/^Cannot tell.*"sku"/);
+  }));
+
+it.each([
+  ["before its write, and stays failed", "offsetCommit", 0, ["new"], /supersedes.*"sku"/],
+  ["during its write, and warns", "produce", 1, ["new", "old"], /old data may replace new.*"sku"/],
+])("sees a job that is added %s", (_, step, count, stored, warning) =>
+  simulated(async (scene) => {
+    const { add, state } = shop(scene);
+    state.failing = ["old"];
+    await add("old");
+    state.failing = [];
+    const operator = scene.connect();
+    const cluster = Client.clusterOf(operator);
+    const request = cluster.request.bind(cluster);
+    let added: Promise<unknown> | undefined;
+    cluster.request = async (target, api, ...rest) => {
+      if (api === step) {
+        added ??= add("new");
+        await added;
+      }
+      return await request(target, api, ...rest);
+    };
+    expect(await operator.queue(defineQueue("prices")).retryFailed()).toBe(count);
+    await scene.sleep(3_000);
+    expect(state.stored).toEqual(stored);
+    expect(scene.warnings.at(-1)).toMatch(warning);
+  }),
+);
+
+it("carries the verdicts to a dead-letter topic that is restored under another name", () =>
+  simulated(async (scene) => {
+    const { add, retry } = shop(scene);
+    await add("old");
+    await add("new");
+    await retry([]);
+    const { admin } = scene.world.prod;
+    await admin.backups.create();
+    await admin.restoreTopic(DEAD, { as: "copy" });
+    const groupIds = (await admin.listGroups()).map(({ groupId }) => groupId);
+    expect(groupIds).toContain("millrace-dead-letters-copy~superseded");
+  }));

@@ -119,6 +119,18 @@ function notesOnce({ terminal }: CommandContext): (notes: readonly string[]) => 
   };
 }
 
+function summaryOf(
+  outcome: { readonly topic: string; readonly sent: number; readonly topics: readonly string[] },
+  jobs: JobVerdicts,
+  options: ReplayOptions,
+): string {
+  const { sent, topics } = outcome;
+  const superseded = options.superseded ? 0 : jobs.supersededCount;
+  return options.json
+    ? jsonText({ ...outcome, ...(superseded > 0 && { superseded }) })
+    : `Sent ${counted(sent, "record")}${topics.length === 0 ? "" : ` to ${topics.join(", ")}`}.`;
+}
+
 async function replay(
   context: CommandContext,
   topic: string,
@@ -163,13 +175,8 @@ async function replay(
       options,
       guard: withHeld ? undefined : jobs.guard,
     });
-    const superseded = withHeld ? 0 : jobs.supersededCount;
     const handled = sent + leftOut.groupless + leftOut.outdated + jobs.heldCount - heldBefore;
-    terminal.out(
-      options.json
-        ? jsonText({ topic, sent, topics, ...(superseded > 0 && { superseded }) })
-        : `Sent ${counted(sent, "record")}${topics.length === 0 ? "" : ` to ${topics.join(", ")}`}.`,
-    );
+    terminal.out(summaryOf({ topic, sent, topics }, jobs, options));
     if (handled < count + groupless + outdated) {
       terminal.note("Another program has finished the other letters meanwhile.");
     }

@@ -50,7 +50,8 @@ async function countIn(
   const known = await call(context, options, (attempt) => currentTopic(context, name, attempt));
   const step = (partition: number, from: Offset) =>
     call(context, options, async (attempt) => {
-      const { partitions } = attempt.number > 0 ? await currentTopic(context, name, attempt) : known;
+      const { partitions } =
+        attempt.number > 0 ? await currentTopic(context, name, attempt) : known;
       const nodeId = partitions[partition]?.leaderId ?? -1;
       if (nodeId < 0) {
         throw new MillraceError("LEADER_NOT_AVAILABLE", `${name}-${partition} has no leader`);

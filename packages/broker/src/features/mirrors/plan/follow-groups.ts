@@ -5,8 +5,8 @@ import { isHidden } from "@millrace/controller/internal";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import {
   DEAD_LETTER_MARKS_PREFIX,
-  marksGroupOfCopy,
   GROUP_ID_LENGTH_MAX,
+  marksGroupOfCopy,
 } from "@millrace/protocol/internal";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import type { GroupOffset } from "../../cluster-requests.js";

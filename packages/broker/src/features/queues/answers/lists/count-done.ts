@@ -7,7 +7,6 @@ import { Budget } from "@millrace/runtime/internal";
 import type { NativeOperation } from "../../../../handlers/base/handler.js";
 import { BatchCursor } from "../../../../partitions/batch-cursor.js";
 import { OffsetSet } from "../../../../partitions/offset-set.js";
-import type { Partition } from "../../../../partitions/partition.js";
 import { topicResource } from "../../../../requests/authorization.js";
 import type { Steps } from "../../../../requests/caller.js";
 import { doneRangeFrom } from "../../jobs/job-states.js";
@@ -39,11 +38,11 @@ export const countDoneJobs: NativeOperation<"countDoneJobs", QueueBroker> = {
   authorize: readerRights,
   audit: "none",
   quota: "time",
-  async handle(broker, request, caller) {
+  async handle(broker, request, { access, caller }) {
     const { clock, compute } = broker.runtime;
-    const reader = new QueueReader(broker, request, caller.access);
+    const reader = new QueueReader(broker, request, access);
     const name = request.source === "jobs" ? request.topic : resultsTopicOf(request.topic);
-    caller.access.demand([topicResource(name)]);
+    access.demand([topicResource(name)]);
     if (request.source === "results" && !reader.isDefined) {
       const message = `queue ${request.groupId} has another name than its topic, so its results have no known topic`;
       throw new MillraceError("INVALID_REQUEST", message);
@@ -56,7 +55,9 @@ export const countDoneJobs: NativeOperation<"countDoneJobs", QueueBroker> = {
     const cursor = new BatchCursor(partition, compute, READ_BYTES);
     const endMs = clock.monotonicMs() + LIST_TIME_MS;
     const steps = caller.steps();
-    return { body: await count({ broker, cursor, endMs, partition, reader, request, source, steps }) };
+    return {
+      body: await count({ broker, cursor, endMs, partition, reader, request, source, steps }),
+    };
   },
 };
 
