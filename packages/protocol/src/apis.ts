@@ -70,7 +70,7 @@ const forAnyone = apiFor("anyone");
 const forClients = apiFor("client");
 const forNodes = apiFor("node");
 
-export const apis = {
+const clientApis = {
   produce: forClients(
     0,
     direct(produceMessages.produceRequest),
@@ -104,11 +104,6 @@ export const apis = {
     produceMessages.initProducerIdResponse,
   ),
   endTxn: forClients(26, transactions.endTxnRequest, transactions.endTxnResponse),
-  writeTxnMarkers: forNodes(
-    27,
-    transactions.writeTxnMarkersRequest,
-    transactions.writeTxnMarkersResponse,
-  ),
   describeAcls: forClients(29, acls.describeAclsRequest, acls.describeAclsResponse),
   alterAcls: forClients(30, acls.alterAclsRequest, acls.alterAclsResponse),
   describeConfigs: forClients(32, configs.describeConfigsRequest, configs.describeConfigsResponse),
@@ -139,10 +134,7 @@ export const apis = {
   describeUsers: forClients(50, users.describeUsersRequest, users.describeUsersResponse),
   alterUsers: forClients(51, users.alterUsersRequest, users.alterUsersResponse),
   describeQuorum: forClients(55, cluster.describeQuorumRequest, cluster.describeQuorumResponse),
-  envelope: forNodes(58, nodes.envelopeRequest, nodes.envelopeResponse),
-  fetchSnapshot: forNodes(59, nodes.fetchSnapshotRequest, nodes.fetchSnapshotResponse, "response"),
   describeCluster: forClients(60, cluster.describeClusterRequest, cluster.describeClusterResponse),
-  brokerHeartbeat: forNodes(63, nodes.brokerHeartbeatRequest, nodes.brokerHeartbeatResponse),
   unregisterBroker: forClients(
     64,
     replicas.unregisterBrokerRequest,
@@ -166,12 +158,6 @@ export const apis = {
   describeTopics: forClients(75, topics.describeTopicsRequest, topics.describeTopicsResponse),
   /** Millrace's own: Kafka has no such API. */
   describeStats: forClients(1000, stats.describeStatsRequest, stats.describeStatsResponse),
-  forwardProduce: forNodes(
-    1060,
-    nodes.forwardProduceRequest,
-    nodes.forwardProduceResponse,
-    "request",
-  ),
   schemaRegistry: forClients(1030, registry.schemaRegistryRequest, registry.schemaRegistryResponse),
   drainBroker: forClients(1010, replicas.drainBrokerRequest, replicas.drainBrokerResponse),
   describeBalance: forClients(
@@ -189,18 +175,6 @@ export const apis = {
   checkBrokers: forClients(1135, replicas.checkBrokersRequest, replicas.checkBrokersResponse),
   listLosses: forClients(1136, replicas.listLossesRequest, replicas.listLossesResponse),
   clearLosses: forClients(1137, replicas.clearLossesRequest, replicas.clearLossesResponse),
-  compareLogs: forNodes(1075, replicas.compareLogsRequest, replicas.compareLogsResponse),
-  describeDisk: forNodes(1134, balance.describeDiskRequest, balance.describeDiskResponse),
-  describeCleaning: forNodes(
-    1074,
-    replicas.describeCleaningRequest,
-    replicas.describeCleaningResponse,
-  ),
-  replicaProgress: forNodes(
-    1001,
-    direct(fetchMessages.replicaProgressRequest),
-    direct(fetchMessages.replicaProgressResponse),
-  ),
   alterVoters: forClients(1011, cluster.alterVotersRequest, cluster.alterVotersResponse),
   upgradeCluster: forClients(1012, cluster.upgradeClusterRequest, cluster.upgradeClusterResponse),
   checkAccess: forClients(1013, acls.checkAccessRequest, acls.checkAccessResponse),
@@ -226,9 +200,7 @@ export const apis = {
     mirrors.blockMirrorSourceRequest,
     mirrors.blockMirrorSourceResponse,
   ),
-  mirrorProgress: forNodes(1044, mirrors.mirrorProgressRequest, mirrors.mirrorProgressResponse),
   findRecord: forClients(1100, recordIds.findRecordRequest, recordIds.findRecordResponse),
-  findDuplicates: forNodes(1101, recordIds.findDuplicatesRequest, recordIds.findDuplicatesResponse),
   searchRecords: forClients(1103, recordIds.searchRecordsRequest, recordIds.searchRecordsResponse),
   reportExpired: forClients(1102, stats.reportExpiredRequest, stats.reportExpiredResponse),
   checkPositions: forClients(1080, history.checkPositionsRequest, history.checkPositionsResponse),
@@ -260,7 +232,6 @@ export const apis = {
     queueControl.listQueueJobsRequest,
     queueControl.listQueueJobsResponse,
   ),
-  queuePermits: forNodes(1123, queueControl.queuePermitsRequest, queueControl.queuePermitsResponse),
   createQueue: forClients(1124, queues.createQueueRequest, queues.createQueueResponse),
   changeQueueJobs: forClients(
     1125,
@@ -274,11 +245,7 @@ export const apis = {
   sweepJobs: forClients(1173, jobs.sweepJobsRequest, jobs.sweepJobsResponse),
   countJobs: forClients(1174, jobs.countJobsRequest, jobs.countJobsResponse),
   listEndedJobs: forClients(1200, jobs.listEndedJobsRequest, jobs.listEndedJobsResponse),
-  readEndedJobs: forNodes(1201, jobs.readEndedJobsRequest, jobs.readEndedJobsResponse),
   countDoneJobs: forClients(1202, jobs.countDoneJobsRequest, jobs.countDoneJobsResponse),
-  recallChange: forNodes(1177, jobs.recallChangeRequest, jobs.recallChangeResponse),
-  readFailures: forNodes(1178, jobs.readFailuresRequest, jobs.readFailuresResponse),
-  readJobs: forNodes(1175, jobs.readJobsRequest, jobs.readJobsResponse),
   claimQueueTopic: forClients(
     1176,
     queueControl.claimQueueTopicRequest,
@@ -290,7 +257,6 @@ export const apis = {
     queueControl.listLimitedKeysRequest,
     queueControl.listLimitedKeysResponse,
   ),
-  queueState: forNodes(1054, queues.queueStateRequest, queues.queueStateResponse),
   prepareSchedule: forClients(
     1055,
     scheduling.prepareScheduleRequest,
@@ -345,30 +311,12 @@ export const apis = {
     backups.describeRestoreRequest,
     backups.describeRestoreResponse,
   ),
-  uploadPartitions: forNodes(
-    1072,
-    backups.uploadPartitionsRequest,
-    backups.uploadPartitionsResponse,
-  ),
-  describeLocalStart: forNodes(
-    1073,
-    backups.describeLocalStartRequest,
-    backups.describeLocalStartResponse,
-  ),
   addUniqueJobs: forClients(
     1116,
     unique.addUniqueJobsRequest,
     unique.addUniqueJobsResponse,
     "request",
   ),
-  findDelayedJobs: forNodes(1117, unique.findDelayedJobsRequest, unique.findDelayedJobsResponse),
-  storeDelayedJobs: forNodes(
-    1118,
-    unique.storeDelayedJobsRequest,
-    unique.storeDelayedJobsResponse,
-    "request",
-  ),
-  takeCut: forNodes(1090, cuts.takeCutRequest, cuts.takeCutResponse),
   takeMirrorCut: forClients(
     1091,
     mirrorCuts.takeMirrorCutRequest,
@@ -383,11 +331,6 @@ export const apis = {
     1093,
     mirrorCuts.readMirrorScheduleRequest,
     mirrorCuts.readMirrorScheduleResponse,
-  ),
-  followSchedule: forNodes(
-    1094,
-    mirrorCuts.followScheduleRequest,
-    mirrorCuts.followScheduleResponse,
   ),
   readKey: forClients(1180, direct(keys.readKeyRequest), direct(keys.readKeyResponse), "response"),
   appendKeys: forClients(
@@ -408,25 +351,110 @@ export const apis = {
     direct(keys.fetchKeysResponse),
     "response",
   ),
-  forwardAppend: forNodes(1191, keys.forwardAppendRequest, keys.forwardAppendResponse, "request"),
-  checkKeys: forNodes(1184, keys.checkKeysRequest, keys.checkKeysResponse),
-  raft: forNodes(1002, nodes.raftRequest, nodes.raftResponse, "request"),
-  reportStalls: forNodes(1004, nodes.reportStallsRequest, nodes.reportStallsResponse),
-  probeBroker: forNodes(1005, fitness.probeBrokerRequest, fitness.probeBrokerResponse),
-  leaderEpochs: forNodes(1006, fitness.leaderEpochsRequest, fitness.leaderEpochsResponse),
-  coordinateTxn: forNodes(
-    1003,
-    transactions.coordinateTxnRequest,
-    transactions.coordinateTxnResponse,
-  ),
 } as const;
+
+// biome-ignore lint/complexity/noExcessiveLinesPerFunction: it is a table, which a bundler can drop as a function.
+const nodeApis = () =>
+  ({
+    writeTxnMarkers: forNodes(
+      27,
+      transactions.writeTxnMarkersRequest,
+      transactions.writeTxnMarkersResponse,
+    ),
+    envelope: forNodes(58, nodes.envelopeRequest, nodes.envelopeResponse),
+    fetchSnapshot: forNodes(
+      59,
+      nodes.fetchSnapshotRequest,
+      nodes.fetchSnapshotResponse,
+      "response",
+    ),
+    brokerHeartbeat: forNodes(63, nodes.brokerHeartbeatRequest, nodes.brokerHeartbeatResponse),
+    forwardProduce: forNodes(
+      1060,
+      nodes.forwardProduceRequest,
+      nodes.forwardProduceResponse,
+      "request",
+    ),
+    compareLogs: forNodes(1075, replicas.compareLogsRequest, replicas.compareLogsResponse),
+    describeDisk: forNodes(1134, balance.describeDiskRequest, balance.describeDiskResponse),
+    describeCleaning: forNodes(
+      1074,
+      replicas.describeCleaningRequest,
+      replicas.describeCleaningResponse,
+    ),
+    replicaProgress: forNodes(
+      1001,
+      direct(fetchMessages.replicaProgressRequest),
+      direct(fetchMessages.replicaProgressResponse),
+    ),
+    mirrorProgress: forNodes(1044, mirrors.mirrorProgressRequest, mirrors.mirrorProgressResponse),
+    findDuplicates: forNodes(
+      1101,
+      recordIds.findDuplicatesRequest,
+      recordIds.findDuplicatesResponse,
+    ),
+    queuePermits: forNodes(
+      1123,
+      queueControl.queuePermitsRequest,
+      queueControl.queuePermitsResponse,
+    ),
+    readEndedJobs: forNodes(1201, jobs.readEndedJobsRequest, jobs.readEndedJobsResponse),
+    recallChange: forNodes(1177, jobs.recallChangeRequest, jobs.recallChangeResponse),
+    readFailures: forNodes(1178, jobs.readFailuresRequest, jobs.readFailuresResponse),
+    readJobs: forNodes(1175, jobs.readJobsRequest, jobs.readJobsResponse),
+    queueState: forNodes(1054, queues.queueStateRequest, queues.queueStateResponse),
+    uploadPartitions: forNodes(
+      1072,
+      backups.uploadPartitionsRequest,
+      backups.uploadPartitionsResponse,
+    ),
+    describeLocalStart: forNodes(
+      1073,
+      backups.describeLocalStartRequest,
+      backups.describeLocalStartResponse,
+    ),
+    findDelayedJobs: forNodes(1117, unique.findDelayedJobsRequest, unique.findDelayedJobsResponse),
+    storeDelayedJobs: forNodes(
+      1118,
+      unique.storeDelayedJobsRequest,
+      unique.storeDelayedJobsResponse,
+      "request",
+    ),
+    takeCut: forNodes(1090, cuts.takeCutRequest, cuts.takeCutResponse),
+    followSchedule: forNodes(
+      1094,
+      mirrorCuts.followScheduleRequest,
+      mirrorCuts.followScheduleResponse,
+    ),
+    forwardAppend: forNodes(1191, keys.forwardAppendRequest, keys.forwardAppendResponse, "request"),
+    checkKeys: forNodes(1184, keys.checkKeysRequest, keys.checkKeysResponse),
+    raft: forNodes(1002, nodes.raftRequest, nodes.raftResponse, "request"),
+    reportStalls: forNodes(1004, nodes.reportStallsRequest, nodes.reportStallsResponse),
+    probeBroker: forNodes(1005, fitness.probeBrokerRequest, fitness.probeBrokerResponse),
+    leaderEpochs: forNodes(1006, fitness.leaderEpochsRequest, fitness.leaderEpochsResponse),
+    coordinateTxn: forNodes(
+      1003,
+      transactions.coordinateTxnRequest,
+      transactions.coordinateTxnResponse,
+    ),
+  }) as const;
+
+type Apis = typeof clientApis & ReturnType<typeof nodeApis>;
+
+const withNodeApis = (): Apis => Object.assign(clientApis, nodeApis());
+
+/** All APIs. A bundler keeps those for nodes only in a program that uses this table, as every broker does. */
+export const apis: Apis = /* @__PURE__ */ withNodeApis();
+
+/** The same object for code that runs in pages too, so that their bundles lack the APIs for nodes. */
+export const bundledApis = clientApis as Apis;
 
 export type ApiName = keyof typeof apis;
 export type RequestOf<Name extends ApiName> = Infer<(typeof apis)[Name]["request"]>;
 export type ResponseOf<Name extends ApiName> = Infer<(typeof apis)[Name]["response"]>;
 
 const namesByKey = new Map<number, ApiName>(
-  Object.entries(apis).map(([name, definition]) => [definition.key, name as ApiName]),
+  Object.entries(bundledApis).map(([name, definition]) => [definition.key, name as ApiName]),
 );
 
 export function apiName(key: number): ApiName | undefined {
@@ -449,8 +477,8 @@ export function commonVersions(offered: readonly ApiVersions[]): ReadonlyMap<num
   for (const { apiKey, minVersion, maxVersion } of offered) {
     const name = apiName(apiKey);
     if (name !== undefined) {
-      const version = Math.min(apis[name].maxVersion, maxVersion);
-      if (version >= Math.max(apis[name].minVersion, minVersion)) {
+      const version = Math.min(bundledApis[name].maxVersion, maxVersion);
+      if (version >= Math.max(bundledApis[name].minVersion, minVersion)) {
         versions.set(apiKey, version);
       }
     }

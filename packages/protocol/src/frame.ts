@@ -3,7 +3,7 @@
 // so that records are never copied; read as a checked head with the records as a view.
 
 import { totalBytes } from "@millrace/runtime/internal";
-import { type ApiName, apis, type RequestOf, type ResponseOf } from "./apis.js";
+import { type ApiName, bundledApis, type RequestOf, type ResponseOf } from "./apis.js";
 import { CborChecker, type CborLimits } from "./cbor/check.js";
 import { beginMessage, encodeCbor, plain } from "./cbor/codec.js";
 import { CborItem, type CborReader } from "./cbor/reader.js";
@@ -50,9 +50,9 @@ export function encodeRequest<N extends ApiName>(
   correlationId: number,
   body: RequestOf<N>,
   records?: readonly Uint8Array[],
-  version: number = apis[api].maxVersion,
+  version: number = bundledApis[api].maxVersion,
 ): Uint8Array[] {
-  const definition = apis[api];
+  const definition = bundledApis[api];
   return encodeEnvelope(
     [definition.key, version, correlationId],
     { body, schema: definition.request as Schema<unknown> },
@@ -67,7 +67,7 @@ export function encodeResponse<N extends ApiName>(
   body: ResponseOf<N>,
   records?: readonly Uint8Array[],
 ): Uint8Array[] {
-  const definition = apis[api];
+  const definition = bundledApis[api];
   return encodeEnvelope(
     [correlationId, 0],
     { body, schema: definition.response as Schema<unknown> },
@@ -85,7 +85,7 @@ export function encodeResponseWithItems<N extends ApiName>(
   body: ResponseOf<N>,
   items: readonly Uint8Array[],
 ): Uint8Array[] {
-  const schema = apis[api].response as Schema<unknown>;
+  const schema = bundledApis[api].response as Schema<unknown>;
   const writer = writeEnvelope([correlationId, 0], { body, schema }, false);
   writer.fillList(items);
   return [writer.finish()];
@@ -98,7 +98,7 @@ export function* encodeResponseSliced<N extends ApiName>(
   body: ResponseOf<N>,
   records?: readonly Uint8Array[],
 ): Sliced<Uint8Array[]> {
-  const definition = apis[api];
+  const definition = bundledApis[api];
   const sent = definition.records === "response" ? (records ?? []) : records;
   // Other messages use the shared writer during the pauses.
   const writer = new CborWriter();
@@ -117,7 +117,7 @@ export function* encodeResponseSliced<N extends ApiName>(
  * @throws ProtocolError `INVALID_REQUEST` naming the field that does not fit
  */
 export function readRequestSliced<N extends ApiName>(api: N, body: CborItem): Sliced<RequestOf<N>> {
-  const schema = apis[api].request as Schema<unknown>;
+  const schema = bundledApis[api].request as Schema<unknown>;
   const read = (reader: CborReader): Sliced<unknown> => readSliced(reader, schema, "body");
   return body.as({ read }, "") as Sliced<RequestOf<N>>;
 }
@@ -127,7 +127,7 @@ export function readRequestSliced<N extends ApiName>(api: N, body: CborItem): Sl
  * @throws MillraceError `INVALID_ARGUMENT` naming a field that cannot be written
  */
 export function checkRequestSliced<N extends ApiName>(api: N, body: RequestOf<N>): Sliced<void> {
-  return writeSliced(new CborWriter(), apis[api].request as Schema<unknown>, body);
+  return writeSliced(new CborWriter(), bundledApis[api].request as Schema<unknown>, body);
 }
 
 /** A request that failed as a whole. `message` is for people. */

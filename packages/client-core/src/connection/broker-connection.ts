@@ -4,7 +4,6 @@
 
 import {
   type ApiName,
-  apis,
   commonVersions,
   decodeResponseFrame,
   MillraceError,
@@ -13,7 +12,7 @@ import {
   type ResponseOf,
   reasonOf,
 } from "@millrace/protocol";
-import { decodeReceipt } from "@millrace/protocol/internal";
+import { bundledApis, decodeReceipt } from "@millrace/protocol/internal";
 import type { AbortSignalLike, CloseReason, Connection, Timer } from "@millrace/runtime";
 import type { ClusterIdentity } from "./cluster-identity.js";
 import {
@@ -88,7 +87,7 @@ export class BrokerConnection implements RequestHolder {
   #resolveClosed: () => void = () => {};
   #hello: Hello | undefined;
   /** The version to send, by API key. */
-  #versions: ReadonlyMap<number, number> = new Map([[apis.hello.key, HELLO_VERSION]]);
+  #versions: ReadonlyMap<number, number> = new Map([[bundledApis.hello.key, HELLO_VERSION]]);
   #events: BrokerConnectionEvents | undefined;
   /** Why this side closes it; undefined while it lives or when the peer did. */
   #closeError: MillraceError | undefined;
@@ -208,7 +207,7 @@ export class BrokerConnection implements RequestHolder {
 
   /** Whether the node offered this request in a version that this client speaks. */
   supports(request: Pick<PendingRequest, "api">): boolean {
-    return this.#versions.has(apis[request.api].key);
+    return this.#versions.has(bundledApis[request.api].key);
   }
 
   /**
@@ -221,7 +220,8 @@ export class BrokerConnection implements RequestHolder {
       request.fail(brokenError(this.url, { code: 1006, reason: "" }));
       return;
     }
-    const version = this.#versions.get(apis[request.api].key) ?? apis[request.api].minVersion;
+    const version =
+      this.#versions.get(bundledApis[request.api].key) ?? bundledApis[request.api].minVersion;
     const chunks = request.takeChunks(version);
     this.#lastUseAtMs = request.sentAtMs;
     request.ordinal = this.#sentCount++;
@@ -411,7 +411,7 @@ export class BrokerConnection implements RequestHolder {
     const pushed =
       frame.correlationId < 0 ? this.#inFlight.get(-1 - frame.correlationId) : undefined;
     if (pushed?.takesPushes === true) {
-      const body = frame.body.as(apis.fetch.response, "push");
+      const body = frame.body.as(bundledApis.fetch.response, "push");
       pushed.push({ body, records: frame.records }, this.#lastMessageAtMs);
       return;
     }
@@ -424,7 +424,7 @@ export class BrokerConnection implements RequestHolder {
       if (frame.errorCode !== 0) {
         request.fail(errorFromAnswer(frame.errorCode, frame.body));
       } else if (!request.isSettled) {
-        const body: unknown = frame.body.as(apis[request.api].response, request.api);
+        const body: unknown = frame.body.as(bundledApis[request.api].response, request.api);
         const { records } = frame;
         request.answer(release === undefined ? { body, records } : { body, records, release });
       }

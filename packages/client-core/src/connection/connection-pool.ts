@@ -1,7 +1,8 @@
 // Every connection of a client: one channel per node and channel name, made when first used. A
 // request for any node goes to one that is connected, else a search finds the first.
 
-import { apis, type MillraceError, type NodeId } from "@millrace/protocol";
+import type { MillraceError, NodeId } from "@millrace/protocol";
+import { bundledApis } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { Backoff } from "../backoff.js";
 import type { BrokerConnection, ConnectionSettings } from "./broker-connection.js";
@@ -131,7 +132,7 @@ export class ConnectionPool {
     const bypasses =
       request.channel === "default" &&
       channel.isLoaded &&
-      apis[request.api].records === "none" &&
+      bundledApis[request.api].records === "none" &&
       this.#options.settings.isNode !== true;
     (bypasses ? this.#channel(channel.nodeId, "control") : channel).enqueue(request);
   }

@@ -2,14 +2,8 @@
 // timeout or the caller's signal, and then leaves no timer and no listener behind. Its current
 // holder, a queue or a connection, is notified when it ends early.
 
-import {
-  type ApiName,
-  apis,
-  encodeRequest,
-  MillraceError,
-  type RequestOf,
-} from "@millrace/protocol";
-import { PUSH_SILENCE_MS } from "@millrace/protocol/internal";
+import { type ApiName, encodeRequest, MillraceError, type RequestOf } from "@millrace/protocol";
+import { bundledApis, PUSH_SILENCE_MS } from "@millrace/protocol/internal";
 import type { AbortSignalLike, Clock, Timer } from "@millrace/runtime";
 import { totalBytes } from "@millrace/runtime/internal";
 import { abortedError, onAbort } from "../abort.js";
@@ -85,7 +79,7 @@ export class PendingRequest implements Costed {
     this.api = options.api;
     this.correlationId = options.correlationId;
     this.channel = options.channel;
-    this.#chunks = this.#encode(apis[options.api].maxVersion);
+    this.#chunks = this.#encode(bundledApis[options.api].maxVersion);
     this.sizeBytes = totalBytes(this.#chunks);
     this.startedAtMs = options.clock.monotonicMs();
     const timeoutMs = Math.min(Math.max(0, options.timeoutMs), TIMER_MS_MAX);
@@ -191,7 +185,7 @@ export class PendingRequest implements Costed {
    * unknown.
    */
   takeChunks(version: number): readonly Uint8Array[] {
-    const isHighest = version === apis[this.api].maxVersion;
+    const isHighest = version === bundledApis[this.api].maxVersion;
     const chunks = (isHighest ? this.#chunks : undefined) ?? this.#encode(version);
     this.#chunks = undefined;
     this.#state = "sent";

@@ -3,6 +3,7 @@
  * @packageDocumentation
  */
 
+export { bundledApis } from "../apis.js";
 export { writeInt16, writeInt32, writeInt64 } from "../bytes/big-endian.js";
 export { partitionForText } from "../bytes/murmur2.js";
 export { utf8Of } from "../bytes/utf8.js";
