@@ -276,7 +276,6 @@ export type {
   CountOptions,
   JobInTransaction,
   JobLookupOptions,
-  JobSchedule,
   JobState,
   Queue,
   QueueCallOptions,
@@ -290,6 +289,7 @@ export {
   type QueueOptions,
   type RetryFor,
 } from "./queue/queue-definition.js";
+export type { JobSchedule, ScheduleListOptions, SchedulePage } from "./queue/queue-schedules.js";
 export type { TableChange } from "./table/rows.js";
 export type { Table, TableEvents, TableOptions, TableWaitOptions } from "./table/table.js";
 // Tracing

@@ -1,7 +1,8 @@
 // The calls from the core into features. The core declares them here, and a feature returns its
 // implementation when it starts. A member is undefined on a broker without that feature.
 
-import type { Offset, RequestOf, TopicId } from "@millrace/protocol";
+import type { TopicImage } from "@millrace/controller";
+import type { MillraceError, Offset, RequestOf, TopicId } from "@millrace/protocol";
 import type { CutScheduler } from "./cuts/unfinished-work.js";
 import type { Partition } from "./partitions/partition.js";
 import type { PartitionExtensions } from "./partitions/partition-set.js";
@@ -47,6 +48,8 @@ export interface Extensions extends PartitionExtensions {
   /** Returns a queue's position without the jobs before `offset`; undefined if it cannot be read. */
   readonly queueFrom?: (position: QueuePosition, offset: number) => QueuePosition | undefined;
   readonly keptJobs?: KeptJobs;
+  /** Resolves to the reason why a topic of one partition gets no second one, if any. */
+  readonly partitionObstacle?: (topic: TopicImage) => Promise<MillraceError | undefined>;
   /** The delayed records, as the cuts see them. */
   readonly schedule?: { schedulers(): readonly CutScheduler[] };
 }

@@ -413,7 +413,12 @@ const nodeApis = () =>
       backups.describeLocalStartRequest,
       backups.describeLocalStartResponse,
     ),
-    findDelayedJobs: forNodes(1117, unique.findDelayedJobsRequest, unique.findDelayedJobsResponse),
+    findUnfinishedJobs: forNodes(
+    1210,
+    unique.findUnfinishedJobsRequest,
+    unique.findUnfinishedJobsResponse,
+  ),
+  findDelayedJobs: forNodes(1117, unique.findDelayedJobsRequest, unique.findDelayedJobsResponse),
     storeDelayedJobs: forNodes(
       1118,
       unique.storeDelayedJobsRequest,

@@ -1,6 +1,6 @@
 // A defined queue on a client. It combines a typed topic, a queue's consumer, `admin` and the results.
 
-import type { Admin, JobStatus, NewSchedule, ScheduleListing } from "@millrace/client-admin";
+import type { Admin, JobStatus, ScheduleListing } from "@millrace/client-admin";
 import {
   countJobs,
   findJob,
@@ -9,7 +9,6 @@ import {
 } from "@millrace/client-admin/internal";
 import {
   abortSignal,
-  copyOptions,
   type Duration,
   integerFrom,
   listOf,
@@ -19,7 +18,6 @@ import {
   readArgument,
   readOptions,
   refusal,
-  rule,
   textOf,
   trueOrFalse,
   underSignal,
@@ -49,13 +47,21 @@ import {
 import { withData, withoutData } from "./job-data.js";
 import { jobIdOfSent } from "./job-id.js";
 import { type JobListOptions, type JobPage, type ListedState, readJobPage } from "./job-pages.js";
-import { checkPriority, priorityOption, withPriority } from "./job-priority.js";
+import { checkPriority } from "./job-priority.js";
 import { type JobKey, JobRecords } from "./job-records.js";
 import { type JobHandler, JobWorker, type WorkOptions } from "./job-worker.js";
 import { QueueCreation } from "./queue-creation.js";
-import { passed, type QueueDefinition, refuseUnknown } from "./queue-definition.js";
+import { type QueueDefinition, refuseUnknown } from "./queue-definition.js";
 import type { QueueParts } from "./queue-parts.js";
 import { QueueResults } from "./queue-results.js";
+import {
+  clusterScheduleId,
+  type JobSchedule,
+  newSchedule,
+  readSchedulePage,
+  type ScheduleListOptions,
+  type SchedulePage,
+} from "./queue-schedules.js";
 import {
   applyLimits,
   createQueue,
@@ -86,10 +92,6 @@ export type JobState<Result = unknown, Data = unknown> = JobStatus & {
   /** The checked data of its `add`. It is absent if its record is gone or does not fit. */
   readonly data?: Data;
 };
-
-/** The times of a schedule: `cron` or `everyMs`. */
-export type JobSchedule = Omit<NewSchedule<Duration>, "id" | "key" | "topic" | "value"> &
-  Pick<AddOptions, "priority">;
 
 /** The options of a queue's other calls. */
 export interface QueueCallOptions {
@@ -136,10 +138,6 @@ const jobId: Rule<string> = (value, name) => {
   }
   return value as string;
 };
-const scheduleId = rule<string>(
-  "a schedule's id that is not empty",
-  (id) => typeof id === "string" && id !== "",
-);
 const callOptions = { signal: optional(abortSignal) };
 const lookupOptions = { ...callOptions, data: optional(trueOrFalse) };
 const retryFailedOptions = { ...callOptions, jobIds: optional(listOf(jobId)) };
@@ -150,15 +148,6 @@ const clearOptions = {
   olderThanMs: optional(duration(integerFrom(0, Number.MAX_SAFE_INTEGER))),
 };
 const resultOptions = { ...callOptions, timeoutMs: optional(duration(integerFrom(0, 0x7fffffff))) };
-const scheduleOptions = {
-  cron: passed,
-  everyMs: passed,
-  headers: passed,
-  priority: priorityOption,
-  timeZone: passed,
-  ttlMs: passed,
-};
-const scheduleHints = { every: "write everyMs", pattern: "write cron", tz: "write timeZone" };
 
 const THIRD_ARGUMENT =
   "add ignores its third argument, and has stored the first as the job's data; a job has no name, so write add(data, options)";
@@ -277,7 +266,8 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
   /**
    * Adds a job with this data at each time of the schedule. A schedule of that id is replaced, so
    * every instance of a program may call this at its start.
-   * @throws MillraceError `INVALID_RECORD`, `INVALID_SCHEDULE`
+   * @throws MillraceError `INVALID_RECORD`, `INVALID_SCHEDULE`, `UNSUPPORTED_VERSION` for `unique` and
+   *   `immediately` while a broker runs 0.9.0 or an earlier release
    * @example
    * ```ts
    * await queue.schedule("digest", { cron: "0 8 * * 1" }, { to: "all@example.com" });
@@ -290,13 +280,19 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
     options: QueueCallOptions = {},
   ): Promise<ScheduleListing> {
     const { value } = this.#records.scheduled(data);
-    const given = readArgument(times, "times", copyOptions) as JobSchedule;
-    readOptions(given, scheduleOptions, scheduleHints, refuseUnknown);
-    const { priority, ...rest } = given;
-    checkPriority(this.#definition, priority);
-    const headers = withPriority(this.#definition, rest.headers, priority);
-    const schedule = { ...rest, headers, id: this.#scheduleId(id), topic: this.name, value };
+    const schedule = newSchedule(this.#definition, this.#parts, { id, times, value });
     return await this.#call(options, (limit) => this.#admin.schedules.upsert(schedule, limit));
+  }
+
+  /**
+   * Lists a page of the queue's schedules. The call does not create the queue.
+   * @example
+   * ```ts
+   * const { schedules, next } = await queue.schedules({ limit: 20 });
+   * ```
+   */
+  schedules(options: ScheduleListOptions = {}): Promise<SchedulePage> {
+    return readSchedulePage(this.#parts, this.name, options);
   }
 
   /** Deletes a schedule. Resolves to false if the queue has none of that id. */
@@ -305,7 +301,7 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
     const { schedules } = this.#admin;
     // The id that `schedule` returns has the queue's name in front already.
     return (
-      (await schedules.delete(this.#scheduleId(id), given)) ||
+      (await schedules.delete(clusterScheduleId(this.name, id), given)) ||
       (id.startsWith(`${this.name}:`) && (await schedules.delete(id, given)))
     );
   }
@@ -557,11 +553,6 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
   /** Ends a pause. */
   async resume(options: QueueCallOptions = {}): Promise<void> {
     await this.#call(options, (given) => this.#admin.queues.resume(this.name, given));
-  }
-
-  /** Schedules have one namespace in the cluster. */
-  #scheduleId(id: string): string {
-    return `${this.name}:${readArgument(id, "id", scheduleId)}`;
   }
 
   #call<T>(options: QueueCallOptions, call: (given: QueueCallOptions) => Promise<T>): Promise<T> {

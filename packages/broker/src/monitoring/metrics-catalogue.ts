@@ -133,7 +133,7 @@ export const metricsCatalogue = {
   millrace_queue_records_total: counter("Records of queues in partitions led here, by outcome."),
   millrace_schedules: gauge("Schedules that this broker keeps."),
   millrace_schedule_runs_total: counter(
-    "Runs of schedules, by outcome: started, or merged into a run that cannot reach its topic.",
+    "Runs of schedules, by outcome: started, or merged into a run that cannot reach its topic. A started run of a unique schedule is also counted as skipped if an earlier one is unfinished.",
   ),
   millrace_scheduled_records: gauge("Delayed records that wait on this broker, by topic."),
   millrace_scheduled_overdue_seconds: gauge("How late the oldest undelivered delayed record is."),

@@ -96,6 +96,7 @@ type NodeApi =
   | "readEndedJobs"
   | "recallChange"
   | "findDelayedJobs"
+  | "findUnfinishedJobs"
   | "storeDelayedJobs"
   | "describeDisk"
   | "mirrorProgress"

@@ -26,12 +26,19 @@ import {
 import {
   DELAY_MS_MAX,
   isAppendHeader,
+  LISTED_SCHEDULED_MAX,
   RECURRENCE_LENGTH_MAX,
   SCHEDULE_INTERVAL_MS_MIN,
   TTL_HEADER,
 } from "@millrace/protocol/internal";
 import { callOptions } from "../arguments.js";
-import { type AdminContext, type CallOptions, call, currentTopic } from "../calls/call.js";
+import {
+  type AdminContext,
+  type Attempt,
+  type CallOptions,
+  call,
+  currentTopic,
+} from "../calls/call.js";
 import { readCallOptions, refuseUnknown, warnIn } from "../calls/call-options.js";
 import { leaderOf, leading, ownId, scheduleLeaders } from "./schedule-leaders.js";
 
@@ -67,6 +74,15 @@ export interface ScheduleListing {
   readonly everyMs?: number;
   /** The time of the next run, in milliseconds since 1970. */
   readonly nextAt: TimestampMs;
+  /** A queue has set it with `unique`. It is absent otherwise. */
+  readonly unique?: boolean;
+}
+
+/** The key under which a queue gives `upsert` the options that only queues have. */
+export const RUN_RULES: unique symbol = Symbol("run rules");
+
+interface RunRules {
+  readonly [RUN_RULES]?: Pick<RequestOf<"upsertSchedule">, "isUnique" | "runsAtOnce">;
 }
 
 type Content = NewSchedule["value"];
@@ -135,9 +151,66 @@ function readSchedule(
   };
 }
 
-function listingOf({ id, nextAt, recurrence, topic }: Listed): ScheduleListing {
+function listingOf({ id, isUnique, nextAt, recurrence, topic }: Listed): ScheduleListing {
   const { cron, everyMs, timeZone } = recurrence;
-  return { id, topic, ...(cron === "" ? { everyMs } : { cron, timeZone }), nextAt };
+  return {
+    id,
+    topic,
+    ...(cron === "" ? { everyMs } : { cron, timeZone }),
+    nextAt,
+    ...(isUnique && { unique: true }),
+  };
+}
+
+/**
+ * Resolves to the schedules of all partitions that follow `after`, ordered by id.
+ * @param hasEnough says whether a partition's further pages are needless
+ */
+async function readSchedules(
+  context: AdminContext,
+  query: Omit<RequestOf<"listSchedules">, "partition">,
+  attempt: Attempt,
+  hasEnough: (found: readonly Listed[]) => boolean = () => false,
+): Promise<Listed[]> {
+  const asked = (await scheduleLeaders(context, attempt)).map(async (nodeId, partition) => {
+    const found: Listed[] = [];
+    for (let hasMore = true; hasMore && !hasEnough(found); ) {
+      const request = { ...query, partition, after: found.at(-1)?.id ?? query.after };
+      const { body } = await context.client.request(
+        leading(nodeId),
+        "listSchedules",
+        request,
+        attempt,
+      );
+      found.push(...body.schedules);
+      hasMore = body.hasMore;
+    }
+    return found;
+  });
+  return (await Promise.all(asked)).flat().sort((a, b) => (a.id < b.id ? -1 : 1));
+}
+
+/** Resolves to the first schedules of a topic whose ids begin with `prefix` and follow `after`. */
+export async function listQueueSchedules(
+  context: AdminContext,
+  {
+    after,
+    limit,
+    prefix,
+    topic,
+  }: Record<"after" | "prefix" | "topic", string> & { readonly limit: number },
+  options: CallOptions<Duration>,
+): Promise<ScheduleListing[]> {
+  // Brokers up to 0.9.0 list the schedules of all topics.
+  const isOwn = (it: Listed): boolean => it.topic === topic && it.id.startsWith(prefix);
+  const hasEnough = (found: readonly Listed[]): boolean =>
+    found.at(-1)?.id.startsWith(prefix) === false || found.filter(isOwn).length >= limit;
+  return await call(context, readCallOptions(context, options, callOptions), async (attempt) => {
+    const { topicId } = await currentTopic(context, topic, attempt);
+    const query = { after, topicId, limit: Math.min(limit, LISTED_SCHEDULED_MAX) };
+    const found = await readSchedules(context, query, attempt, hasEnough);
+    return found.filter(isOwn).slice(0, limit).map(listingOf);
+  });
 }
 
 /** Creates, lists and deletes schedules. */
@@ -158,12 +231,25 @@ export class ScheduleAdmin {
     options: CallOptions<Duration> = {},
   ): Promise<ScheduleListing> {
     demandGuarantees(options);
-    const { topic, ...definition } = readSchedule(schedule);
+    const { topic, ...definition } = {
+      ...readSchedule(schedule),
+      ...(schedule as RunRules)[RUN_RULES],
+    };
     const context = this.#context();
     const { client } = context;
     return await call(context, readCallOptions(context, options, callOptions), async (attempt) => {
       const { topicId } = await currentTopic(context, topic, attempt);
-      await client.request("any", "prepareSchedule", { topicId, hasLabels: false }, attempt);
+      const prepared = await client.request(
+        "any",
+        "prepareSchedule",
+        { topicId, hasLabels: false },
+        attempt,
+      );
+      if ((definition.isUnique || definition.runsAtOnce) && prepared.body.canBeUnique !== true) {
+        const option = definition.isUnique ? "unique" : "immediately";
+        const message = `${option}: a broker of the cluster runs an older release; upgrade all brokers first`;
+        throw new MillraceError("UNSUPPORTED_VERSION", message);
+      }
       const leader = await leaderOf(context, definition.id, attempt);
       if (leader === undefined) {
         throw new MillraceError("LEADER_NOT_AVAILABLE", "the schedule's topic is being created");
@@ -185,32 +271,11 @@ export class ScheduleAdmin {
   /** Lists the schedules of the topics that the user may read, ordered by id. */
   async list(options: CallOptions<Duration> = {}): Promise<ScheduleListing[]> {
     const context = this.#context();
-    const lists = await call(
-      context,
-      readCallOptions(context, options, callOptions),
-      async (attempt) => {
-        const asked = (await scheduleLeaders(context, attempt)).map(async (nodeId, partition) => {
-          const found: Listed[] = [];
-          for (let hasMore = true; hasMore; ) {
-            const request = { partition, after: found.at(-1)?.id ?? "" };
-            const { body } = await context.client.request(
-              leading(nodeId),
-              "listSchedules",
-              request,
-              attempt,
-            );
-            found.push(...body.schedules);
-            hasMore = body.hasMore;
-          }
-          return found;
-        });
-        return await Promise.all(asked);
-      },
+    const given = readCallOptions(context, options, callOptions);
+    const all = await call(context, given, (attempt) =>
+      readSchedules(context, { after: "" }, attempt),
     );
-    return lists
-      .flat()
-      .map(listingOf)
-      .sort((a, b) => (a.id < b.id ? -1 : 1));
+    return all.map(listingOf);
   }
 
   /**

@@ -26,6 +26,7 @@ export type {
 export { hasMetOlderBrokers } from "../features/jobs/older-brokers/find-job.js";
 export { ResultPolls } from "../features/jobs/older-brokers/result-polls.js";
 export { changeRecordOrJob } from "../features/scheduled-changes.js";
+export { listQueueSchedules, RUN_RULES } from "../features/schedules.js";
 export { brokerFactsOf } from "./broker-facts.js";
 export {
   type ClusterFigures,
@@ -46,6 +47,7 @@ export {
   missingTopicsText,
 } from "./group-health.js";
 export { hasLogin } from "./has-login.js";
+export { partitionWarning } from "./partition-warning.js";
 export { readableConfigs } from "./readable-config.js";
 export type { RemovalPlan } from "./removal-losses.js";
 export { planRemoval, type Removal } from "./removal-plan.js";

@@ -300,6 +300,9 @@ export async function createPartitions(
       const timeoutMs = Math.ceil(attempt.timeoutMs);
       const body = { topics: [{ name, totalCount }], validateOnly, timeoutMs };
       const answer = await context.client.request("controller", "createPartitions", body, attempt);
+      for (const { message } of answer.body.warnings ?? []) {
+        context.client.runtime.logger.warn({ topic: name }, message);
+      }
       return topicOutcomes(items, answer.body.topics, (topic) => ({ name: topic }));
     },
   });

@@ -78,7 +78,8 @@ export interface RunOptions<Time = number> {
   readonly timeoutMs?: Time | undefined;
   /**
    * Lets an attempt that has passed `timeoutMs` fail only when its handler has returned. That keeps
-   * `concurrency` and the order, but a handler that never returns keeps its slot. Default false.
+   * `concurrency` and the order, but a handler that never returns keeps its slot. In a queue, a
+   * removed job also keeps its place in the limits until then. Default false.
    */
   readonly holdAfterTimeout?: boolean | undefined;
   /**
@@ -204,12 +205,16 @@ export type RunConfig = Omit<ConfigOf<typeof runOptions>, "retry"> & {
 };
 
 /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-export function readRunOptions(options: RunOptions<Duration>, warn?: Warn): RunConfig {
+export function readRunOptions(
+  options: RunOptions<Duration>,
+  warn?: Warn,
+  isQueue = false,
+): RunConfig {
   const config = readOptions(options, runOptions, runHints, warn);
   if (config.deadLetterExpired && config.deadLetter === undefined) {
     throw refusal('deadLetterExpired: needs a topic; add deadLetter: "..."');
   }
-  if (config.holdAfterTimeout && config.timeoutMs === undefined) {
+  if (config.holdAfterTimeout && config.timeoutMs === undefined && !isQueue) {
     warn?.("holdAfterTimeout: needs a time limit; add timeoutMs");
   }
   if (config.compression !== undefined && !config.transactional) {

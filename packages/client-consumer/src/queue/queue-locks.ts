@@ -14,6 +14,7 @@ import { queueActions } from "@millrace/protocol/internal";
 import type { Timer } from "@millrace/runtime";
 import { groupBy, YoungMap, YoungSet } from "@millrace/runtime/internal";
 import { asMillraceError } from "../partitions/partition-failure.js";
+import { LongWaits } from "./long-waits.js";
 import type { QueueLink } from "./queue-link.js";
 import type { Job, QueuePartition, Settle } from "./queue-record.js";
 
@@ -43,8 +44,11 @@ const OVERDUE_REQUESTS_MAX = 16;
 
 const noResult = { errorCode: -1, errorMessage: null, lost: [], removed: [] };
 
+const wantsLock = (job: Job): boolean => !job.isLost || (job.isRemoved && job.keepsPlace);
+
 export class QueueLocks {
   readonly #link: QueueLink;
+  readonly #longWaits: LongWaits;
   /** The jobs that have no outcome yet. */
   readonly #held = new Set<Job>();
   /** The number of jobs in each partition that are held, or whose outcome is not stored yet. */
@@ -65,6 +69,7 @@ export class QueueLocks {
 
   constructor(link: QueueLink) {
     this.#link = link;
+    this.#longWaits = new LongWaits(link);
   }
 
   get held(): ReadonlySet<Job> {
@@ -103,13 +108,19 @@ export class QueueLocks {
   }
 
   readonly settle: Settle = (job, { action, delayMs }, done) => {
-    const { client, config, nowMs } = this.#link;
+    const { config, nowMs } = this.#link;
+    const giveUpAtMs = nowMs + config.requestTimeoutMs;
     this.#reportStall(job, nowMs);
     if (!this.#held.delete(job)) {
       this.#countOpen(job, 1);
     }
     if (job.isRemoved) {
-      this.#countOpen(job, -1);
+      if (job.keepsPlace && !this.#isClosed) {
+        // Any outcome ends the lock of a removed job.
+        this.#enqueue({ job, action: queueActions.return, delayMs: 0, giveUpAtMs });
+      } else {
+        this.#countOpen(job, -1);
+      }
       done?.(job.lossReason);
       return;
     }
@@ -117,12 +128,16 @@ export class QueueLocks {
       done?.(new MillraceError("CLOSED", "the consumer closed before the record was settled"));
       return;
     }
-    this.#unsent.push({ job, action, delayMs, done, giveUpAtMs: nowMs + config.requestTimeoutMs });
+    this.#enqueue({ job, action, delayMs, done, giveUpAtMs });
+  };
+
+  #enqueue(outcome: Outcome): void {
+    this.#unsent.push(outcome);
     if (!this.#isSendDue) {
       this.#isSendDue = true;
-      client.runtime.clock.defer(() => this.#send());
+      this.#link.client.runtime.clock.defer(() => this.#send());
     }
-  };
+  }
 
   /** Resolves when all outcomes so far are stored or given up. */
   whenSent(): Promise<void> {
@@ -144,7 +159,7 @@ export class QueueLocks {
       }
     }
     const renewals = [...this.#held]
-      .filter(({ isLost }) => !isLost)
+      .filter(wantsLock)
       .map((job) => ({ job, action: queueActions.renew, delayMs: 0, giveUpAtMs: 0 }));
     for (const [nodeId, some] of groupBy(renewals, ({ job }) =>
       link.leaderOf(job.assignedPartition),
@@ -371,7 +386,15 @@ export class QueueLocks {
         throw new MillraceError("LEADER_NOT_AVAILABLE");
       }
       this.#nodeIds.add(nodeId);
-      const request = { ...name, partitions, endsFetch: false, isLeaving: false, maxWaitMs };
+      const keepsRemoved = outcomes.some(({ job }) => job.keepsPlace) || undefined;
+      const request = {
+        ...name,
+        partitions,
+        endsFetch: false,
+        isLeaving: false,
+        maxWaitMs,
+        keepsRemoved,
+      };
       const options = {
         channel,
         timeoutMs: maxWaitMs + config.requestTimeoutMs,
@@ -390,6 +413,7 @@ export class QueueLocks {
         for (const outcome of some.filter(({ job }) => error ?? lost.has(job.record.offset))) {
           errors.set(outcome, error ?? outcome.job.lossReason);
         }
+        this.#longWaits.check(some, body.retentionsMs?.[index]);
       }
       return errors;
     } catch (cause) {
@@ -408,7 +432,7 @@ function entryOf({ action, delayMs, job }: Outcome) {
     delayMs,
     isComplete: isComplete || (job.isFailing && action === queueActions.renew),
     // A job that has lost its lock claims it only to report work that it has completed.
-    leaderEpoch: job.isLost && !isComplete ? -1 : job.leaderEpoch,
+    leaderEpoch: wantsLock(job) || isComplete ? job.leaderEpoch : -1,
     interruptions: job.interruptions,
   };
 }

@@ -68,8 +68,10 @@ export class Job {
   lockedUntilMs: number;
   /** An outcome is chosen; later ones are ignored. */
   isSettled = false;
-  /** The leader has ended the job, so it needs no outcome. A removed job is also lost. */
+  /** A user has removed the job, so its outcome does not count. A removed job is also lost. */
   isRemoved = false;
+  /** After a removal, the worker keeps the lock until the handler has returned. */
+  keepsPlace = false;
   /** Its dead letter is about to be written. Each renewal tells the leader so. */
   isFailing = false;
   /** The handler's last progress as JSON. Each renewal repeats it. */

@@ -11,6 +11,7 @@ import {
   removedJobsMark,
   replacementsMark,
   schedulesMark,
+  uniqueSchedulesMark,
 } from "../image/feature-marks.js";
 import type { MetadataImage } from "../image/metadata-image.js";
 import type { CommandOutcome } from "./command.js";
@@ -37,5 +38,12 @@ export const enableFailurePages = (image: MetadataImage, _request: Empty) =>
 export const enableAppendIds = (image: MetadataImage, _request: Empty) =>
   enable(image, [appendIdsMark]);
 
-export const enableSchedules = (image: MetadataImage, request: { readonly replaces?: boolean }) =>
-  enable(image, request.replaces === true ? [schedulesMark, replacementsMark] : [schedulesMark]);
+export const enableSchedules = (
+  image: MetadataImage,
+  request: { readonly replaces?: boolean; readonly isUnique?: boolean },
+) =>
+  enable(image, [
+    schedulesMark,
+    ...(request.replaces === true ? [replacementsMark] : []),
+    ...(request.isUnique === true ? [uniqueSchedulesMark] : []),
+  ]);

@@ -12,6 +12,7 @@ import {
   removedJobsMark,
   replacementsMark,
   schedulesMark,
+  uniqueSchedulesMark,
 } from "../image/feature-marks.js";
 import { groupConfigs } from "../image/group-config.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
@@ -60,6 +61,7 @@ const tables: readonly DeclaredTable[] = [
   retentionMarks,
   schedulesMark,
   replacementsMark,
+  uniqueSchedulesMark,
   parkedJobsMark,
   removedJobsMark,
   failurePagesMark,

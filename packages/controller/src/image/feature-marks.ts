@@ -48,6 +48,12 @@ export const replacementsMark = mark("replacements", {
   subject: "a delayed record with replace",
 });
 
+/** An older release would let the runs pile up. */
+export const uniqueSchedulesMark = mark("unique-schedules", {
+  needs: "uniqueSchedules",
+  subject: "a unique schedule",
+});
+
 /** An older release would take these ids for copies, and store a repeated append again. */
 export const appendIdsMark = mark("transactional-append-ids", {
   needs: "transactionalAppendIds",

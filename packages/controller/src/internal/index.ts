@@ -65,6 +65,7 @@ export {
   removedJobsMark,
   replacementsMark,
   schedulesMark,
+  uniqueSchedulesMark,
 } from "../image/feature-marks.js";
 export {
   configuredGroups,

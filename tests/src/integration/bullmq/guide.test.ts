@@ -203,8 +203,13 @@ row("first run of an interval", {
     await queue.upsertJobScheduler("s", { every: 24 * HOUR_MS });
     return hoursUntil((await queue.getJobScheduler("s")).next);
   },
-  m: async ({ queue }) => hoursUntil((await queue.schedule("s", { everyMs: "1d" }, 1)).nextAt),
-  differs: [0, 24],
+  async m(m) {
+    const { nextAt } = await m.queue.schedule("later", { everyMs: "1d" }, 1);
+    await Promise.all(range(4).map(() => m.queue.schedule("s", { everyMs: "1d", immediately: true }, 2)));
+    m.work();
+    return [hoursUntil(nextAt), await m.started(1)];
+  },
+  differs: [0, [24, [2]]],
 });
 
 row("runs of a schedule without a free worker", {
@@ -214,15 +219,15 @@ row("runs of a schedule without a free worker", {
     return await queue.count();
   },
   async m(m) {
-    await m.queue.schedule("s", { everyMs: "1h", ttlMs: "1h" }, 1);
+    await m.queue.schedule("plain", { everyMs: "1h" }, "plain");
+    await m.queue.schedule("s", { everyMs: "1h", unique: true }, "unique");
     for (const step of ["61m", "61m", "61m"]) {
       await m.broker.advance(step);
     }
-    const { waiting } = await m.queue.counts();
     m.work();
-    return { waiting, runs: (await m.drained()).length };
+    return (await m.drained()).toSorted();
   },
-  differs: [1, { waiting: 3, runs: 1 }],
+  differs: [1, ["plain", "plain", "plain", "unique"]],
 });
 
 row("how long a job is kept", {
@@ -232,15 +237,17 @@ row("how long a job is kept", {
     return [await b.state("a"), await b.state("b")];
   },
   async m(m) {
+    const kept = m.client.queue(defineQueue("kept", { keepUnfinished: true }));
+    await kept.add(1, id);
     await m.add(1, id);
     await m.broker.advance("6d");
     const before = await m.state("a");
     await m.broker.advance("9d");
-    return [before, await m.state("a")];
+    return [before, await m.state("a"), (await kept.job("a")).state];
   },
   differs: [
     ["completed", "unknown"],
-    ["waiting", "unknown"],
+    ["waiting", "unknown", "waiting"],
   ],
 });
 
@@ -424,6 +431,18 @@ row("repeat a job", {
     return [(await m.started(2)).slice(0, 2), await m.queue.unschedule("s")];
   },
   same: [[2, 2], true],
+});
+
+row("list schedules", {
+  async b({ queue }) {
+    await queue.upsertJobScheduler("s", { pattern: "0 0 1 1 *" });
+    return (await queue.getJobSchedulers()).map(({ key, pattern }) => [key, pattern]);
+  },
+  async m({ queue }) {
+    await queue.schedule("s", { cron: "0 0 1 1 *" }, 1);
+    return (await queue.schedules()).schedules.map(({ cron, id }) => [id, cron]);
+  },
+  same: [["s", "0 0 1 1 *"]],
 });
 
 // Workers

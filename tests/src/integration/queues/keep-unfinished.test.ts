@@ -1,6 +1,9 @@
 // Retention and the unfinished jobs of a queue with `keepUnfinished`.
 
 import { loadMirrors } from "@millrace/broker/internal";
+import { ClusterWatch } from "@millrace/client-admin";
+import { brokerFactsOf, planRemoval, WorkWatch } from "@millrace/client-admin/internal";
+import { recordProbeOf } from "@millrace/client-consumer/internal";
 import { defineQueue, Millrace } from "millrace";
 import { expect, it } from "vitest";
 import { Site } from "../../harnesses/sim/site.js";
@@ -187,6 +190,52 @@ it.each([
     },
     { broker },
   ),
+);
+
+it("is named by health, and counted by the plan of a lowered retention", () =>
+  simulated(
+    async (scene) => {
+      const { admin, client } = scene.world.prod;
+      await withHeldJob(scene, { "retention.ms": "1h" });
+      await scene.sleep(2 * RETENTION_MS);
+      const [resource, change] = [{ topic: "trials" }, { set: { "retention.ms": RETENTION_MS } }];
+      const { lines } = await planRemoval(client, { kind: "settings", resource, change });
+      expect(lines).toEqual([
+        "retention.ms becomes 10 seconds.",
+        expect.stringContaining("deletes up to 10 records"),
+        "The queue trials keeps its unfinished jobs, and with them 11 older records of trials.",
+      ]);
+      await admin.alterConfig(resource, change);
+      await scene.sleep(70_000);
+      const { clock } = client.runtime;
+      const traffic = await new ClusterWatch(admin).read({ include: ["groups", "topics"] });
+      const watch = new WorkWatch({ admin, clock, brokers: brokerFactsOf(client), probe: recordProbeOf(client) });
+      const { problems } = await watch.read(traffic);
+      expect(problems.map(({ kind }) => kind)).not.toContain("expiring-jobs");
+      expect(problems.find(({ kind }) => kind === "held-log").message).toMatch(
+        /The job "held" at offset 10 of trials-0 holds [\d,]+ bytes/,
+      );
+    },
+    { broker },
+  ));
+
+it.each([
+  [false, 6_000, 1],
+  [false, 3_000, 0],
+  [true, 6_000, 0],
+])(
+  "with keepUnfinished: %s, a wait of %i ms at half the retention warns %i times",
+  (keepUnfinished, delayMs, count) =>
+    simulated(async ({ client, sleep, warnings }) => {
+      const queue = client.queue(
+        defineQueue("trials", { retentionMs: RETENTION_MS, keepUnfinished }),
+      );
+      await Promise.all([queue.add(1), queue.add(2)]);
+      await sleep(RETENTION_MS / 2);
+      void queue.work((job) => job.postpone({ delayMs }));
+      await sleep(1_000);
+      expect(warnings.filter((text) => text.includes("retention.ms"))).toHaveLength(count);
+    }),
 );
 
 it("is refused while a broker runs an earlier release", () =>

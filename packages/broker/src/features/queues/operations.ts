@@ -55,7 +55,7 @@ export {
   describeQueueSettings,
   queuePermits,
 } from "./requests/settings/operations.js";
-export { addUniqueJobs } from "./requests/unique/operations.js";
+export { addUniqueJobs, findUnfinishedJobs } from "./requests/unique/operations.js";
 
 export const queueHeartbeat: ConnectionOperation<"queueHeartbeat", QueueBroker> = {
   authorize: memberAuthorization,
@@ -154,7 +154,13 @@ export const queueAcknowledge: ConnectionOperation<"queueAcknowledge", QueueBrok
     const partitions = await allSliced(request.partitions, call.caller, async (entry) => {
       const { partition, topicId } = entry;
       try {
-        const { lost, removed } = await acknowledge(broker, holder, entry, call);
+        const { lost, removed } = await acknowledge(
+          broker,
+          holder,
+          entry,
+          call,
+          request.keepsRemoved,
+        );
         return { topicId, partition, lost, removed, ...noError };
       } catch (error) {
         return { topicId, partition, lost: [], removed: [], ...resultOf(error) };
@@ -169,7 +175,8 @@ export const queueAcknowledge: ConnectionOperation<"queueAcknowledge", QueueBrok
       ({ errorCode, lost }) => errorCode === 0 && lost.length === 0,
     );
     if (maxWaitMs === 0 || !isAllWell) {
-      return { body: { partitions, lockMs: settings.lockMs } };
+      const retentionsMs = retentionsOf(broker, settings, request.partitions);
+      return { body: { partitions, lockMs: settings.lockMs, retentionsMs } };
     }
     // The duration that was granted, which may change during the wait.
     const { lockMs } = settings;
@@ -183,12 +190,31 @@ export const queueAcknowledge: ConnectionOperation<"queueAcknowledge", QueueBrok
       const problem = problemOf(queue);
       const { records } = request.partitions[index] as Acknowledged;
       const isOpen = problem === undefined && queue?.window !== undefined;
-      const removals = isOpen ? endRemovedJobs(queue, holder, records) : undefined;
+      const removals = isOpen
+        ? endRemovedJobs(queue, holder, records, request.keepsRemoved)
+        : undefined;
       return { ...result, ...removals, ...resultOf(problem) };
     });
     return { body: { partitions: results, lockMs } };
   },
 };
+
+/** A worker compares a job's wait with these, and needs no right to read the topic's settings. */
+function retentionsOf(
+  { partitions }: QueueBroker,
+  settings: QueueSettings,
+  entries: readonly Acknowledged[],
+): number[] | undefined {
+  const hasDelay = entries.some(({ records }) => records.some(({ delayMs }) => delayMs > 0));
+  return !hasDelay || settings.values.keepUnfinished === true
+    ? undefined
+    : entries.map(({ partition, topicId }) => {
+        const found = partitions.find(topicId, partition);
+        const config = found.ok ? found.partition.log.config : undefined;
+        const deletes = config !== undefined && config.cleanupPolicy !== "compact";
+        return deletes ? Math.min(config.retentionMs, Number.MAX_SAFE_INTEGER) : -1;
+      });
+}
 
 const problemOf = (queue: QueuePartition | undefined): MillraceError | undefined =>
   queue === undefined ? new MillraceError("NOT_LEADER_OR_FOLLOWER") : queue.closedBecause;
@@ -199,6 +225,7 @@ async function acknowledge(
   holder: QueueHolder,
   entry: Acknowledged,
   call: Call,
+  keepsRemoved = false,
 ): Promise<Refused> {
   const attached = attachQueue(broker, holder, entry, call);
   const queue = attached instanceof Promise ? await attached : attached;
@@ -209,11 +236,19 @@ async function acknowledge(
   const clock = jobClock(broker.runtime.clock);
   const nowMs = clock.monotonicMs();
   holder.claimsLocks ||= entry.records.some(({ leaderEpoch = -1 }) => leaderEpoch >= 0);
-  const { lost, removed } = endRemovedJobs(queue, holder, entry.records);
+  const { lost, removed } = endRemovedJobs(queue, holder, entry.records, keepsRemoved);
   const isRemoved = new Set(removed);
   for (const record of entry.records) {
-    if (!(isRemoved.has(record.offset) || applyRecord(queue, holder, record, nowMs))) {
-      lost.push(record.offset);
+    if (!isRemoved.has(record.offset)) {
+      if (!applyRecord(queue, holder, record, nowMs)) {
+        lost.push(record.offset);
+      }
+    } else if (
+      keepsRemoved &&
+      queue.openWindow().removed.pending.has(record.offset) &&
+      record.action === queueActions.renew
+    ) {
+      applyRecord(queue, holder, { ...record, isComplete: false }, nowMs);
     }
   }
   takeNotes(queue, entry, { lost, removed }, clock);

@@ -5,6 +5,7 @@ import { type FeatureContext, type RunningFeature, withServices } from "../featu
 import { writeMetrics } from "./metrics.js";
 import * as operations from "./operations.js";
 import { checkEnvelopes } from "./requests/envelope-check.js";
+import { partitionObstacle } from "./requests/partition-obstacle.js";
 import { Schedulers, type SchedulingShares } from "./scheduler/schedulers.js";
 
 export function scheduling(core: FeatureContext): RunningFeature<keyof typeof operations> {
@@ -16,6 +17,7 @@ export function scheduling(core: FeatureContext): RunningFeature<keyof typeof op
     kafkaOperations: {},
     extensions: {
       admissionOf: (topicId) => (topicId === schedulers.topicId ? admit : undefined),
+      partitionObstacle: (topic) => partitionObstacle(core, topic),
       schedule: { schedulers: () => schedulers.all() },
     },
     shares: { schedulers } satisfies SchedulingShares,

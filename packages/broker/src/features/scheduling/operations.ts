@@ -46,7 +46,8 @@ export const prepareSchedule: NativeOperation<"prepareSchedule", SchedulingBroke
     }
     const canReplace = allBrokersSupport(broker.controller.image, "replacements");
     const canLimitDelay = allBrokersSupport(broker.controller.image, "debounceLimits");
-    return { body: { requiresKey, canReplace, canLimitDelay } };
+    const canBeUnique = allBrokersSupport(broker.controller.image, "uniqueSchedules");
+    return { body: { requiresKey, canReplace, canLimitDelay, canBeUnique } };
   },
 };
 

@@ -1,15 +1,19 @@
 // Adding partitions. The response comes when the new partitions' leaders have the logs.
 
 import type { CreatePartitionsRequest, ExtendedTopic } from "@millrace/controller";
+import { queueObjects } from "@millrace/controller/internal";
+import type { MillraceError } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
+import { inParallel } from "../../partitions/in-parallel.js";
 import { topicText } from "../../requests/audit-texts.js";
 import { namedTopic } from "../../requests/authorization.js";
+import { itemError } from "../../util/wire-error.js";
 import { within } from "../../util/within.js";
 import { type NativeOperation, wireResult } from "../base/handler.js";
 import { inParts } from "../base/in-parts.js";
 import { logsReady } from "./metadata-waits.js";
 
-type Services = Needs<"config" | "controller" | "partitions" | "runtime">;
+type Services = Needs<"config" | "controller" | "extensions" | "partitions" | "runtime">;
 
 /** Clients of Kafka's protocol may choose the replicas. */
 type Request = CreatePartitionsRequest & { readonly timeoutMs: number };
@@ -20,19 +24,72 @@ export const createPartitions: NativeOperation<"createPartitions", Services> = {
     validateOnly ? [] : topics.map(({ name, totalCount }) => `${topicText(name)} to ${totalCount}`),
   quota: "time",
   async handle(broker, request: Request, { caller }) {
+    const queues = new Set(
+      request.topics.map(({ name }) => name).filter((name) => isSingleQueue(broker, name)),
+    );
     const work = inParts(
       request.topics,
       caller,
       (topics) => extend(broker, { ...request, topics }),
       ({ name }) => name,
     );
-    return { body: { topics: await within(broker.runtime.clock, request.timeoutMs, work) } };
+    const topics = await within(broker.runtime.clock, request.timeoutMs, work);
+    const warnings = topics
+      .filter(({ errorCode, name }) => errorCode === 0 && queues.has(name))
+      .map(({ name }) => ({
+        name,
+        message: `a second partition ends the unique jobs and unique schedules of queue ${name} for good: each later add or schedule with unique is refused`,
+      }));
+    // Kafka's protocol has no place for a warning.
+    for (const { message, name } of request.validateOnly ? [] : warnings) {
+      broker.runtime.logger.warn({ topic: name }, message);
+    }
+    return { body: { topics, warnings: warnings.length > 0 ? warnings : undefined } };
   },
 };
 
+/** Whether the topic has one partition, and is that of a defined queue. */
+function isSingleQueue({ controller: { image } }: Services, name: string): boolean {
+  const topic = image.topicsByName.get(name);
+  if (topic?.partitions.length !== 1) {
+    return false;
+  }
+  const queue = queueObjects.get(image, name);
+  return (
+    queue !== undefined &&
+    (queue.subscriptions.includes(name) || queue.createdTopicIds.includes(topic.topicId))
+  );
+}
+
+async function obstaclesOf(
+  { controller, extensions }: Services,
+  topics: Request["topics"],
+): Promise<Map<string, MillraceError | undefined>> {
+  const obstacles = new Map<string, MillraceError | undefined>();
+  await inParallel(topics, async ({ name, totalCount }) => {
+    const topic = controller.image.topicsByName.get(name);
+    if (topic?.partitions.length === 1 && totalCount > 1) {
+      obstacles.set(name, await extensions.partitionObstacle?.(topic));
+    }
+  });
+  return obstacles;
+}
+
 async function extend(broker: Services, { timeoutMs, topics, validateOnly }: Request) {
-  const extended = await broker.controller.submit("createPartitions", { topics, validateOnly });
-  return Promise.all(extended.map((topic) => ready(broker, topic, { timeoutMs })));
+  const obstacles = await obstaclesOf(broker, topics);
+  const free = topics.filter(({ name }) => obstacles.get(name) === undefined);
+  const extended = await broker.controller.submit("createPartitions", {
+    topics: free,
+    validateOnly,
+  });
+  let next = 0;
+  const results = topics.map(async ({ name }) => {
+    const obstacle = obstacles.get(name);
+    return obstacle === undefined
+      ? await ready(broker, extended[next++] as ExtendedTopic, { timeoutMs })
+      : { name, topicId: null, ...itemError(obstacle) };
+  });
+  return Promise.all(results);
 }
 
 async function ready(

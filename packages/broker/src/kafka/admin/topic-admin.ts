@@ -13,7 +13,14 @@ import { ask } from "../translation/native.js";
 import { topicConfigEntries } from "./config-entries.js";
 
 type Services = Needs<
-  "advertisedUrl" | "config" | "controller" | "logins" | "nodeId" | "partitions" | "runtime"
+  | "advertisedUrl"
+  | "config"
+  | "controller"
+  | "extensions"
+  | "logins"
+  | "nodeId"
+  | "partitions"
+  | "runtime"
 >;
 
 type RequestedTopic = RequestOf<"createTopics">["topics"][number];

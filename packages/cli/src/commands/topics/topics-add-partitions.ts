@@ -1,11 +1,13 @@
 // `millrace topics add-partitions NAME --to N`: partitions can be added, never taken away.
 
+import { partitionWarning } from "@millrace/client-admin/internal";
 import { usageError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { parsePositiveCount } from "../../parse.js";
 import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
+import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";
 
 interface AddOptions extends ClientOptions {
@@ -35,12 +37,16 @@ async function addPartitions(
         `Topic ${topic} is compacted. A key that moves keeps its old value in its former partition, so a deleted key returns unless its tombstone goes there too, as that of table.delete does.`,
       );
     }
+    const warning = await partitionWarning(client, { name: topic, totalCount: options.to }, signal);
+    if (warning !== undefined) {
+      terminal.note(escapeControls(warning));
+    }
     const question = `Extend ${topic} from ${before} to ${options.to} partitions? Keyed records may go elsewhere, and partitions cannot be removed.`;
     if (!isDryRun && !(await isConfirmed(context, options, question, "changed"))) {
       return;
     }
     await admin.createPartitions(topic, options.to, { validateOnly: isDryRun, signal });
-    const result = { topic, before, after: options.to, applied: !isDryRun };
+    const result = { topic, before, after: options.to, applied: !isDryRun, warning };
     const text = isDryRun
       ? `Topic ${topic} can be extended from ${before} to ${options.to} partitions.`
       : `Topic ${topic} has ${options.to} partitions now (before: ${before}).`;

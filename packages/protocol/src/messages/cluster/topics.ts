@@ -251,4 +251,15 @@ export const createPartitionsRequest = map({
   timeoutMs: milliseconds,
 });
 
-export const createPartitionsResponse = map({ topics: array(topicResult) });
+const topicWarning = tuple({ name: topicName, message: text() });
+
+export const createPartitionsResponse = withOptional<"warnings">()(
+  map({
+    topics: array(topicResult),
+    /** What the change ends, also with `validateOnly`. */
+    warnings: sparse<readonly Infer<typeof topicWarning>[] | undefined>(
+      array(topicWarning),
+      undefined,
+    ),
+  }),
+);

@@ -155,7 +155,7 @@ export const queueFetchResponse = withOptional<"hasJobControl" | "waitingRank">(
   }),
 );
 
-export const queueAcknowledgeRequest = withOptional<"maxWaitMs">()(
+export const queueAcknowledgeRequest = withOptional<"maxWaitMs" | "keepsRemoved">()(
   map({
     groupId,
     memberId,
@@ -202,11 +202,15 @@ export const queueAcknowledgeRequest = withOptional<"maxWaitMs">()(
     isLeaving: optional(boolean, false),
     /** If all records are renewed, the response may wait this long for a change of leader. */
     maxWaitMs: sparse(milliseconds, 0),
+    /** A renewal of a removed job keeps its lock, so that the job counts towards the limits until its outcome. */
+    keepsRemoved: sparse<boolean | undefined>(boolean, undefined),
   }),
 );
 
-export const queueAcknowledgeResponse = withOptional<"lockMs">()(
+export const queueAcknowledgeResponse = withOptional<"lockMs" | "retentionsMs">()(
   map({
+    /** If a record has a delay: for each partition, the age at which it may delete unfinished jobs; -1 for none. */
+    retentionsMs: sparse<readonly number[] | undefined>(array(integer(-1), PARTITIONS_MAX), undefined),
     /** A lock ends this long after it was renewed; 0 if the broker does not say. */
     lockMs: sparse(milliseconds, 0),
     partitions: array(

@@ -1,36 +1,70 @@
 // Schedules. Each request goes to the leader of a partition of `__millrace_scheduled`.
 
-import { array, boolean, bytes, map, nullable, text, tuple } from "../../schema.js";
+import {
+  array,
+  boolean,
+  bytes,
+  integer,
+  map,
+  nullable,
+  text,
+  tuple,
+  withOptional,
+} from "../../schema.js";
 import { envelopeName, recurrence } from "../../stored/envelope-label.js";
 import { count, safeInteger, topicId, topicName } from "../fields.js";
+import { ifAny } from "./queue-control.js";
+import { LISTED_SCHEDULED_MAX } from "./scheduling.js";
 
 const content = nullable(bytes(0x7fffffff));
 
-export const upsertScheduleRequest = map({
-  id: envelopeName,
-  topicId,
-  recurrence,
-  /** The record that each run appends. */
-  key: content,
-  value: content,
-  headers: array(tuple({ key: text(), value: content })),
-});
+export const upsertScheduleRequest = withOptional<"isUnique" | "runsAtOnce">()(
+  map({
+    id: envelopeName,
+    topicId,
+    recurrence,
+    /** The record that each run appends. */
+    key: content,
+    value: content,
+    headers: array(tuple({ key: text(), value: content })),
+    /** A run is skipped while an earlier one is unfinished in the queue with the topic's name. */
+    isUnique: ifAny(boolean),
+    /** A schedule with a new id also runs now. */
+    runsAtOnce: ifAny(boolean),
+  }),
+);
 
 export const upsertScheduleResponse = map({
   /** The time of the next run. */
   nextAt: safeInteger,
 });
 
-export const listSchedulesRequest = map({
-  /** A partition of `__millrace_scheduled` that this node leads. */
-  partition: count,
-  /** The last id of the previous page; empty for the first. */
-  after: envelopeName,
-});
+export const listSchedulesRequest = withOptional<"limit" | "onlyUnique" | "topicId">()(
+  map({
+    /** A partition of `__millrace_scheduled` that this node leads. */
+    partition: count,
+    /** The last id of the previous page; empty for the first. */
+    after: envelopeName,
+    /** Only this topic's schedules. Brokers up to 0.9.0 ignore this field and the next two. */
+    topicId: ifAny(topicId),
+    limit: ifAny(integer(1, LISTED_SCHEDULED_MAX)),
+    onlyUnique: ifAny(boolean),
+  }),
+);
+
+const listedSchedule = withOptional<"isUnique">()(
+  map({
+    id: envelopeName,
+    topic: topicName,
+    recurrence,
+    nextAt: safeInteger,
+    isUnique: ifAny(boolean),
+  }),
+);
 
 export const listSchedulesResponse = map({
   /** The schedules of the topics that the caller may read, ordered by id. */
-  schedules: array(map({ id: envelopeName, topic: topicName, recurrence, nextAt: safeInteger })),
+  schedules: array(listedSchedule),
   hasMore: boolean,
 });
 

@@ -32,14 +32,18 @@ export const prepareScheduleRequest = withOptional<"replaces">()(
   }),
 );
 
-export const prepareScheduleResponse = map({
-  /** The topic is compacted, so each record needs a key. */
-  requiresKey: boolean,
-  /** All brokers know replacements, and the headers `__placed.by.key` and `__expires.after`. */
-  canReplace: sparse(boolean, false),
-  /** All brokers know the header `__delay.max`. */
-  canLimitDelay: sparse(boolean, false),
-});
+export const prepareScheduleResponse = withOptional<"canBeUnique">()(
+  map({
+    /** The topic is compacted, so each record needs a key. */
+    requiresKey: boolean,
+    /** All brokers know replacements, and the headers `__placed.by.key` and `__expires.after`. */
+    canReplace: sparse(boolean, false),
+    /** All brokers know the header `__delay.max`. */
+    canLimitDelay: sparse(boolean, false),
+    /** All brokers know `isUnique` and `runsAtOnce` of `upsertSchedule`. */
+    canBeUnique: sparse<boolean | undefined>(boolean, undefined),
+  }),
+);
 
 export const listScheduledRequest = withOptional<"countsStranded">()(
   map({

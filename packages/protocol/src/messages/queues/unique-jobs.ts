@@ -80,3 +80,16 @@ export const storeDelayedJobsResponse = map({
   /** For each envelope, the stored job; null if a delayed record has taken its id meanwhile. */
   stored: array(nullable(delayedJob)),
 });
+
+export const findUnfinishedJobsRequest = map({
+  /** The topic of a queue with that name. */
+  topicId,
+  /** A partition that this node leads. */
+  partition: count,
+  recordIds: array(envelopeName, UNIQUE_JOBS_MAX),
+});
+
+export const findUnfinishedJobsResponse = map({
+  /** Those of the ids that an unfinished job has. */
+  recordIds: array(envelopeName, UNIQUE_JOBS_MAX),
+});

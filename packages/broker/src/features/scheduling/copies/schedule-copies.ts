@@ -1,7 +1,7 @@
 // A mirror's copies of its source's delayed records, in one partition of the schedule. They wait
 // like any other record, but no spool delivers to a topic before its promotion.
 
-import { mirroredTopics, mirrorsOf } from "@millrace/controller/internal";
+import { allBrokersSupport, mirroredTopics, mirrorsOf } from "@millrace/controller/internal";
 import {
   encodeCbor,
   MillraceError,
@@ -14,6 +14,7 @@ import {
   copyKey,
   copyOriginOf,
   encodeEnvelope,
+  RECORD_ID_HEADER,
   tokenOf,
 } from "@millrace/protocol/internal";
 import type { ServerRuntime } from "@millrace/runtime";
@@ -24,7 +25,7 @@ import type { SchedulerContext } from "../context.js";
 import { lastingHeaders, partitionAmong } from "../delivery/delivered-form.js";
 import type { Spool } from "../delivery/spool.js";
 import type { Names } from "../labels/names.js";
-import { enableLabels } from "../log/enable-labels.js";
+import { enableLabels, enableUniqueSchedules } from "../log/enable-labels.js";
 import { tombstone, tombstoneOf } from "../log/schedule-log.js";
 import { nextRunOf } from "../recurring/recurrence.js";
 import {
@@ -63,6 +64,9 @@ function idNameOf({ label, topicId }: WaitingCopy): string | undefined {
   const entry = { label: label ?? undefined, topicId };
   return label?.kind === "record" || isCancellationNote(entry) ? ownNameOf(entry) : undefined;
 }
+
+const isUniqueSchedule = ({ headers, label }: WaitingCopy): boolean =>
+  label?.kind === "schedule" && headers.some(({ key }) => key === RECORD_ID_HEADER);
 
 export class ScheduleCopies {
   readonly #context: SchedulerContext;
@@ -143,6 +147,10 @@ export class ScheduleCopies {
       await enableLabels(this.#context.services);
     }
     const { image } = this.#context.services.controller;
+    // With an older broker in this cluster, such a schedule runs like any other.
+    if (records.some(isUniqueSchedule) && allBrokersSupport(image, "uniqueSchedules")) {
+      await enableUniqueSchedules(this.#context.services);
+    }
     const topicOf = (token: string): string | undefined => {
       const offset = this.offsetOf(token);
       return offset === undefined ? undefined : this.#context.sectionAt(offset)?.topicId;

@@ -32,3 +32,15 @@ it("delivers the records of a refused batch singly, before the others", () => {
   due.putBackSingly([1, 2]);
   expect(batchesOf(due)).toEqual([[1], [2], [3, 4]]);
 });
+
+it("sorts in a record that comes late, and ends a batch at a time", () => {
+  const due = new DueRecords((offset) => (offset === 15 ? undefined : Math.floor(offset / 10)));
+  for (const offset of [15, 21, 40, 50, 30, 20, 60]) {
+    due.add(offset);
+  }
+  expect(due.firstMs).toBe(2);
+  expect(due.take({ maxRecords: 9, maxBytes: 100, sizeOf: () => 1, untilMs: 3 })).toEqual([
+    21, 20, 30,
+  ]);
+  expect(batchesOf(due)).toEqual([[40, 50, 60]]);
+});

@@ -35,6 +35,7 @@ import { deliveredAt, ownHeaders } from "./delivered-form.js";
 import { DueRecords } from "./due-records.js";
 import { placeAgain } from "./place-again.js";
 import { RefusedRecords } from "./refused-records.js";
+import { skipHeldRuns } from "./unique-runs.js";
 
 export interface SchedulerServices extends InternalTopicServices {
   readonly producerIds: ProducerIds;
@@ -44,7 +45,7 @@ export interface SchedulerServices extends InternalTopicServices {
 export interface ScheduleCounts
   extends Record<"delivered" | "cancelled" | "replaced" | "dropped" | "duplicate", number> {
   /** The outcomes of schedules that were due. */
-  readonly runs: Record<"started" | "merged", number>;
+  readonly runs: Record<"started" | "merged" | "skipped", number>;
 }
 
 /** The records of a batch that the topic has dropped, because it had their ids. */
@@ -60,6 +61,7 @@ export interface SpoolContext extends SectionContext {
   onDelivered(offset: Offset): void;
   /** Returns the note that a delivered replacement leaves for a mirror's old source, if any. */
   notesOn(entry: Entry): NewRecord[];
+  isUniqueRun(offset: Offset): boolean;
 }
 
 const BATCH_RECORDS_MAX = new Budget("delay.batch.records", 2_000);
@@ -92,7 +94,9 @@ export class Spool extends Section implements PartitionName {
   isFailing = false;
   readonly refused: RefusedRecords;
   readonly #context: SpoolContext;
-  readonly #due = new DueRecords();
+  readonly #due = new DueRecords((offset) =>
+    this.refused.has(offset) ? undefined : this.#context.waiting.get(offset)?.dueAtMs,
+  );
   readonly #isWaiting = (offset: Offset): boolean =>
     this.#context.waiting.get(offset) !== undefined;
 
@@ -109,10 +113,16 @@ export class Spool extends Section implements PartitionName {
 
   /** The time of the oldest record that is due and not delivered; undefined for none. */
   get overdueSinceMs(): number | undefined {
-    const offset = this.inFlight?.offsets[0] ?? this.#due.first;
-    return offset === undefined || this.isDormant
-      ? undefined
-      : this.#context.waiting.get(offset)?.dueAtMs;
+    if (this.isDormant) {
+      return undefined;
+    }
+    const offset = this.inFlight?.offsets[0];
+    return offset === undefined ? this.#due.firstMs : this.#context.waiting.get(offset)?.dueAtMs;
+  }
+
+  /** The number of due records that no batch has taken. */
+  get dueCount(): number {
+    return this.#due.length;
   }
 
   /** The announced batch, while its records wait. */
@@ -174,14 +184,15 @@ export class Spool extends Section implements PartitionName {
 
   /**
    * Delivers one batch, or drops it if its topic was deleted.
+   * @param untilMs a new batch has no record with a later time
    * @throws MillraceError why it is not finished; the next call goes on with the same batch
    */
-  async deliver(): Promise<void> {
+  async deliver(untilMs: number): Promise<void> {
     const { counts, log, services } = this.#context;
     const topic = await this.#topicName();
     await this.#leaveForeignId();
     const repeated = this.inFlight;
-    const delivery = repeated ?? (await this.#announceNext(topic));
+    const delivery = repeated ?? (await this.#announceNext(topic, untilMs));
     const offsets = delivery?.offsets ?? [];
     const records = await log.read(offsets, openEnvelope);
     let dropped: Dropped | undefined;
@@ -344,7 +355,7 @@ export class Spool extends Section implements PartitionName {
     return controller.image.topicsById.get(this.topicId)?.name;
   }
 
-  async #announceNext(topic: string | undefined): Promise<Delivery | undefined> {
+  async #announceNext(topic: string | undefined, untilMs: number): Promise<Delivery | undefined> {
     const { controller, partitions, producerIds } = this.#context.services;
     // Records that wait for a read-only topic are not announced, so that they can be cancelled.
     const readOnly = topic && readOnlyReason(controller.image, this.topicId);
@@ -360,6 +371,7 @@ export class Spool extends Section implements PartitionName {
     const producerId = last?.producerId ?? (await producerIds.allocate());
     const due = this.#takeDue(
       Math.min(partitions.maxBatchBytes(topic ?? ""), BATCH_BYTES_MAX.limit),
+      untilMs,
     );
     const accepted = await this.#admit(due, topic).catch((error: unknown) => {
       this.#due.putBack(due);
@@ -394,7 +406,11 @@ export class Spool extends Section implements PartitionName {
         this.#setAside(entry, topic, error);
       }
     }
-    return offsets.filter((offset) => !this.refused.has(offset));
+    const admitted = offsets.filter((offset) => !this.refused.has(offset));
+    const runs = admitted.filter((offset) => this.#context.isUniqueRun(offset));
+    const skipped = await skipHeldRuns(this, runs, this.#context);
+    this.#context.counts.runs.skipped += skipped;
+    return admitted;
   }
 
   #admissionOf(topic: string): Admission {
@@ -412,9 +428,10 @@ export class Spool extends Section implements PartitionName {
     return delivery;
   }
 
-  #takeDue(maxBytes: number): Offset[] {
+  #takeDue(maxBytes: number, untilMs: number): Offset[] {
     return this.#due.take({
       maxRecords: BATCH_RECORDS_MAX.limit,
+      untilMs,
       maxBytes: maxBytes - RECORD_BATCH_HEADER_BYTES,
       // A record is missing if it was cancelled, or was in a batch that a former leader announced.
       sizeOf: (offset) =>

@@ -3,6 +3,7 @@ import {
   hasMark,
   replacementsMark,
   schedulesMark,
+  uniqueSchedulesMark,
 } from "@millrace/controller/internal";
 import { MillraceError } from "@millrace/protocol";
 import type { Needs } from "../../../broker-services.js";
@@ -30,5 +31,21 @@ export async function enableReplacements({ controller }: Needs<"controller">): P
   }
   if (!hasMark(controller.image, replacementsMark)) {
     await controller.submit("enableSchedules", { replaces: true });
+  }
+}
+
+/**
+ * Raises `metadata.version` before the first unique schedule.
+ * @throws MillraceError `UNSUPPORTED_VERSION` while a broker runs an older release
+ */
+export async function enableUniqueSchedules({ controller }: Needs<"controller">): Promise<void> {
+  // An older controller would ignore the request's field, and report a success.
+  const older = brokerWithout(controller.image, "uniqueSchedules");
+  if (older !== undefined) {
+    const message = `unique needs broker ${older.nodeId} to run a newer release: upgrade all brokers first`;
+    throw new MillraceError("UNSUPPORTED_VERSION", message);
+  }
+  if (!hasMark(controller.image, uniqueSchedulesMark)) {
+    await controller.submit("enableSchedules", { isUnique: true });
   }
 }

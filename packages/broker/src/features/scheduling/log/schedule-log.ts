@@ -34,6 +34,7 @@ import {
   ENVELOPE_KEY_BYTES,
   type EnvelopeLabel,
   readJobToken,
+  readRecordId,
 } from "@millrace/protocol/internal";
 import { type Compute, createTextDecoder, type ServerRuntime } from "@millrace/runtime";
 import { Budget, retry, stallReport } from "@millrace/runtime/internal";
@@ -69,6 +70,8 @@ export interface ScheduledEnvelope {
   readonly label: EnvelopeLabel | undefined;
   /** A view of the header `__job.token`. */
   readonly jobToken: Uint8Array | undefined;
+  /** It is a unique schedule, or a run of one. */
+  readonly isUnique: boolean;
 }
 
 export const TOMBSTONE_RETENTION_MS = 86_400_000;
@@ -359,6 +362,8 @@ function replayRecord(record: RecordWalker, listener: ScheduleListener): void {
   } else {
     const envelope = decodeEnvelope(value);
     const dueAtMs = dueTimeOf(envelope, record.timestamp);
+    const headersAt = record.valueStart + record.valueLength;
+    const kind = envelope.label?.kind;
     listener.scheduled?.(envelope, {
       offset,
       key,
@@ -366,7 +371,10 @@ function replayRecord(record: RecordWalker, listener: ScheduleListener): void {
       dueAtMs,
       sizeBytes: end - record.start,
       label: envelope.label,
-      jobToken: readJobToken(record.bytes, record.valueStart + record.valueLength, end),
+      jobToken: readJobToken(record.bytes, headersAt, end),
+      isUnique:
+        (kind === "schedule" || kind === "run") &&
+        readRecordId(record.bytes, headersAt, end) !== undefined,
     });
   }
 }

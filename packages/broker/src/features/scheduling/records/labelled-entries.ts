@@ -49,6 +49,13 @@ export class LabelledEntries implements Upkeep {
     return Math.min(...oldest.flatMap((offset) => waiting.get(offset)?.dueAtMs ?? []));
   }
 
+  /** As `overdueSinceMs`, for one topic. */
+  overdueSinceMsOf(topicId: TopicId): number {
+    const offset = this.#due.firstOf(topicId);
+    const entry = offset === undefined ? undefined : this.#context.waiting.get(offset);
+    return entry?.dueAtMs ?? Number.POSITIVE_INFINITY;
+  }
+
   add(topicId: TopicId, envelope: ScheduledEnvelope): void {
     const { key: envelopeKey, label, offset } = envelope;
     const jobToken = jobTokenIn(envelope.jobToken);

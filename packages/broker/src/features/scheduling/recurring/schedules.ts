@@ -13,7 +13,11 @@ import {
   type TopicId,
 } from "@millrace/protocol";
 import {
+  formatIdMark,
   labelOf,
+  RECORD_COPY_HEADER,
+  RECORD_ID_HEADER,
+  RECORD_MARK_HEADER,
   type Recurrence,
   SCHEDULE_ID_HEADER,
   SCHEDULE_TIME_HEADER,
@@ -43,6 +47,7 @@ export interface ListedSchedule {
   readonly topicId: TopicId;
   readonly recurrence: Recurrence;
   readonly nextAt: number;
+  readonly isUnique: boolean;
 }
 
 const operation = "running a schedule";
@@ -53,11 +58,22 @@ export const runHeaders = (id: string, dueAtMs: number): Entry["headers"] => [
   { key: SCHEDULE_TIME_HEADER, value: textBytes(String(dueAtMs)) },
 ];
 
+/** Returns a unique schedule's headers. Its id becomes the record id of each run, and no window drops a run. */
+export function uniqueHeaders({ headers, id }: Definition): Definition["headers"] {
+  return [
+    ...headers.filter(({ key }) => key !== RECORD_COPY_HEADER && key !== RECORD_MARK_HEADER),
+    { key: RECORD_ID_HEADER, value: textBytes(id) },
+    { key: RECORD_MARK_HEADER, value: textBytes(formatIdMark(id, { rule: "replace" })) },
+  ];
+}
+
 export class Schedules {
   readonly #context: SchedulerContext;
   readonly #names: Names;
   readonly #rounds: Rounds;
   readonly #byOffset = new Map<Offset, ListedSchedule>();
+  /** The offsets of the waiting runs of unique schedules. */
+  readonly #uniqueRuns = new Set<Offset>();
   /** The ids of the schedules that health names, because they are ahead of the clock. */
   readonly #ahead = new Set<string>();
 
@@ -67,13 +83,21 @@ export class Schedules {
     this.#rounds = rounds;
   }
 
-  add(topicId: TopicId, { dueAtMs: nextAt, label, offset }: ScheduledEnvelope): void {
+  add(topicId: TopicId, { dueAtMs: nextAt, isUnique, label, offset }: ScheduledEnvelope): void {
     if (label?.recurrence) {
-      this.#byOffset.set(offset, { id: label.name, topicId, recurrence: label.recurrence, nextAt });
+      const { name: id, recurrence } = label;
+      this.#byOffset.set(offset, { id, topicId, recurrence, nextAt, isUnique });
+    } else if (isUnique) {
+      this.#uniqueRuns.add(offset);
     }
   }
 
+  isUniqueRun(offset: Offset): boolean {
+    return this.#uniqueRuns.has(offset);
+  }
+
   remove(offset: Offset): void {
+    this.#uniqueRuns.delete(offset);
     const subject = this.#byOffset.get(offset)?.id;
     if (subject !== undefined) {
       this.#byOffset.delete(offset);
@@ -116,7 +140,14 @@ export class Schedules {
         const nowMs = runtime.clock.nowMs();
         const times = kept ? timesOf(kept) : firstTimes(firstRunOf(recurrence, nowMs), nowMs);
         const label = { ...labelOf("schedule", id), recurrence };
-        await this.#replace(all, [withTimes({ ...definition, partition: 0, label }, times)]);
+        const schedule = withTimes({ ...definition, partition: 0, label }, times);
+        const partitionCount = controller.image.topicsById.get(topicId)?.partitions.length ?? 1;
+        const runs =
+          definition.runsAtOnce === true && live.length === 0
+            ? [runOf({ ...schedule, dueAtMs: Math.floor(nowMs) }, id, partitionCount)]
+            : [];
+        await this.#replace(all, [...runs, schedule]);
+        this.#context.counts.runs.started += runs.length;
         await this.#retireRefusedRuns(all);
         return times.dueAtMs;
       };
@@ -283,7 +314,7 @@ function withTimes(
 const isRunOf = (schedule: Entry, run: Entry): boolean =>
   isSameRecord(schedule, { ...run, headers: run.headers.slice(0, -runHeaders("", 0).length) });
 
-function runOf(schedule: Entry, id: string, partitionCount: number): EntryContent {
+function runOf(schedule: EntryContent, id: string, partitionCount: number): EntryContent {
   return {
     ...schedule,
     partition: partitionForKey(schedule.key ?? textBytes(id), partitionCount),

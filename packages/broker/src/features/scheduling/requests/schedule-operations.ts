@@ -10,9 +10,9 @@ import {
 } from "@millrace/protocol/internal";
 import type { NativeOperation } from "../../../handlers/base/handler.js";
 import type { Access } from "../../../security/access.js";
-import { enableLabels } from "../log/enable-labels.js";
+import { enableLabels, enableUniqueSchedules } from "../log/enable-labels.js";
 import { firstRunOf } from "../recurring/recurrence.js";
-import { type Definition, runHeaders } from "../recurring/schedules.js";
+import { type Definition, runHeaders, uniqueHeaders } from "../recurring/schedules.js";
 import { inTime, type SchedulingBroker } from "../services.js";
 import { asWriter, demandKey } from "../waiting/change-checks.js";
 import { checkName, targetTopic } from "./envelope-check.js";
@@ -22,38 +22,50 @@ const RECORD_BYTES_MAX = 256 * 1024;
 /** A value of these headers cannot hold for every run. */
 const perRunHeaders = [RECORD_ID_HEADER, EXPIRY_HEADER, SCHEDULE_ID_HEADER, SCHEDULE_TIME_HEADER];
 
+/** Resolves to the definition as it is stored. */
 async function checkDefinition(
   broker: SchedulingBroker,
   definition: Definition,
   access: Access,
-): Promise<void> {
-  const { headers, id, key, recurrence, topicId, value } = definition;
+): Promise<Definition> {
+  const { id, isUnique, key, recurrence, topicId, value } = definition;
   checkName(id, "a schedule's id");
   const firstMs = firstRunOf(recurrence, broker.runtime.clock.nowMs());
-  const reserved = headers.find((header) => perRunHeaders.includes(header.key));
+  const reserved = definition.headers.find((header) => perRunHeaders.includes(header.key));
   if (reserved !== undefined) {
     const message = `the header ${reserved.key} describes a single record, so a schedule cannot have it`;
     throw new MillraceError("INVALID_SCHEDULE", message);
   }
+  const headers = isUnique === true ? uniqueHeaders(definition) : definition.headers;
   const run = { key, value, headers: [...headers, ...runHeaders(id, firstMs)] };
   const bytes = RecordBatchBuilder.estimateBytes({ ...run, timestamp: firstMs });
   if (bytes > RECORD_BYTES_MAX) {
     const message = `the schedule's record takes ${bytes} bytes, and the limit is ${RECORD_BYTES_MAX}`;
     throw new MillraceError("MESSAGE_TOO_LARGE", message);
   }
-  const { admission } = await targetTopic(broker, topicId, access);
+  const { admission, name, partitionCount } = await targetTopic(broker, topicId, access);
+  if (isUnique === true && partitionCount > 1) {
+    const message = `unique needs a queue with one partition, and ${name} has ${partitionCount}`;
+    throw new MillraceError("POLICY_VIOLATION", message);
+  }
+  if (isUnique === true && access.keyPrefixes(topicId) !== undefined) {
+    const message =
+      "a token with key prefixes cannot set a unique schedule: a job with its id may have another key";
+    throw new MillraceError("TOPIC_AUTHORIZATION_FAILED", message);
+  }
   demandKey(access, topicId, key);
   admission.admit(run, 0);
   await admission.confirm(broker.extensions.subjects);
+  return { ...definition, headers };
 }
 
 export const upsertSchedule: NativeOperation<"upsertSchedule", SchedulingBroker> = {
   authorize: { topic: "write", whole: ({ topicId }) => [{ topicId }] },
   audit: ({ id }) => [`schedule:${id}`],
   quota: "time",
-  async handle(broker, definition, { access }) {
-    await checkDefinition(broker, definition, access);
-    await enableLabels(broker);
+  async handle(broker, request, { access }) {
+    const definition = await checkDefinition(broker, request, access);
+    await (definition.isUnique === true ? enableUniqueSchedules(broker) : enableLabels(broker));
     const { schedules } = (await broker.schedulers.ofName(definition.id)).labelled;
     const stored = schedules.upsert(definition, asWriter(access), broker.limits.schedules);
     return { body: { nextAt: await inTime(broker, stored) } };
@@ -61,21 +73,29 @@ export const upsertSchedule: NativeOperation<"upsertSchedule", SchedulingBroker>
 };
 
 export const listSchedules: NativeOperation<"listSchedules", SchedulingBroker> = {
-  // The response has only the topics that the caller may read.
-  authorize: {},
+  // Without a topic, the response has only those that the caller may read.
+  authorize: {
+    topic: "read",
+    whole: ({ topicId }) => (topicId === undefined ? [] : [{ topicId }]),
+  },
   audit: "none",
   quota: "time",
-  async handle(broker, { after, partition }, { access }) {
+  async handle(broker, request, { access }) {
+    const { after, limit = LISTED_SCHEDULED_MAX, onlyUnique = false, partition } = request;
     const { labelled } = await broker.schedulers.of(partition);
     const all = await inTime(broker, labelled.schedules.list());
     const shown = all.flatMap(({ topicId, ...schedule }) => {
       const topic = broker.controller.image.topicsById.get(topicId)?.name;
-      const isWanted = schedule.id > after && access.topicProblem(topicId, "read") === undefined;
-      return isWanted && topic !== undefined ? [{ ...schedule, topic }] : [];
+      const isWanted =
+        (request.topicId ?? topicId) === topicId &&
+        (schedule.isUnique || !onlyUnique) &&
+        schedule.id > after &&
+        access.topicProblem(topicId, "read") === undefined;
+      return isWanted && topic !== undefined ? [{ ...schedule, isUnique: schedule.isUnique || undefined, topic }] : [];
     });
     shown.sort((a, b) => (a.id < b.id ? -1 : 1));
     // A mirror's copy may share its id with a local schedule, so a page ends between two ids.
-    const nextId = shown[LISTED_SCHEDULED_MAX]?.id;
+    const nextId = shown.slice(limit).find(({ id }) => id !== shown[0]?.id)?.id;
     const schedules = shown.filter(({ id }) => nextId === undefined || id < nextId);
     return { body: { schedules, hasMore: nextId !== undefined } };
   },

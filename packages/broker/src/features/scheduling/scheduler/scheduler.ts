@@ -32,6 +32,7 @@ import type { Timer } from "@millrace/runtime";
 import { Budget, jobClock, RETRY_PAUSE_MS, type Work } from "@millrace/runtime/internal";
 import { ClusterClock } from "../../../fitness/cluster-clock.js";
 import type { Partition } from "../../../partitions/partition.js";
+import type { PartitionName } from "../../../util/partition-map.js";
 import type { SchedulerContext } from "../context.js";
 import { ScheduleCopies } from "../copies/schedule-copies.js";
 import {
@@ -53,6 +54,7 @@ import { type EntryHead, headOf, openEnvelope } from "../waiting/entry.js";
 import { Section, type SectionKey, sectionKeyOf } from "../waiting/section.js";
 import { WaitingRecords } from "../waiting/waiting-records.js";
 import { CheckpointWriter } from "./checkpoint-writer.js";
+import { type DeliveryOrder, type OrderedScheduler, UNKNOWN_TIME } from "./delivery-order.js";
 
 /** The wall clock may jump, so it is read at least this often while records wait. */
 const LOOK_MS = 500;
@@ -60,6 +62,8 @@ const LOOK_MS = 500;
 const STEP_RECORDS = new Budget("delay.step.records", 10_000);
 /** The budget's name decides which seeds of the simulations shrink it. */
 const RUNNING_SPOOLS_MAX = new Budget("delay.lanes", 32);
+/** A spool that waits for its turn asks again this often, and after each delivery to its target. */
+const TURN_POLL_MS = 20;
 /** A request waits this long for an open transaction in the schedule. */
 const READ_WAIT_MS = 4_000;
 
@@ -75,7 +79,7 @@ type Stage =
     }
   | { readonly name: "loaded" };
 
-export class Scheduler {
+export class Scheduler implements OrderedScheduler {
   readonly log: ScheduleLog;
   readonly copies: ScheduleCopies;
   readonly labelled: LabelledEntries;
@@ -96,6 +100,9 @@ export class Scheduler {
   readonly #ready = new Set<Spool>();
   /** The spools that are delivering, or pausing after a failure. */
   readonly #busy = new Set<Spool>();
+  /** The spools that wait for earlier records of other partitions (delivery-order.ts). */
+  readonly #yielding = new Set<Spool>();
+  readonly #order: DeliveryOrder;
   /** The spools that have work and wait for a promotion. */
   readonly #dormant = new Set<Spool>();
   /** The callbacks of the requests that wait for the index to read on. */
@@ -107,8 +114,15 @@ export class Scheduler {
   #newestOffset: Offset = -1;
   #following: Promise<void> | undefined;
   #timer: Timer | undefined;
+  #turnTimer: Timer | undefined;
 
-  constructor(partition: Partition, services: SchedulerServices, counts: ScheduleCounts) {
+  constructor(
+    partition: Partition,
+    services: SchedulerServices,
+    counts: ScheduleCounts,
+    order: DeliveryOrder,
+  ) {
+    this.#order = order;
     this.#services = services;
     this.log = new ScheduleLog(partition, services.runtime);
     const context: SchedulerContext = {
@@ -209,6 +223,24 @@ export class Scheduler {
     return [...(await this.log.read(offsets, ({ key }) => tokenOf(key as Uint8Array))).values()];
   }
 
+  spoolOf({ partition, topicId }: PartitionName): Spool | undefined {
+    const number = this.#sectionNumbers.get(topicId)?.get(partition);
+    return number === undefined ? undefined : (this.#sections[number - 1] as Spool);
+  }
+
+  unreleasedSinceMs(topicId: TopicId): number {
+    return this.isLoaded
+      ? Math.min(this.#waiting.nextDueAtMs, this.labelled.overdueSinceMsOf(topicId))
+      : UNKNOWN_TIME;
+  }
+
+  resume(spool: Spool): void {
+    if (this.#yielding.delete(spool)) {
+      this.#ready.add(spool);
+      this.#startSpools();
+    }
+  }
+
   /** Starts the spools whose topics were promoted, altered or deleted. */
   wake(): void {
     if (this.isLoaded) {
@@ -235,6 +267,7 @@ export class Scheduler {
       refused.takeUnless(undefined);
     }
     this.#listing.forget();
+    this.#turnTimer?.cancel();
     this.#timer?.cancel();
     this.#checkpoints.stop();
   }
@@ -263,6 +296,7 @@ export class Scheduler {
       wake: () => this.wake(),
       onDelivered: (offset) => this.labelled.names.delivered(offset),
       notesOn: (entry) => this.labelled.names.cancelled.notesOnDelivery(entry),
+      isUniqueRun: (offset) => this.labelled.schedules.isUniqueRun(offset),
       onRemoved: (offset) => this.labelled.remove(topicId, offset),
     };
     return typeof key === "number"
@@ -467,9 +501,25 @@ export class Scheduler {
         this.#services.runtime.stalls?.resolved(this.#workOf(spool));
         this.#dormant.add(spool);
       } else if (!this.#busy.has(spool)) {
-        void this.#deliver(spool);
+        this.#deliverInTurn(spool);
       }
     }
+  }
+
+  #deliverInTurn(spool: Spool): void {
+    const untilMs = this.#order.limitOf(spool);
+    if (untilMs !== undefined) {
+      this.#yielding.delete(spool);
+      void this.#deliver(spool, untilMs);
+      return;
+    }
+    this.#yielding.add(spool);
+    this.#turnTimer ??= this.#services.runtime.clock.setTimer(TURN_POLL_MS, () => {
+      this.#turnTimer = undefined;
+      for (const each of [...this.#yielding]) {
+        this.resume(each);
+      }
+    });
   }
 
   #workOf({ partition, topicId }: Spool): Work {
@@ -477,21 +527,23 @@ export class Scheduler {
     return { operation: "delivering delayed records", subject: `${topic}-${partition}` };
   }
 
-  async #deliver(spool: Spool): Promise<void> {
+  async #deliver(spool: Spool, untilMs: number): Promise<void> {
     const { runtime } = this.#services;
     const work = this.#workOf(spool);
     this.#busy.add(spool);
     this.#runningCount += 1;
     try {
-      await spool.deliver().finally(() => {
+      await spool.deliver(untilMs).finally(() => {
         this.#runningCount -= 1;
       });
       runtime.stalls?.resolved(work);
+      this.#order.delivered(spool);
     } catch (error) {
       if (!this.isLed) {
         return;
       }
       spool.isFailing = true;
+      this.#order.failed(spool);
       runtime.stalls?.retrying(work, error);
       this.#startSpools();
       await runtime.clock.sleep(RETRY_PAUSE_MS);

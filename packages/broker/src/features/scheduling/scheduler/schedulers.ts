@@ -13,6 +13,7 @@ import { createInternalTopic, takenByUser } from "../../../partitions/internal-t
 import type { Leaderships } from "../../../partitions/leaderships.js";
 import type { ScheduleCounts, SchedulerServices } from "../delivery/spool.js";
 import { TOMBSTONE_RETENTION_MS } from "../log/schedule-log.js";
+import { DeliveryOrder } from "./delivery-order.js";
 import { Scheduler } from "./scheduler.js";
 
 const scheduleTopic = {
@@ -42,7 +43,7 @@ export class Schedulers {
     replaced: 0,
     dropped: 0,
     duplicate: 0,
-    runs: { started: 0, merged: 0 },
+    runs: { started: 0, merged: 0, skipped: 0 },
   };
   readonly #services: SchedulerServices;
   readonly #led: Leaderships<Scheduler>;
@@ -51,9 +52,10 @@ export class Schedulers {
   constructor(services: SchedulerServices) {
     const { controller, partitions } = services;
     this.#services = services;
+    const order = new DeliveryOrder(services.runtime.clock, () => this.#ofLedPartitions());
     this.#led = partitions.whileLeading(
       ({ topicId }) => topicId === this.topicId,
-      (partition) => new Scheduler(partition, services, this.counts),
+      (partition) => new Scheduler(partition, services, this.counts, order),
     );
     // A spool may wait for a change of the metadata, such as a mirror's promotion.
     this.#unsubscribe = controller.subscribe(() => {
@@ -97,6 +99,16 @@ export class Schedulers {
   /** As `of`, for the partition of a name. */
   ofName(name: string): Promise<Scheduler> {
     return this.of(this.partitionOf(name));
+  }
+
+  /** Returns a scheduler for each partition that this broker is to lead; undefined for one that has not started. */
+  #ofLedPartitions(): (Scheduler | undefined)[] {
+    const { controller } = this.#services;
+    const running = this.all();
+    const { partitions = [] } = controller.image.topicsByName.get(SCHEDULED_TOPIC) ?? {};
+    return partitions
+      .filter(({ leader }) => leader === controller.nodeId)
+      .map(({ partition }) => running.find((it) => it.partition.partition === partition));
   }
 
   /** Creates the schedule's topic if it is missing. @throws MillraceError why that fails */

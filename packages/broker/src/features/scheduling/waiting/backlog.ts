@@ -22,6 +22,10 @@ export class Backlog {
     }
   }
 
+  firstOf(topicId: TopicId): Offset | undefined {
+    return this.#byTopic.get(topicId)?.values().next().value;
+  }
+
   /** Returns the oldest entries of each topic that is not read-only. They stay in the backlog. */
   peek(image: MetadataImage, countPerTopic = Number.POSITIVE_INFINITY): Offset[] {
     const found: Offset[] = [];

@@ -6,6 +6,7 @@ import { useState } from "preact/hooks";
 import { admin, cluster } from "../../data/cluster.js";
 import { bytes, count, plural } from "../../data/format.js";
 import { usePolling } from "../../data/polling.js";
+import { partitionWarning } from "../../data/removal.js";
 import { link } from "../../data/router.js";
 import { Button, notify, State } from "../../ui/bits.js";
 import { Dialog, Form, TextField } from "../../ui/dialog.js";
@@ -119,6 +120,9 @@ function AddPartitions({
 }): JSX.Element {
   const now = topic.partitions.length;
   const [total, setTotal] = useState(String(now * 2));
+  const readWarning = (): Promise<string | undefined> =>
+    partitionWarning(cluster(), { name: topic.name, totalCount: now + 1 });
+  const warning = usePolling(readWarning, 0, topic.name).data;
   const add = async (): Promise<void> => {
     await admin.createPartitions(topic.name, Number(total));
     onClose();
@@ -132,6 +136,11 @@ function AddPartitions({
           It has {now}. New records of a key may go to another partition from then on, so for a
           while their order with older ones is not kept. Partitions cannot be taken away again.
         </p>
+        {warning !== undefined && (
+          <p role="alert">
+            <strong>{warning}</strong>
+          </p>
+        )}
         <TextField
           label="Partitions in all"
           class="short"

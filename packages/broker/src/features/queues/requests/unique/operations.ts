@@ -1,4 +1,5 @@
-// The request that adds unique jobs. It needs only a sender's right.
+// The request that adds unique jobs, which needs only a sender's right, and the schedule's question
+// about the runs of unique schedules.
 
 import { brokerWithout } from "@millrace/controller/internal";
 import { MillraceError, type ResponseOf } from "@millrace/protocol";
@@ -13,7 +14,10 @@ import {
   type SentJob,
 } from "../../../scheduling/shared.js";
 import { QueueReader } from "../../answers/job/queue-reader.js";
+import type { QueueBroker } from "../../services.js";
+import { caughtUp } from "../../storage/refusals.js";
 import { outcomeOf } from "./holder.js";
+import { findTakenIds } from "./queued-holders.js";
 import { type Failure, type UniqueBroker, UniqueTurn, type Verdict } from "./unique-turn.js";
 import type { UniqueTurns } from "./unique-turns.js";
 
@@ -41,6 +45,18 @@ export const addUniqueJobs: NativeOperation<"addUniqueJobs", Services> = {
     const duplicates = body.outcomes.filter((it) => it?.isDuplicate).length;
     broker.partitions.undelivered.add(topicId, "duplicate", duplicates);
     return { body };
+  },
+};
+
+export const findUnfinishedJobs: NativeOperation<"findUnfinishedJobs", QueueBroker> = {
+  authorize: { callers: "nodes" },
+  audit: "none",
+  quota: "exempt",
+  async handle(broker, { partition: number, recordIds, topicId }, { access }) {
+    const partition = caughtUp(broker.partitions.led(topicId, number));
+    const { topic } = partition;
+    const reader = new QueueReader(broker, { groupId: topic, topic }, access);
+    return { body: { recordIds: await findTakenIds(reader, partition, recordIds) } };
   },
 };
 

@@ -68,6 +68,20 @@ export async function findQueuedHolders(
   });
 }
 
+/** Resolves to those of the ids that an unfinished job in the partition has. */
+export async function findTakenIds(
+  reader: QueueReader,
+  partition: Partition,
+  ids: readonly string[],
+): Promise<string[]> {
+  const known = ids.filter((id) => mayHaveName(reader.broker, partition, jobName(id)));
+  return known.length === 0
+    ? []
+    : await readOwnJobs(reader.broker, partition, async (reading) => [
+        ...(await findUnfinished(reader, reading, new Set(known))).keys(),
+      ]);
+}
+
 async function findUnfinished(
   reader: QueueReader,
   reading: Reading,

@@ -26,15 +26,21 @@ export function verifyRemovals(
     : queue.changes.verify([...new Set(named.map(({ offset }) => offset))]);
 }
 
-/** Ends the worker's locks of removed jobs, and returns these jobs. */
+/**
+ * Ends the worker's locks of removed jobs, and returns these jobs.
+ * @param keepsRemoved a renewal keeps its lock, and with it the job's place in the limits
+ */
 export function endRemovedJobs(
   queue: QueuePartition,
   holder: QueueHolder,
   records: readonly AcknowledgedRecord[],
+  keepsRemoved = false,
 ): Refused {
-  const ended = queue.openWindow().removed.isEmpty
-    ? []
-    : records.filter(({ offset }) => queue.changes.endIfRemoved(holder, offset));
+  const { removed } = queue.openWindow();
+  const isRemoved = ({ action, offset }: AcknowledgedRecord): boolean =>
+    (keepsRemoved && action === queueActions.renew && removed.pending.has(offset)) ||
+    queue.changes.endIfRemoved(holder, offset);
+  const ended = removed.isEmpty ? [] : records.filter(isRemoved);
   if (ended.length > 0) {
     queue.wake();
   }
