@@ -36,7 +36,7 @@ import {
 import { keysRule } from "./key-option.js";
 import type { StartPosition } from "./partitions/start-lookup.js";
 import type { DeadLetterProducer } from "./processing/dead-letters.js";
-import { runOptionHints } from "./processing/run-options.js";
+import { runOptionHints } from "./processing/run-hints.js";
 
 /** One partition, with a start of its own if it names one. */
 export interface AssignedPartition {

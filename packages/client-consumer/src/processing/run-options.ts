@@ -19,6 +19,7 @@ import {
 import { duration, later, type Warn } from "@millrace/client-core/internal";
 import type { AbortSignalLike, CompressionCodec } from "@millrace/runtime";
 import { type LoopBound, signalOption } from "../reading/delivery.js";
+import { workerHints } from "./run-hints.js";
 
 /**
  * The retry policy of `run`, and of a queue's workers. In a queue, other jobs run while a failed one
@@ -162,23 +163,6 @@ export const runOptions = {
   compression: later(optional(rule<CompressionCodec>("a codec", () => true))),
   signal: signalOption,
 } satisfies OptionTable<RunOptions<Duration>>;
-
-/** Options of BullMQ's workers. */
-const workerHints: OptionHints = {
-  limiter: "call admin.queues.setRateLimit(group, { max, perMs }), which limits all workers",
-  lockDuration:
-    "the worker renews its locks; the broker's group.share.record.lock.duration.ms sets their length",
-  attempts: "write run(handler, { retry: { attempts } })",
-  backoff: "write run(handler, { retry: { attempts, backoffMs } })",
-};
-
-/** Hints for options of a run, or of a worker of BullMQ, that are passed to its consumer. */
-export const runOptionHints: OptionHints = {
-  ...workerHints,
-  ...Object.fromEntries(
-    Object.keys(runOptions).map((name) => [name, "that is for run(handler, { ... })"]),
-  ),
-};
 
 export const runHints: OptionHints = {
   ...workerHints,

@@ -21,7 +21,8 @@ import {
   startPosition,
 } from "../consumer-config.js";
 import { isPattern, KEYS_IN_GROUP } from "../group-options.js";
-import { type RunOptions, runOptionHints } from "../processing/run-options.js";
+import { runOptionHints } from "../processing/run-hints.js";
+import type { RunOptions } from "../processing/run-options.js";
 
 /** Options of a consumer in queue mode. */
 export interface QueueConsumerOptions<Time = number>
