@@ -254,7 +254,7 @@ export class ConsumerCore {
     const partitions = this.group?.health(own) ?? own;
     return summarize(
       partitions.map((each) => ({ ...each, ...this.readiness.end })),
-      this.#supervisor.overdue.count,
+      this.#supervisor.overdue?.count,
       this.#run?.run.advice.text,
     );
   }
@@ -391,6 +391,7 @@ export class ConsumerCore {
         states: () => this.subscription.states(),
         drop: (states) => this.subscription.drop(states),
         run: () => this.#lastRun ?? this.#run?.run,
+        activity: (state) => this.#fetcher.activity(state),
         onTopicDeleted: (error) => this.events.tell("topicDeleted", error),
         onFatal: (error) => this.#fail(error),
       })

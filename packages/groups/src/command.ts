@@ -50,14 +50,19 @@ export type HeartbeatRequest = Omit<OwnHeartbeat, "partitions"> & {
   readonly regex?: { readonly source: string; readonly named: readonly string[] } | undefined;
   /** Present for a member of a share group: the settings that a new group gets. */
   readonly share?: QueueDefaults | undefined;
+  /** Whether a queue's worker has paused itself. */
+  readonly isPaused?: boolean | undefined;
 };
+
+/** The part of a heartbeat that is for health. */
+export type MemberReport = Pick<HeartbeatRequest, "held" | "isPaused" | "waits">;
 
 interface Exchanges {
   /**
    * The member sent a request. Goes before the request itself, which may be refused: it is alive
    * all the same.
    */
-  readonly heard: [MemberName & Pick<Session, "client" | "held">, undefined];
+  readonly heard: [MemberName & MemberReport & Pick<Session, "client">, undefined];
   readonly heartbeat: [
     { readonly request: HeartbeatRequest; readonly client: ClientInfo },
     ResponseOf<"consumerGroupHeartbeat">,

@@ -32,15 +32,17 @@ import type {
   GroupDescription,
   HeartbeatRequest,
   MemberName,
+  MemberReport,
 } from "./command.js";
 import { createGroupMachine } from "./group-machine.js";
 import type { GroupsConfig } from "./groups-config.js";
 import { memberWithInstance } from "./members/membership.js";
 import { STEP_RECORDS_MAX } from "./offsets/deletion.js";
 import { ExpiryRunner, type FindLogStarts } from "./offsets/expiry-runner.js";
+import { reportsOf } from "./offsets/fetch.js";
 import { type GroupOverview, overview } from "./operations/describe.js";
 import type { TopicPartitions } from "./partitions.js";
-import type { ClientInfo, GroupState, Session } from "./state/group-state.js";
+import type { ClientInfo, GroupState } from "./state/group-state.js";
 
 /** The connection behind a request. */
 export interface GroupConnection extends ClientInfo {
@@ -337,6 +339,19 @@ export class GroupCoordinator {
     return overview(this.#groups.state);
   }
 
+  /** @internal Returns what the group's members have said in their last heartbeats. */
+  reportsOf(groupId: string, monotonicMs: number): ReturnType<typeof reportsOf> {
+    const group = this.#groups.state.groups.get(groupId);
+    return group === undefined ? [] : reportsOf(group, monotonicMs);
+  }
+
+  /** @internal Counts a queue's workers. */
+  workersOf(groupId: string): { readonly count: number; readonly pausedCount: number } {
+    const group = this.#groups.state.groups.get(groupId);
+    const paused = [...(group?.sessions.values() ?? [])].filter(({ isPaused }) => isPaused);
+    return { count: group?.members.size ?? 0, pausedCount: paused.length };
+  }
+
   /** Returns what a member asked for last, or undefined if the group has no such member. */
   subscriptionOf({
     groupId,
@@ -378,9 +393,12 @@ export class GroupCoordinator {
     return randomUuid(this.#options.random);
   }
 
-  #hear({ groupId, held, memberId }: MemberName & Pick<Session, "held">, client: ClientInfo): void {
+  #hear(request: MemberName & MemberReport, client: ClientInfo): void {
+    const { groupId, held, isPaused, memberId, waits } = request;
     // When it fails, the request behind it does too, and reports the cause.
-    this.#submit({ kind: "heard", groupId, memberId, client, held }).catch(() => undefined);
+    this.#submit({ kind: "heard", groupId, memberId, client, held, isPaused, waits }).catch(
+      () => undefined,
+    );
   }
 
   #watch({ connection, whenClosed }: GroupConnection): void {

@@ -1,14 +1,24 @@
 // How long ago the oldest record was written that a group has not processed. Repeated calls read
 // each record only once.
 
-import { batchHeaders } from "@millrace/protocol";
+import { batchHeaders, type ResponseOf } from "@millrace/protocol";
+import { currentWaits, knownWaits, type Wait } from "@millrace/protocol/internal";
+import type { Clock } from "@millrace/runtime";
+import { groupBy } from "@millrace/runtime/internal";
 import type { Needs } from "../broker-services.js";
+import { Arrivals } from "../partitions/arrivals.js";
 import type { Partition } from "../partitions/partition.js";
 import { type FindPartition, type GroupLag, lagOf, openRecords } from "./group-lags.js";
 
 export interface GroupAge extends Omit<GroupLag, "topics"> {
   /** `ageMs`: 0 when nothing is open, undefined when nothing of it can be read here. */
-  readonly topics: readonly (GroupLag["topics"][number] & { readonly ageMs: number | undefined })[];
+  readonly topics: readonly (GroupLag["topics"][number] & {
+    readonly ageMs: number | undefined;
+    /** As `ageMs`, but from the record's arrival. Undefined for a queue, whose leaders state that. */
+    readonly waitMs: number | undefined;
+  })[];
+  /** The waits that the members have stated. */
+  readonly waits: readonly Wait[];
 }
 
 interface Looked {
@@ -17,12 +27,39 @@ interface Looked {
   writtenAtMs: number | undefined;
 }
 
+/** A partition with a committed offset. The last three fields are absent if its record cannot be read here. */
+interface Place {
+  readonly name: string;
+  readonly standingMs: number;
+  readonly topic?: string;
+  readonly ageMs?: number;
+  readonly waitMs?: number;
+}
+
+function waitsOf(
+  places: readonly Place[],
+  reports: NonNullable<ResponseOf<"offsetFetch">["reports"]>,
+): Wait[] {
+  const byName = new Map(places.map((place) => [place.name, place]));
+  return reports.flatMap(({ stated: { ageMs = 0, waits = [] } = {} }) =>
+    knownWaits(waits).flatMap((wait) => {
+      const { standingMs = 0, waitMs = 0 } = byName.get(`${wait.topicId} ${wait.partition}`) ?? {};
+      return currentWaits([wait], ageMs, { standingMs, waitedMs: Math.min(standingMs, waitMs) });
+    }),
+  );
+}
+
 export class GroupAges {
   /** By group and partition. */
   #looked: ReadonlyMap<string, Looked> = new Map();
   /** The looks that wait for the object store. One download runs at a time. */
   readonly #downloads = new Map<Looked, Partition>();
   #isDownloading = false;
+  readonly #arrivals: Arrivals;
+
+  constructor(clock: Clock) {
+    this.#arrivals = new Arrivals(clock);
+  }
 
   /** Lags with ages. A record is as old as the first one of its batch. */
   async figures({
@@ -34,30 +71,61 @@ export class GroupAges {
     const nowMs = runtime.clock.nowMs();
     const looked = new Map<string, Looked>();
     const figures: GroupAge[] = [];
+    const seen = new Set<Partition>();
     this.#downloads.clear();
-    for (const overview of groups.all().flatMap((all) => [...all.overview()])) {
-      const ages = new Map<string, number>();
+    const all = groups
+      .all()
+      .flatMap((it) => Array.from(it.overview(), (group) => [it, group] as const));
+    for (const [coordinator, overview] of all) {
+      const places: Place[] = [];
       for (const [topicId, partitions] of overview.offsets) {
-        for (const [number, { offset }] of partitions) {
+        for (const [number, { offset, reachedAtMs = nowMs }] of partitions) {
           const partition = find(topicId, number);
           const key = `${overview.groupId} ${topicId} ${number}`;
           const found = partition && (await this.#look(partition, offset, key));
-          if (found !== undefined && found.writtenAtMs !== Number.POSITIVE_INFINITY) {
+          const place = { name: `${topicId} ${number}`, standingMs: nowMs - reachedAtMs };
+          if (partition === undefined || found === undefined) {
+            places.push(place);
+          } else {
+            seen.add(partition);
             looked.set(key, found);
-          }
-          if (partition !== undefined && found?.writtenAtMs !== undefined) {
-            const ageMs = Math.max(0, nowMs - found.writtenAtMs);
-            ages.set(partition.topic, Math.max(ageMs, ages.get(partition.topic) ?? 0));
+            places.push({ ...place, ...this.#agesOf(partition, found, nowMs) });
           }
         }
       }
       const { topics, ...group } = lagOf(overview, find);
-      const withAges = topics.map((one) => ({ ...one, ageMs: ages.get(one.topic) }));
-      figures.push({ ...group, topics: withAges });
+      const byTopic = groupBy(places, ({ topic }) => topic);
+      const most = (topic: string, field: "ageMs" | "waitMs"): number | undefined =>
+        byTopic.get(topic)?.reduce((longest, place) => Math.max(longest, place[field] ?? 0), 0);
+      figures.push({
+        ...group,
+        topics: topics.map((one) => ({
+          ...one,
+          ageMs: most(one.topic, "ageMs"),
+          waitMs: overview.type === "share" ? undefined : most(one.topic, "waitMs"),
+        })),
+        waits: waitsOf(
+          places,
+          coordinator.reportsOf(overview.groupId, runtime.clock.monotonicMs()),
+        ),
+      });
+    }
+    for (const partition of seen) {
+      this.#arrivals.note(partition);
     }
     this.#looked = looked;
     void this.#download();
     return figures;
+  }
+
+  #agesOf(partition: Partition, { offset, writtenAtMs }: Looked, nowMs: number): Partial<Place> {
+    return writtenAtMs === undefined
+      ? {}
+      : {
+          topic: partition.topic,
+          ageMs: Math.max(0, nowMs - writtenAtMs),
+          waitMs: this.#arrivals.ageMs(partition, offset, writtenAtMs),
+        };
   }
 
   async #look(partition: Partition, committed: number, key: string): Promise<Looked> {
@@ -66,7 +134,10 @@ export class GroupAges {
       return { offset, writtenAtMs: Number.POSITIVE_INFINITY };
     }
     const known = this.#looked.get(key);
-    const looked = known?.offset === offset ? known : { offset, writtenAtMs: undefined };
+    const looked =
+      known?.offset === offset && known.writtenAtMs !== Number.POSITIVE_INFINITY
+        ? known
+        : { offset, writtenAtMs: undefined };
     if (looked.writtenAtMs === undefined) {
       if (partition.wholeLog.needsDownload(offset)) {
         this.#downloads.set(looked, partition);

@@ -15,16 +15,20 @@ export interface GroupLag
 
 export type FindPartition = (topicId: string, partition: number) => Partition | undefined;
 
+/** Returns the offset behind the last record that a group can read. */
+export const openEnd = ({ lastStableOffset, log }: Partition): number =>
+  Math.min(lastStableOffset, log.producers.transactions.visibleEnd);
+
 /**
  * Returns the range of a partition that a group at `offset` has not processed. Records that
  * retention has deleted count no more.
  */
 export function openRecords(
-  { lastStableOffset, log, logStartOffset }: Partition,
+  partition: Partition,
   offset: number,
 ): { readonly from: number; readonly end: number; readonly count: number } {
-  const end = Math.min(lastStableOffset, log.producers.transactions.visibleEnd);
-  const from = Math.max(offset, logStartOffset);
+  const end = openEnd(partition);
+  const from = Math.max(offset, partition.logStartOffset);
   return { from, end, count: Math.max(0, end - from) };
 }
 

@@ -111,13 +111,25 @@ export const metricsCatalogue = {
   ),
   millrace_group_lag_records: gauge("Records that a group has not processed yet."),
   millrace_group_lag_seconds: gauge("Age of the oldest record that a group has not processed."),
+  millrace_group_waiting_seconds: gauge(
+    "Time since the arrival of the oldest record that a consumer group has not processed. Queues have their own.",
+  ),
+  millrace_group_stuck_seconds: gauge(
+    "For how long the work of a group or a queue has waited, by level and reason. Absent while nothing is wrong.",
+  ),
+  millrace_dead_letter_age_seconds: gauge(
+    "Age of the newest record that this broker leads in a topic named like NAME-dead, NAME-dlq or NAME-dlt.",
+  ),
   millrace_transactions_timed_out_total: counter(
     "Transactions rolled back because their timeout passed or their client disconnected.",
   ),
   millrace_queue_records: gauge("Unfinished records of a queue: waiting, running or delayed."),
   millrace_queue_oldest_seconds: gauge("Age of a queue's oldest unfinished record."),
+  millrace_queue_waiting_seconds: gauge(
+    "For how long the oldest job has waited for a worker. A backoff, the queue's pause and its limits do not count.",
+  ),
   millrace_queue_failing_seconds: gauge(
-    "For how long jobs have waited for a retry while no job of the queue has succeeded.",
+    "For how long jobs have failed or waited for a retry, while no job of the queue has succeeded.",
   ),
   millrace_queue_full_partitions: gauge(
     "Partitions in which a queue hands out no new record, because too many are running or delayed.",

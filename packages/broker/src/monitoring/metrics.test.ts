@@ -44,6 +44,9 @@ test("every metric of the catalogue is there from the start, each with its help 
       "group_lag_omitted_partitions",
       "group_lag_records",
       "group_lag_seconds",
+      "group_waiting_seconds",
+      "group_stuck_seconds",
+      "dead_letter_age_seconds",
     ];
     // For each other broker.
     needMore.push("replica_lag_records");
@@ -51,6 +54,7 @@ test("every metric of the catalogue is there from the start, each with its help 
     needMore.push(
       "queue_records",
       "queue_oldest_seconds",
+      "queue_waiting_seconds",
       "queue_failing_seconds",
       "queue_full_partitions",
       "queue_paused",

@@ -30,6 +30,7 @@ export const partitionsPart = (broker: PartContext): Part => ({
   ],
   metrics(text, { withPartitions }) {
     addTopics(text, broker);
+    addDeadLetters(text, broker);
     addReplicas(text, broker);
     addFollowers(text, broker);
     if (withPartitions) {
@@ -56,6 +57,21 @@ function addTopics(text: MetricsText, { config, controller, partitions }: PartCo
     text.add("millrace_topic_fetched_bytes_total", traffic?.fetchedBytes ?? 0, labels);
     text.add("millrace_topic_size_bytes", sizeBytes, labels);
     text.add("millrace_topic_partitions", images.length, labels);
+  }
+}
+
+const DEAD_LETTER_TOPIC = /[-._](dead|dlq|dlt)$/i;
+
+/** A counter would hide the letters before its first scrape. Only topics with letters have a series, so it needs no limit. */
+function addDeadLetters(text: MetricsText, { controller, partitions, runtime }: PartContext): void {
+  for (const { name, partitions: images, topicId } of controller.image.topicsById.values()) {
+    const newestMs = (DEAD_LETTER_TOPIC.test(name) ? images : [])
+      .map(({ partition }) => partitions.hosted(topicId, partition))
+      .reduce((most, it) => Math.max(most, it?.isLeading ? it.log.newestTimestamp : -1), -1);
+    if (newestMs >= 0) {
+      const ageMs = Math.max(0, runtime.clock.nowMs() - newestMs);
+      text.add("millrace_dead_letter_age_seconds", ageMs / 1000, { topic: name });
+    }
   }
 }
 

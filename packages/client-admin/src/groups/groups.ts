@@ -3,7 +3,13 @@
 
 import type { Duration } from "@millrace/client-core";
 import { errorFromItem } from "@millrace/client-core";
-import { isMillraceError, type NodeId, type Offset, type TimestampMs } from "@millrace/protocol";
+import {
+  isMillraceError,
+  type NodeId,
+  type Offset,
+  type ResponseOf,
+  type TimestampMs,
+} from "@millrace/protocol";
 import { firstPassOf, progressAfterMove, withFirstPass } from "@millrace/protocol/internal";
 import {
   type AdminContext,
@@ -159,27 +165,43 @@ export interface Commit extends GroupOffset {
     readonly sinceMs: TimestampMs;
     readonly failedOffset: Offset;
     readonly attempts: number;
+    readonly isList?: boolean | undefined;
   };
 }
 
-export function listCommits(
+interface CommitQuery {
+  readonly groupId: string;
+  readonly withProgress?: boolean;
+  readonly withStandstills?: boolean;
+}
+
+export const listCommits = async (
   context: AdminContext,
-  query: {
-    readonly groupId: string;
-    readonly withProgress?: boolean;
-    readonly withStandstills?: boolean;
-  },
+  query: CommitQuery,
   options: CallOptions<Duration>,
-): Promise<readonly Commit[]> {
+): Promise<readonly Commit[]> => (await fetchCommits(context, query, options)).commits;
+
+/** Also returns the members' reports, and the names of their topics by id. */
+export function fetchCommits(
+  context: AdminContext,
+  query: CommitQuery,
+  options: CallOptions<Duration>,
+): Promise<{
+  readonly commits: readonly Commit[];
+  readonly reports: NonNullable<ResponseOf<"offsetFetch">["reports"]>;
+  readonly names: ReadonlyMap<string, string>;
+}> {
   return atCoordinator(context, { groupId: query.groupId, options }, async (nodeId, attempt) => {
     const request = { withProgress: false, ...query, partitions: null };
     const { body } = await context.client.request({ nodeId }, "offsetFetch", request, attempt);
-    const names = await topicNames(context, body.partitions, attempt);
+    const { reports = [] } = body;
+    const reported = reports.flatMap(({ held, stated }) => [...held, ...(stated?.waits ?? [])]);
+    const names = await topicNames(context, [...body.partitions, ...reported], attempt);
     const standstills = new Map(
       body.standstills?.map((it) => [`${it.topicId} ${it.partition}`, it]),
     );
     const forgetsFinished = body.queueDefaults !== undefined && body.reports === undefined;
-    return body.partitions
+    const commits = body.partitions
       .flatMap(({ committedAtMs, metadata, offset, partition, progress, topicId }) => {
         const topic = names.get(topicId);
         const standstill = standstills.get(`${topicId} ${partition}`);
@@ -197,6 +219,7 @@ export function listCommits(
       .sort((a, b) =>
         a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1,
       );
+    return { commits, reports, names };
   });
 }
 

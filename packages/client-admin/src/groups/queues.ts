@@ -46,6 +46,7 @@ export function describeQueue(
           errorCode: _code,
           errorMessage: _message,
           topicId: _id,
+          waits: _waits,
           unreadWaiting,
           ...figures
         }) => ({

@@ -1,12 +1,13 @@
 // The requests that health checks send to brokers, and for which `Admin` has no method.
 
 import { isMillraceError } from "@millrace/protocol";
+import { knownWaits } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
+import { groupBy } from "@millrace/runtime/internal";
 import type { AdminContext } from "../calls/call.js";
 import { mapBounded } from "../calls/map-bounded.js";
-import { atCoordinator, listCommits } from "../groups/groups.js";
+import { atCoordinator, fetchCommits } from "../groups/groups.js";
 import { listOffsets } from "../topics/partition-offsets.js";
-import { topicNames } from "../topics/topic-names.js";
 import { type BrokerFacts, nameOf, type OffsetRange } from "./work-sources.js";
 
 /** The signals of the checks usually end a question earlier. */
@@ -15,27 +16,42 @@ const REQUEST_TIMEOUT_MS = 30_000;
 export function brokerFactsOf(client: AdminContext["client"]): BrokerFacts {
   const context = { client, timeoutMs: REQUEST_TIMEOUT_MS };
   return {
-    commits: (groupId, signal) =>
-      listCommits(context, { groupId, withStandstills: true }, { signal }),
-    reports: (groupId, signal) =>
-      atCoordinator(context, { groupId, options: { signal } }, async (nodeId, attempt) => {
-        const request = { groupId, partitions: [], withProgress: false, withStandstills: true };
-        const { body } = await client.request({ nodeId }, "offsetFetch", request, attempt);
-        const { reports = [] } = body;
-        const held = reports.flatMap((report) => report.held);
-        const names = await topicNames(context, held, attempt);
-        const name = ({ partition, topicId }: (typeof held)[number]): string =>
-          nameOf({ topic: names.get(topicId) ?? "", partition });
-        return {
-          memberIds: new Set(reports.map(({ memberId }) => memberId)),
-          held: new Map(held.map((each) => [name(each), each])),
-        };
-      }),
-    queueActivity: (groupId, signal) =>
+    async group(groupId, signal) {
+      const query = { groupId, withStandstills: true };
+      const { commits, names, reports } = await fetchCommits(context, query, { signal });
+      const name = ({ partition, topicId }: { partition: number; topicId: string }): string =>
+        nameOf({ topic: names.get(topicId) ?? "", partition });
+      const members = new Map(
+        reports.map(({ held, memberId, stated }) => [
+          memberId as string | null,
+          {
+            stated,
+            held: groupBy(held, name),
+            waits: groupBy(knownWaits(stated?.waits ?? []), name),
+          },
+        ]),
+      );
+      return {
+        commits,
+        reportOf(row) {
+          const { held, stated, waits } = members.get(row.memberId) ?? {};
+          return {
+            held: held?.get(nameOf(row))?.[0],
+            stated: stated && { ...stated, waits: waits?.get(nameOf(row)) ?? [] },
+          };
+        },
+      };
+    },
+    queue: (groupId, signal) =>
       atCoordinator(context, { groupId, options: { signal } }, async (nodeId, attempt) => {
         const request = { groupId, partitions: null, withActivity: true };
         const { body } = await client.request({ nodeId }, "describeQueue", request, attempt);
-        return body.partitions.flatMap(({ activity }) => activity ?? []);
+        return new Map(
+          body.partitions.map((it) => [
+            nameOf(it),
+            { activity: it.activity, waits: it.waits && knownWaits(it.waits) },
+          ]),
+        );
       }),
     async recordTimes(ranges, signal) {
       const topics = [...new Set(ranges.map(({ topic }) => topic))];

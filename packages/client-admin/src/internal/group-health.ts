@@ -1,29 +1,34 @@
 // The lag of a consumer group in records and in time, and whether the group has stalled.
 
 import { MillraceError } from "@millrace/protocol";
+import { STUCK_AFTER_MS, type WaitReason } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
-import type { GroupLag } from "../groups/group-progress.js";
-import type { Commit, GroupDescription, GroupListing } from "../groups/groups.js";
+import type { GroupDescription, GroupListing } from "../groups/groups.js";
 import {
   type OffsetExpiry,
   offsetExpiryOf,
   pastHalfOfDeleteRetention,
   pastHalfOfRetention,
 } from "./expiry-warnings.js";
+import type { Sightings } from "./guessed-waits.js";
 import {
-  hasFailedLong,
+  type LagOptions,
+  measure,
   type PartitionLag,
-  type QueueStandstill,
-  STUCK_AFTER_MS,
-  standstillOf,
-  stuckPartitions,
-  waitsForItsTurn,
-} from "./stuck-work.js";
-import { type MemberReports, nameOf, type WorkSources } from "./work-sources.js";
+  type PartitionVerdict,
+  verdictsOn,
+} from "./partition-waits.js";
+import { nameOf, type WorkSources } from "./work-sources.js";
 
 export type GroupSummary = Pick<GroupListing, "groupId" | "state" | "memberCount">;
 
-export interface GroupHealth extends GroupSummary, QueueStandstill {
+export interface GroupHealth extends GroupSummary {
+  /** The wait that matters most, and its partition. Absent if no work waits. */
+  readonly verdict?: PartitionVerdict;
+  /** For how long a queue's jobs have failed without a success, if that is a minute or more. */
+  readonly failingMs?: number;
+  /** The running time of a queue's oldest job, if no job has succeeded for a minute. */
+  readonly longestRunMs?: number;
   /** The topics that the group reads or has offsets for. */
   readonly topics: readonly string[];
   /** The unprocessed records of all partitions; null if `failure` is set. */
@@ -60,91 +65,6 @@ export interface GroupHealth extends GroupSummary, QueueStandstill {
   readonly isUncertain?: true;
 }
 
-const olderOf = <Row extends PartitionLag>(one: Row, other: Row): Row =>
-  (other.lagMs ?? 0) > (one.lagMs ?? 0) ? other : one;
-
-/** Running and delayed records of a queue wait for no worker. */
-const isWaiting = ({ lag, queue }: GroupLag): boolean =>
-  queue === undefined ? lag > 0 : queue.waiting > 0 && queue.oldestTimestamp !== null;
-
-/** Workers renew the locks of their jobs, so a long job is work and no stall. */
-function areWorkersBusy(rows: readonly GroupLag[], memberCount: number): boolean {
-  const running = rows.reduce((sum, { queue }) => sum + (queue?.running ?? 0), 0);
-  return memberCount > 0 && running >= memberCount;
-}
-
-interface Measured {
-  readonly rows: readonly PartitionLag[];
-  readonly times: ReadonlyMap<string, number | null>;
-  readonly commits: readonly Commit[];
-  readonly reports: MemberReports;
-}
-
-const noReports: MemberReports = { memberIds: new Set(), held: new Map() };
-
-export interface LagOptions {
-  readonly nowMs: number;
-  readonly signal: AbortSignalLike;
-  /** Runs the reading of record ages under a time limit; ages that are missing stay unknown. */
-  readonly withAgeLimit: <Result>(
-    read: (signal: AbortSignalLike) => Promise<Result>,
-  ) => Promise<Result>;
-}
-
-async function measure(
-  { admin, brokers, recordTimes }: WorkSources,
-  groupId: string,
-  { nowMs, signal, withAgeLimit }: LagOptions,
-): Promise<Measured> {
-  const lags = await admin.groupLag(groupId, { signal, allowOffline: true });
-  const commits = await brokers.commits(groupId, signal);
-  const isOwed = lags.some(({ lag, memberId, queue }) => lag > 0 && memberId !== null && !queue);
-  const reports = isOwed ? await brokers.reports(groupId, signal) : noReports;
-  const waiting = lags
-    .filter(({ lag, queue }) => lag > 0 && queue === undefined)
-    .map(({ endOffset: end, lag, partition, topic }) => ({
-      topic,
-      partition,
-      offset: end - lag,
-      end,
-    }));
-  const times = await withAgeLimit((limit) => recordTimes(waiting, limit));
-  const commitsByName = new Map(commits.map((each) => [nameOf(each), each]));
-  const rows = lags.map((row) => {
-    const timestamp = row.queue?.oldestTimestamp ?? times.get(nameOf(row)) ?? -1;
-    const lagMs = timestamp < 0 ? null : Math.max(0, nowMs - timestamp);
-    const commit = commitsByName.get(nameOf(row));
-    // An old record proves no stall while the offset moves: the group is catching up.
-    const waitedMs = lagMs === null ? null : Math.min(lagMs, standstillMs(commit, nowMs));
-    const { attempts = 0, failedOffset = null } = commit?.standstill ?? {};
-    const { busyMs = 0, isPaused = false, offset = -1 } = reports.held.get(nameOf(row)) ?? {};
-    return {
-      ...row,
-      lagMs,
-      waitedMs,
-      failedOffset: attempts > 0 ? failedOffset : null,
-      attempts,
-      ...(busyMs > 0 && { busyMs }),
-      ...(offset >= 0 && { busyOffset: offset }),
-      ...(isPaused && { isPaused }),
-    };
-  });
-  return { rows, times, commits, reports };
-}
-
-/** Without the coordinator's figure, the offset has stood at least since its last commit. */
-const standstillMs = (commit: Commit | undefined, nowMs: number): number =>
-  Math.max(0, nowMs - (commit?.standstill?.sinceMs ?? commit?.committedAtMs ?? nowMs));
-
-/** Returns the group's lag in each partition, in records and in time. */
-export async function partitionLags(
-  sources: WorkSources,
-  groupId: string,
-  options: LagOptions,
-): Promise<readonly PartitionLag[]> {
-  return (await measure(sources, groupId, options)).rows;
-}
-
 /** A stable group has assigned all partitions, so a subscribed topic without any does not exist. */
 export function missingTopicsOf({ members, state, type }: GroupDescription): string[] {
   // In a classic group a client assigns the partitions, and may leave some out.
@@ -158,25 +78,6 @@ export function missingTopicsOf({ members, state, type }: GroupDescription): str
 
 export const missingTopicsText = (groupId: string, topics: readonly string[]): string =>
   `Group ${groupId} subscribes to ${topics.join(", ")}, which ${topics.length === 1 ? "does" : "do"} not exist. Create or restore the topic, or stop the group's consumers.`;
-
-/** Returns how long a queue's pause or rate limit makes a partition wait for its turn. */
-async function intendedWaitMs(
-  { admin }: WorkSources,
-  groupId: string,
-  waiting: readonly GroupLag[],
-  signal: AbortSignalLike,
-): Promise<number> {
-  if (waiting.every(({ queue }) => queue === undefined)) {
-    return 0;
-  }
-  // Without the settings, as from an older broker, the stall is reported.
-  const settings = await admin.queues.settings(groupId, { signal }).catch(() => undefined);
-  if (settings?.paused === true) {
-    return Number.POSITIVE_INFINITY;
-  }
-  const limit = settings?.rateLimit;
-  return limit ? (waiting.length * limit.perMs) / limit.max : 0;
-}
 
 function oldestAgeOf(rows: readonly PartitionLag[]): number | null {
   const ages = rows.flatMap(({ lagMs }) => lagMs ?? []);
@@ -217,145 +118,85 @@ async function expiriesOf(
   };
 }
 
-/** Returns the partition with the most failed attempts, if it has not moved for a minute. */
-export const failedPartition = (rows: readonly PartitionLag[]): PartitionLag | undefined =>
-  rows.filter(hasFailedLong).sort((one, other) => other.attempts - one.attempts)[0];
+type Findings = Pick<
+  GroupHealth,
+  | "failed"
+  | "failingMs"
+  | "longestRunMs"
+  | "oldestWaiting"
+  | "stall"
+  | "stuck"
+  | "unmoved"
+  | "verdict"
+>;
 
-/** A paused queue is not failing: its retries wait for the user. */
-async function queueStandstill(
-  { admin, brokers }: WorkSources,
-  groupId: string,
-  signal: AbortSignalLike,
-): Promise<QueueStandstill> {
-  const { failingMs, ...rest } = standstillOf(await brokers.queueActivity(groupId, signal));
-  const isFailing =
-    failingMs !== undefined && !(await admin.queues.settings(groupId, { signal })).paused;
-  return isFailing ? { ...rest, failingMs } : rest;
-}
-
-type WaitingPartition = PartitionLag & { readonly waitedMs: number };
-
-/** Returns the partitions that have waited for a minute, and not merely for their turn. */
-function unmovedOf(
-  waiting: readonly WaitingPartition[],
-  { reports, rows }: Measured,
-  commitsByName: ReadonlyMap<string, Commit>,
-  nowMs: number,
-): WaitingPartition[] {
-  const long = waiting.filter(({ waitedMs }) => waitedMs >= STUCK_AFTER_MS);
-  const longNames = new Set(long.map(nameOf));
-  const moving = rows.filter((row) => {
-    const commit = commitsByName.get(nameOf(row));
-    return commit && !longNames.has(nameOf(row)) && standstillMs(commit, nowMs) < STUCK_AFTER_MS;
-  });
-  const progress = { moving, reporting: reports.memberIds };
-  return long.filter((row) => row.queue || !waitsForItsTurn(row, progress));
-}
-
-/** Checks one group repeatedly. Earlier checks reveal stalls that a single check cannot see. */
-export class GroupCheck {
-  readonly #sources: WorkSources;
-  /** The time since which each `topic-partition@offset` has been seen waiting. */
-  #waitingSince = new Map<string, number>();
-  #committed = new Map<string, number>();
-  #advancedAtMs = Number.NEGATIVE_INFINITY;
-
-  constructor(sources: WorkSources) {
-    this.#sources = sources;
+/** Puts the verdicts into the fields that `--json` has. */
+function findingsOf(rows: readonly PartitionLag[], isQueue: boolean): Findings {
+  const verdicts = verdictsOn(rows);
+  const [verdict] = verdicts;
+  const of = (...reasons: WaitReason[]): PartitionVerdict[] =>
+    verdicts.filter(({ level, reason }) => level !== null && reasons.includes(reason));
+  const rowsOf = (some: readonly PartitionVerdict[]): PartitionLag[] => [
+    ...new Set(some.toSorted((one, other) => other.forMs - one.forMs).map(({ row }) => row)),
+  ];
+  const [[failing], [running]] = [of("failing"), of("running")];
+  const common = {
+    ...(verdict && { verdict }),
+    ...(failing && { failingMs: failing.forMs }),
+    ...(running && { longestRunMs: running.forMs }),
+  };
+  if (verdict?.level !== "stalled") {
+    return { ...common, stall: null };
   }
-
-  async check(group: GroupSummary, options: LagOptions): Promise<GroupHealth> {
-    const { groupId, memberCount, state } = group;
-    const { nowMs, signal } = options;
-    const [measured, missingTopics] = await Promise.all([
-      measure(this.#sources, groupId, options),
-      memberCount === 0
-        ? []
-        : this.#sources.admin.describeGroup(groupId, { signal }).then(missingTopicsOf),
-    ]);
-    const { commits, rows } = measured;
-    const offline = rows.find(({ isOffline }) => isOffline);
-    if (offline !== undefined) {
-      throw new MillraceError("LEADER_NOT_AVAILABLE", `${nameOf(offline)} has no leader`);
-    }
-    const commitsByName = new Map(commits.map((each) => [nameOf(each), each]));
-    const waiting = this.#observe(measured, commitsByName, nowMs);
-    const unmoved = unmovedOf(waiting, measured, commitsByName, nowMs);
-    const longestWaitMs = unmoved.reduce((most, { waitedMs }) => Math.max(most, waitedMs), 0);
-    const mayHaveWaitedLong = waiting.some(
-      (row) =>
-        row.lagMs === null && standstillMs(commitsByName.get(nameOf(row)), nowMs) >= STUCK_AFTER_MS,
-    );
-    const stuck = stuckPartitions(waiting);
-    // Consumers that assign partitions themselves commit without being members.
-    const isAbandoned = memberCount === 0 && nowMs - this.#advancedAtMs >= STUCK_AFTER_MS;
-    const hasWaitedLong =
-      !areWorkersBusy(rows, memberCount) &&
-      longestWaitMs >= STUCK_AFTER_MS &&
-      longestWaitMs >=
-        STUCK_AFTER_MS + (await intendedWaitMs(this.#sources, groupId, waiting, signal));
-    const isStuck = hasWaitedLong || stuck.length > 0;
-    const stall = isAbandoned && waiting.length > 0 ? "no-members" : isStuck ? "no-progress" : null;
-    const expiries = await expiriesOf(this.#sources, groupId, rows, signal);
-    const lag = rows.reduce((sum, row) => sum + row.lag, 0);
-    const isQueue = rows.some(({ queue }) => queue !== undefined);
-    const hasBegunJobs = rows.some(({ queue }) => queue && queue.running + queue.delayed > 0);
-    const failed = stall === "no-members" ? failedPartition(waiting) : undefined;
-    const offsetExpiry = await offsetExpiryOf(
-      this.#sources,
-      { commits, isQueue, lag, memberCount },
-      options,
-    );
+  const stuck = rowsOf(of("retrying", "handling"));
+  if (verdict.reason === "no-worker") {
+    const [failed] = stuck.sort((one, other) => other.attempts - one.attempts);
     return {
-      groupId,
-      state,
-      memberCount,
-      topics: [...new Set(rows.map(({ topic }) => topic))],
-      lag,
-      lagMs: oldestAgeOf(rows),
-      stall,
-      ...(missingTopics.length > 0 && { stall: stall ?? "missing-topic", missingTopics }),
-      ...(stuck.length > 0 && { stuck }),
-      ...(stall === "no-progress" && stuck.length === 0 && !isQueue && { unmoved }),
-      ...(stall === "no-members" && { oldestWaiting: waiting.reduce(olderOf) }),
+      ...common,
+      stall: "no-members",
+      oldestWaiting: verdict.row,
       ...(failed && { failed }),
-      ...(hasBegunJobs &&
-        memberCount > 0 &&
-        (await queueStandstill(this.#sources, groupId, signal))),
-      ...expiries,
-      ...offsetExpiry,
-      isQueue,
-      ...(stall === null && mayHaveWaitedLong && { isUncertain: true }),
-      isEstimate: false,
-      failure: null,
     };
   }
+  const unmoved = rowsOf(verdicts.filter(({ level }) => level === "stalled"));
+  const places = stuck.length > 0 ? { stuck } : { unmoved };
+  return { ...common, stall: "no-progress", ...(!isQueue && places) };
+}
 
-  /** Notes what has moved since the last check. Returns the partitions in which records wait. */
-  #observe(
-    { commits, rows, times }: Measured,
-    commitsByName: ReadonlyMap<string, Commit>,
-    nowMs: number,
-  ): WaitingPartition[] {
-    if (commits.some((each) => each.offset > (this.#committed.get(nameOf(each)) ?? each.offset))) {
-      this.#advancedAtMs = nowMs;
-    }
-    this.#committed = new Map(commits.map((each) => [nameOf(each), each.offset]));
-    const waitingSince = new Map<string, number>();
-    const waiting = rows
-      // Transaction markers and rolled-back records count as lag, but they wait for no consumer.
-      .filter((row) => isWaiting(row) && !row.isPaused && times.get(nameOf(row)) !== null)
-      .map((row) => {
-        // A queue makes progress behind a slow record, so any commit counts there.
-        const mark = row.queue
-          ? commitsByName.get(nameOf(row))?.committedAtMs
-          : row.committedOffset;
-        const place = `${nameOf(row)}@${mark}`;
-        const seenAtMs = this.#waitingSince.get(place) ?? nowMs;
-        waitingSince.set(place, seenAtMs);
-        return { ...row, waitedMs: Math.max(row.waitedMs ?? 0, nowMs - seenAtMs) };
-      });
-    this.#waitingSince = waitingSince;
-    return waiting;
+/** @param sightings those of the group's earlier checks */
+export async function checkGroup(
+  sources: WorkSources,
+  group: GroupSummary,
+  sightings: Sightings,
+  options: LagOptions,
+): Promise<GroupHealth> {
+  const { groupId, memberCount, state } = group;
+  const { signal } = options;
+  const [{ commits, isUncertain, rows }, missingTopics] = await Promise.all([
+    measure(sources, group, sightings, options),
+    memberCount === 0 ? [] : sources.admin.describeGroup(groupId, { signal }).then(missingTopicsOf),
+  ]);
+  const offline = rows.find(({ isOffline }) => isOffline);
+  if (offline !== undefined) {
+    throw new MillraceError("LEADER_NOT_AVAILABLE", `${nameOf(offline)} has no leader`);
   }
+  const lag = rows.reduce((sum, row) => sum + row.lag, 0);
+  const isQueue = rows.some(({ queue }) => queue !== undefined);
+  const findings = findingsOf(rows, isQueue);
+  return {
+    groupId,
+    state,
+    memberCount,
+    topics: [...new Set(rows.map(({ topic }) => topic))],
+    lag,
+    lagMs: oldestAgeOf(rows),
+    ...findings,
+    ...(missingTopics.length > 0 && { stall: findings.stall ?? "missing-topic", missingTopics }),
+    ...(await expiriesOf(sources, groupId, rows, signal)),
+    ...(await offsetExpiryOf(sources, { commits, isQueue, lag, memberCount }, options)),
+    isQueue,
+    ...(findings.stall === null && isUncertain && { isUncertain }),
+    isEstimate: false,
+    failure: null,
+  };
 }

@@ -41,17 +41,17 @@ export {
 export { type ConnectedClient, connectedClients } from "./connected-clients.js";
 export type { DeadLetterCount } from "./dead-letter-counts.js";
 export {
-  failedPartition,
   type GroupHealth,
   missingTopicsOf,
   missingTopicsText,
 } from "./group-health.js";
 export { hasLogin } from "./has-login.js";
+export { type PartitionLag, type PartitionVerdict, verdictsOn } from "./partition-waits.js";
 export { partitionWarning } from "./partition-warning.js";
 export { readableConfigs } from "./readable-config.js";
 export type { RemovalPlan } from "./removal-losses.js";
 export { planRemoval, type Removal } from "./removal-plan.js";
-export { type PartitionLag, standstillOf, stuckPartitions } from "./stuck-work.js";
-export { stuckText, type WorkProblem } from "./work-problems.js";
+export { reasonForWaiting, waitText } from "./wait-texts.js";
+export type { WorkProblem } from "./work-problems.js";
 export { type ShownProblem, summaryOf } from "./work-summary.js";
 export { type WorkReading, WorkWatch } from "./work-watch.js";

@@ -7,14 +7,15 @@ import type { ClusterTraffic } from "../cluster-watch.js";
 import type { DeadLetterCount } from "./dead-letter-counts.js";
 import type { OffsetExpiry } from "./expiry-warnings.js";
 import { type GroupHealth, missingTopicsText } from "./group-health.js";
-import { hasFailedLong, type PartitionLag, stuckMsOf } from "./stuck-work.js";
-import { nameOf } from "./work-sources.js";
+import { verdictsOn } from "./partition-waits.js";
+import { ageText, failureText, waitText } from "./wait-texts.js";
 
 export interface WorkProblem {
   readonly kind:
     | "stalled-group"
     | "failing-queue"
     | "long-jobs"
+    | "waiting-jobs"
     | "left-out"
     | "exceeded-retention"
     | "held-log"
@@ -31,75 +32,43 @@ export interface WorkProblem {
   readonly message: string;
 }
 
-export function ageText(ms: number): string {
-  const minutes = Math.floor(ms / 60_000);
-  if (minutes < 120) {
-    return minutes < 1 ? `${Math.floor(ms / 1000)} s` : `${minutes} min`;
-  }
-  return minutes < 2_880 ? `${Math.floor(minutes / 60)} h` : `${Math.floor(minutes / 1_440)} d`;
-}
-
-/**
- * Describes one of `stuckPartitions`, or a `failedPartition`.
- * @param more further sentences, which come before the remedy
- */
-export function stuckText(groupId: string, row: PartitionLag, more = ""): string {
-  const { attempts, busyMs = 0, busyOffset, endOffset, failedOffset, lag, lagMs } = row;
-  if (!hasFailedLong(row)) {
-    const subject = busyOffset === undefined ? "one list of records" : `offset ${busyOffset}`;
-    return `Group ${groupId} is stuck: its consumer has been working on ${subject} of ${nameOf(row)} for ${ageText(busyMs)}, and may hang.${more} Restart the consumer, and give its handler a timeoutMs.`;
-  }
-  const offset = endOffset - lag;
-  const subject = failedOffset === offset ? " and" : `, and offset ${failedOffset}`;
-  const age = lagMs === null ? "is of unknown age" : `is ${ageText(lagMs)} old`;
-  return `Group ${groupId} has been stuck at offset ${offset} of ${nameOf(row)} for ${ageText(stuckMsOf(row))}. That record ${age}${subject} has failed ${counted(attempts, "time")}. Its consumer has logged the error.${more} Fix its cause, or give the handler a deadLetter topic.`;
-}
-
-function stallMessage(group: GroupHealth): string {
-  const { groupId, isQueue, lag, lagMs, missingTopics = [], stall } = group;
-  if (stall === "missing-topic") {
-    return missingTopicsText(groupId, missingTopics);
-  }
+function memberlessMessage({ failed, groupId, isQueue, lag, lagMs }: GroupHealth): string {
   const behind = `${counted(lag ?? 0, "record")}${lagMs === null ? "" : ` (${ageText(lagMs)})`}`;
-  if (stall === "no-members" && isQueue) {
+  if (isQueue) {
     return `Queue ${groupId} has no workers and is ${behind} behind. Start its workers. Deleting only its group would make a later worker run the finished jobs again; if the queue is no longer needed: ${pasteable`millrace queues delete ${groupId}`}`;
   }
-  if (stall === "no-members") {
-    // A group that was not checked may be a queue.
-    const otherwise = isQueue === false ? ", or delete the group if it is no longer needed" : "";
-    // A consumer that crashes on a record is outside its group for most of the time.
-    const row = group.failed;
-    const suspect = row
-      ? ` Offset ${row.failedOffset} of ${nameOf(row)} has failed ${counted(row.attempts, "time")}, and may be what ends them.`
-      : "";
-    return `Group ${groupId} has no members and is ${behind} behind. Start its consumers${otherwise}.${suspect}`;
-  }
-  if (isQueue) {
-    return `Queue ${groupId} makes no progress and is ${behind} behind. Check its workers.`;
-  }
-  const [longest, ...others] = group.stuck ?? [];
-  const rest =
-    others.length === 0 ? "" : `, and stuck in ${counted(others.length, "other partition")}`;
-  const [first, ...more] = group.unmoved ?? [];
-  const places =
-    first &&
-    ` in ${nameOf(first)}${more.length === 0 ? "" : ` and ${counted(more.length, "other partition")},`}`;
-  return longest === undefined
-    ? `Group ${groupId} has stopped committing${places ?? ""} and is ${behind} behind. Check its consumers.`
-    : stuckText(groupId, longest, ` The group is ${counted(lag ?? 0, "record")} behind${rest}.`);
+  // A group that was not checked may be a queue.
+  const otherwise = isQueue === false ? ", or delete the group if it is no longer needed" : "";
+  // A consumer that crashes on a record is outside its group for most of the time.
+  const failure = failed && verdictsOn([failed]).find(({ reason }) => reason === "retrying");
+  const suspect = failure ? ` ${failureText(failure)}, and may be what ends them.` : "";
+  return `Group ${groupId} has no members and is ${behind} behind. Start its consumers${otherwise}.${suspect}`;
 }
 
-function queueProblems({ failingMs, groupId, lag, longestRunMs }: GroupHealth): WorkProblem[] {
-  const unfinished = `${counted(lag ?? 0, "job")} ${lag === 1 ? "is" : "are"} unfinished`;
-  if (failingMs !== undefined) {
-    const message = `Queue ${groupId} has had no successful job for ${ageText(failingMs)}, and failed jobs wait for their retries. ${unfinished}. See the errors: ${pasteable`millrace queues jobs ${groupId} --state retrying`}`;
-    return [{ kind: "failing-queue", name: groupId, message }];
+function extentText({ isQueue, lag, stuck, unmoved }: GroupHealth): string {
+  if (isQueue) {
+    return ` ${counted(lag ?? 0, "job")} ${lag === 1 ? "is" : "are"} unfinished.`;
   }
-  if (longestRunMs !== undefined) {
-    const message = `Queue ${groupId} has a job that has been running for ${ageText(longestRunMs)}, and ${unfinished}. If that is too long, see where it runs: ${pasteable`millrace queues jobs ${groupId} --state running`}`;
-    return [{ kind: "long-jobs", name: groupId, message }];
+  const others = ((stuck ?? unmoved)?.length ?? 1) - 1;
+  const rest = others === 0 ? "" : `, and stuck in ${counted(others, "other partition")}`;
+  return ` The group is ${counted(lag ?? 0, "record")} behind${rest}.`;
+}
+
+function waitProblems(group: GroupHealth): WorkProblem[] {
+  const { groupId: name, missingTopics = [], stall, verdict } = group;
+  if (stall === "no-members" || stall === "missing-topic") {
+    const message =
+      stall === "no-members" ? memberlessMessage(group) : missingTopicsText(name, missingTopics);
+    return [{ kind: "stalled-group", name, message }];
   }
-  return [];
+  if (!verdict?.level) {
+    return [];
+  }
+  const notice = verdict.reason === "running" ? "long-jobs" : "waiting-jobs";
+  const kind = ({ stalled: "stalled-group", failing: "failing-queue", notice } as const)[
+    verdict.level
+  ];
+  return [{ kind, name, message: waitText(name, verdict, extentText(group)) }];
 }
 
 /** Says that some groups have only an estimate. Those without members and without lag need no more. */
@@ -134,10 +103,7 @@ export function problemsOf(
   groups: readonly GroupHealth[],
   deadLetters: readonly DeadLetterCount[],
 ): readonly WorkProblem[] {
-  const problems: WorkProblem[] = groups
-    .filter(({ stall }) => stall !== null)
-    .map((group) => ({ kind: "stalled-group", name: group.groupId, message: stallMessage(group) }));
-  problems.push(...groups.flatMap(queueProblems));
+  const problems = groups.flatMap(waitProblems);
   for (const { groupId, lag } of groups.filter(({ isUncertain }) => isUncertain)) {
     const message = `Group ${groupId} may have stalled: it is ${counted(lag ?? 0, "record")} behind without a recent commit. The age of these records is unknown; with older brokers, reading it requires the permission "read" on their topic.`;
     problems.push({ kind: "unchecked", name: groupId, message });

@@ -1,8 +1,9 @@
 // The sources of the checks on groups and dead letters.
 
-import type { QueueActivity } from "@millrace/protocol/internal";
+import type { QueueActivity, Wait } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { Admin } from "../admin.js";
+import type { GroupLag } from "../groups/group-progress.js";
 import type { Commit } from "../groups/groups.js";
 
 /** The offsets from `offset` to just before `end`. */
@@ -22,24 +23,39 @@ export type RecordTimes = (
   signal: AbortSignalLike,
 ) => Promise<ReadonlyMap<string, number | null>>;
 
-/** The work that a group's members report in their heartbeats. */
-export interface MemberReports {
-  /** The members that report at all. */
-  readonly memberIds: ReadonlySet<string>;
-  /** The paused and busy partitions by `topic-partition`. `offset` is -1 for a list, or for none. */
-  readonly held: ReadonlyMap<
-    string,
-    { readonly isPaused: boolean; readonly busyMs: number; readonly offset: number }
-  >;
+/** What a member has said of one of its partitions. */
+export interface PartitionReport {
+  /** As SDK 0.9.0 reports it. `offset` is -1 for a list, or for none. */
+  readonly held?:
+    | { readonly isPaused: boolean; readonly busyMs: number; readonly offset: number }
+    | undefined;
+  /** Absent for Kafka's clients, and with an SDK or a broker up to 0.9.0. */
+  readonly stated?:
+    | {
+        readonly waits: readonly (Wait & { readonly offset: number; readonly attempts: number })[];
+        readonly ageMs: number;
+        readonly memberForMs: number;
+      }
+    | undefined;
+}
+
+export interface GroupFacts {
+  readonly commits: readonly Commit[];
+  reportOf(row: Pick<GroupLag, "memberId" | "partition" | "topic">): PartitionReport;
+}
+
+export interface QueueFacts {
+  /** Absent if no worker has used the partition lately, and with a broker up to 0.8.0. */
+  readonly activity?: QueueActivity | undefined;
+  /** Absent with a broker up to 0.9.0. */
+  readonly waits?: readonly Wait[] | undefined;
 }
 
 /** The answers that `brokerFactsOf` provides. */
 export interface BrokerFacts {
-  commits(groupId: string, signal: AbortSignalLike): Promise<readonly Commit[]>;
-  /** Older brokers give none. */
-  reports(groupId: string, signal: AbortSignalLike): Promise<MemberReports>;
-  /** Returns one entry for each partition that a worker has used lately. Older brokers give none. */
-  queueActivity(groupId: string, signal?: AbortSignalLike): Promise<readonly QueueActivity[]>;
+  group(groupId: string, signal: AbortSignalLike): Promise<GroupFacts>;
+  /** Returns the facts by `topic-partition`. */
+  queue(groupId: string, signal?: AbortSignalLike): Promise<ReadonlyMap<string, QueueFacts>>;
   readonly recordTimes: RecordTimes;
 }
 

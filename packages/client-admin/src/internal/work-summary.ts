@@ -3,7 +3,8 @@
 
 import { counted } from "@millrace/runtime/internal";
 import type { GroupHealth } from "./group-health.js";
-import { ageText, type WorkProblem } from "./work-problems.js";
+import { ageText } from "./wait-texts.js";
+import type { WorkProblem } from "./work-problems.js";
 
 export interface ShownProblem extends Omit<WorkProblem, "kind"> {
   readonly kind: WorkProblem["kind"] | "abandoned-groups";
@@ -28,6 +29,7 @@ const kinds: Record<ShownProblem["kind"], Pick<ShownProblem, "severity" | "title
   "left-out": { severity: "notice", title: "Not all was checked" },
   "long-jobs": { severity: "notice", title: "Long jobs" },
   "held-log": { severity: "notice", title: "A job holds its log" },
+  "waiting-jobs": { severity: "notice", title: "Jobs wait for a worker" },
   "exceeded-retention": { severity: "notice", title: "More than the retention" },
 };
 const order = Object.keys(kinds);

@@ -22,6 +22,7 @@ function setUp(change = {}) {
     offsetsRetention: { source: "default", value: "10080" },
     /** Makes the group a queue. */
     settings: undefined as object | undefined,
+    report: {},
     failure: undefined as Error | undefined,
     ...change,
   };
@@ -68,11 +69,11 @@ function setUp(change = {}) {
     },
     // They answer as those of 0.7.0 do.
     brokers: {
-      commits: async () => [
-        { ...place, offset: state.committed, committedAtMs: state.committedAtMs },
-      ],
-      reports: async () => ({ memberIds: new Set(), held: new Map() }),
-      queueActivity: async () => [],
+      group: async () => ({
+        commits: [{ ...place, offset: state.committed, committedAtMs: state.committedAtMs }],
+        reportOf: () => state.report,
+      }),
+      queue: async () => new Map(),
       recordTimes: async () => new Map(),
     },
     probe: {
@@ -104,6 +105,10 @@ function setUp(change = {}) {
   return { state, read, stall, watch };
 }
 
+const stating = (change: object) => ({
+  report: { stated: { waits: [], ageMs: 0, memberForMs: HOUR, ...change } },
+});
+
 describe("a group", () => {
   test.each([
     ["is behind without members", 0, {}, "no-members"],
@@ -111,6 +116,11 @@ describe("a group", () => {
     ["is a paused queue", 1, { settings: { paused: true } }, null],
     ["is a queue with long jobs", 2, { settings: {}, running: 2 }, null],
     ["is a queue with an idle worker", 2, { settings: {}, running: 1 }, "no-progress"],
+    ["is a queue at its limit", 2, { settings: { maxRunning: 1 }, running: 1 }, null],
+    ["has a paused member of 0.9.0", 1, { report: { held: { isPaused: true } } }, "no-progress"],
+    ["has a member that states no wait", 1, stating({}), null],
+    ["has a new member that states no wait", 1, stating({ memberForMs: 5_000 }), "no-progress"],
+    ["has a member that has fallen silent", 1, stating({ ageMs: 61_000 }), "no-progress"],
     ["waits for its rate limit", 1, { settings: { rateLimit: { max: 1, perMs: HOUR } } }, null],
     ["lags its rate limit", 1, { settings: { rateLimit: { max: 9, perMs: HOUR } } }, "no-progress"],
     ["catches up with old records", 1, { committedAtMs: 10 * HOUR - 5_000 }, null],

@@ -7,18 +7,14 @@ import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 import { mapBounded } from "../calls/map-bounded.js";
 import type { GroupStats } from "../cluster/stats.js";
 import type { ClusterTraffic } from "../cluster-watch.js";
+import type { GroupDescription } from "../groups/groups.js";
 import { userGroups } from "./cluster-figures.js";
 import { type DeadLetterCount, DeadLetterCounter } from "./dead-letter-counts.js";
-import {
-  GroupCheck,
-  type GroupHealth,
-  type GroupSummary,
-  type LagOptions,
-  partitionLags,
-} from "./group-health.js";
+import { checkGroup, type GroupHealth, type GroupSummary } from "./group-health.js";
+import { Sightings } from "./guessed-waits.js";
 import { heldLogProblems } from "./held-logs.js";
+import { type LagOptions, measure, type PartitionLag } from "./partition-waits.js";
 import { recordTimesOf } from "./record-times.js";
-import type { PartitionLag } from "./stuck-work.js";
 import {
   historyProblems,
   leftOutProblems,
@@ -53,7 +49,7 @@ const AGE_TIMEOUT_MS = 3_000;
 export class WorkWatch {
   readonly #options: WorkWatchOptions & WorkSources;
   readonly #deadLetters: DeadLetterCounter;
-  #checks = new Map<string, GroupCheck>();
+  #sightings = new Map<string, Sightings>();
 
   constructor(options: WorkWatchOptions) {
     this.#options = { ...options, recordTimes: recordTimesOf(options, options.clock) };
@@ -117,15 +113,15 @@ export class WorkWatch {
 
   /** Returns the health of these groups in their order, and forgets the history of all others. */
   groups(groups: readonly GroupSummary[], { signal }: ReadOptions = {}): Promise<GroupHealth[]> {
-    const before = this.#checks;
-    const checks = new Map<string, GroupCheck>();
-    this.#checks = checks;
+    const before = this.#sightings;
+    const all = new Map<string, Sightings>();
+    this.#sightings = all;
     return mapBounded(groups, async (group) => {
       const { groupId, memberCount, state } = group;
-      const check = before.get(groupId) ?? new GroupCheck(this.#options);
-      checks.set(groupId, check);
+      const sightings = before.get(groupId) ?? new Sightings();
+      all.set(groupId, sightings);
       return await this.#measuring(GROUP_TIMEOUT_MS, signal, (options) =>
-        check.check(group, options).catch((error: unknown) => {
+        checkGroup(this.#options, group, sightings, options).catch((error: unknown) => {
           const failure = options.signal.aborted ? "no response in time" : reasonOf(error);
           return {
             groupId,
@@ -143,11 +139,16 @@ export class WorkWatch {
     });
   }
 
-  /** Returns one group's lag in each partition. @throws MillraceError as `Admin.groupLag` */
-  partitions(groupId: string, { signal }: ReadOptions = {}): Promise<readonly PartitionLag[]> {
-    return this.#measuring(undefined, signal, (options) =>
-      partitionLags(this.#options, groupId, options),
+  /** Returns one group's lag and waits in each partition. @throws MillraceError as `Admin.groupLag` */
+  async partitions(
+    { groupId, members }: Pick<GroupDescription, "groupId" | "members">,
+    { signal }: ReadOptions = {},
+  ): Promise<readonly PartitionLag[]> {
+    const group = { groupId, memberCount: members.length };
+    const { rows } = await this.#measuring(undefined, signal, (options) =>
+      measure(this.#options, group, new Sightings(), options),
     );
+    return rows;
   }
 
   #measuring<Result>(

@@ -22,6 +22,7 @@ import { isMillraceError } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
 import { contextsOf, type InContext } from "@millrace/runtime/internal";
 import { Attempt, type AttemptOptions } from "./attempt.js";
+import { OverdueHandlers } from "./overdue-handlers.js";
 import type { AroundAttempt, ListHandler, RecordHandler } from "./record-handler.js";
 import type { Cohort } from "./running-work.js";
 import { isCausedByClose, stopReasons } from "./stop-reasons.js";
@@ -160,11 +161,12 @@ export class HandlerCalls {
     if (timeoutMs === undefined) {
       return callHandler(handler, attempt);
     }
-    const { overdue, runtime } = this.#supervisor;
+    const { runtime } = this.#supervisor;
     return new Promise((resolve, reject) => {
       const timeOut = (): void => {
         attempt.timeOut(stopReasons.timeout(timeoutMs));
-        overdue.add(attempt.record, ended, { isHeld: holdAfterTimeout });
+        this.#supervisor.overdue ??= new OverdueHandlers(runtime);
+        this.#supervisor.overdue.add(attempt.record, ended, { isHeld: holdAfterTimeout });
         if (!holdAfterTimeout) {
           reject(attempt.timeout);
         }

@@ -11,7 +11,7 @@ import { AbortSource } from "@millrace/client-core";
 import { Closing, GRACE_MS, warnerOf } from "@millrace/client-core/internal";
 import type { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime, Timer } from "@millrace/runtime";
-import { OverdueHandlers } from "./overdue-handlers.js";
+import type { OverdueHandlers } from "./overdue-handlers.js";
 import { type CutOff, RunningWork } from "./running-work.js";
 import { TimeSlicer } from "./time-slicer.js";
 
@@ -47,7 +47,8 @@ let newestRuntime: WeakRef<Runtime> | undefined;
 export class Supervisor {
   readonly runtime: Runtime;
   readonly slicer: TimeSlicer;
-  readonly overdue: OverdueHandlers;
+  /** The first handler that passes its time limit creates it. */
+  overdue: OverdueHandlers | undefined;
   readonly closing: Closing;
   readonly work: RunningWork;
   readonly #stopping = new AbortSource();
@@ -58,7 +59,6 @@ export class Supervisor {
   constructor(runtime: Runtime, { isMember, onSlowClose, reader }: SupervisedReader) {
     this.runtime = runtime;
     this.slicer = new TimeSlicer(runtime.clock);
-    this.overdue = new OverdueHandlers(runtime);
     this.closing = new Closing(runtime.clock, "reader", warnerOf(runtime.logger));
     this.work = new RunningWork({ isMember });
     this.#isMember = isMember;
@@ -114,7 +114,7 @@ export class Supervisor {
     abort();
     this.work.close();
     this.#abandoned.abort(reason());
-    if (this.overdue.count > 0) {
+    if (this.overdue?.count) {
       logger.warn({ overdueHandlers: this.overdue.count }, STILL_OVERDUE);
     }
   }

@@ -16,7 +16,6 @@ import type { PartitionState } from "../partitions/partition-state.js";
 import type { Delivery } from "../reading/delivery.js";
 import { CoordinatorLink } from "./coordinator-link.js";
 import { Handover } from "./handover.js";
-import { heldPartitions } from "./held-partitions.js";
 import { Member, type OwnedPartition } from "./member.js";
 import { Membership } from "./membership.js";
 import { Positions, type PositionsOptions } from "./positions.js";
@@ -24,11 +23,14 @@ import { type PolledLists, RebalanceNotifier } from "./rebalance-notifier.js";
 import type { ShareCheck } from "./share-check.js";
 import { StartOffsets } from "./start-offsets.js";
 import { TakenPartitions } from "./taken-partitions.js";
+import { type Reader, waitReporter } from "./wait-report.js";
 
 /** A heartbeat waits this long for news, so that a quiet group costs next to nothing. */
 const HEARTBEAT_WAIT_MS = 10_000;
 
-export interface GroupOptions extends Pick<PositionsOptions, "run" | "states"> {
+export interface GroupOptions
+  extends Pick<PositionsOptions, "run" | "states">,
+    Pick<Reader, "activity"> {
   readonly client: ClusterPort;
   readonly config: ConsumerConfig & { readonly group: GroupConfig };
   readonly supervisor: Supervisor;
@@ -131,7 +133,11 @@ export class Group implements PartitionSource {
       member: this.#member,
       retryBackoffMs,
       retryBackoffMaxMs,
-      held: () => heldPartitions(options, client.runtime.clock.monotonicMs()),
+      report: waitReporter(
+        options,
+        (state) => this.positions.committedOf(state),
+        group.autoCommit ? group.commitIntervalMs : 0,
+      ),
       onAnswer: () => this.#answered(),
       onGained: (owned) => void this.#starts.take(owned),
       onRevoked: (owned) => this.#handover.revoke(owned),

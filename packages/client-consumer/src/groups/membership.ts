@@ -9,8 +9,8 @@ import type { ClusterPort } from "../cluster-port.js";
 import { FetchHealth } from "../partitions/contact.js";
 import { asMillraceError } from "../partitions/partition-failure.js";
 import type { CoordinatorLink } from "./coordinator-link.js";
-import type { HeldPartitions } from "./held-partitions.js";
 import type { Member, MemberSettings, OwnedPartition } from "./member.js";
+import type { Report } from "./wait-report.js";
 
 /** A response that is this late will not come: the connection is dead. */
 const LATE_MS = 5_000;
@@ -39,7 +39,7 @@ export interface MembershipOptions {
   readonly retryBackoffMs: number;
   readonly retryBackoffMaxMs: number;
   /** Returns what the next heartbeat reports for the cluster's health. */
-  held(): HeldPartitions;
+  report(nowMs: number): Report;
   /** The member has taken in a response. */
   onAnswer(): void;
   /** Read these from now on, from where the group is. */
@@ -218,9 +218,9 @@ export class Membership {
 
   async #once(isUrgent: boolean): Promise<void> {
     const { link, member, onAnswer, onGained, onLost, onRevoked } = this.#options;
-    const request = { ...member.heartbeat(isUrgent), held: this.#options.held() };
-    const timeoutMs = request.maxWaitMs + LATE_MS;
     const sentAt = this.#times();
+    const request = { ...member.heartbeat(isUrgent), ...this.#options.report(sentAt.monotonicMs) };
+    const timeoutMs = request.maxWaitMs + LATE_MS;
     this.contact.asked(sentAt.monotonicMs + request.maxWaitMs);
     const { signal } = this.#beat;
     this.#isAsking = true;

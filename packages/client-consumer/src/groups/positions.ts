@@ -10,7 +10,6 @@ import {
   type LeaderEpoch,
   MillraceError,
   type Offset,
-  type OffsetProgress,
   type TopicPartition,
 } from "@millrace/protocol";
 import type { FirstPass } from "@millrace/protocol/internal";
@@ -21,7 +20,7 @@ import { FetchHealth, type FetchProblem, isRetriable } from "../partitions/conta
 import { type PartitionState, partitionKey } from "../partitions/partition-state.js";
 import type { GroupJournal, RunUnderWay } from "../processing/group-journal.js";
 import type { ResultsOutlet } from "../processing/results-outlet.js";
-import { FoundProgress, progressOf } from "../processing/run-progress.js";
+import { FoundProgress, progressFrom, type RunProgress } from "../processing/run-progress.js";
 import type { Delivery } from "../reading/delivery.js";
 import { type Commit, type CommittedPosition, Committer } from "./committer.js";
 import type { CoordinatorLink } from "./coordinator-link.js";
@@ -83,6 +82,12 @@ export class Positions implements GroupJournal {
 
   get groupId(): string {
     return this.#options.member.groupId;
+  }
+
+  /** Returns the offset that the group has; undefined if it has none. */
+  committedOf(state: PartitionState): Offset | undefined {
+    const owned = this.#options.taken.of(state)?.owned;
+    return owned && this.#committer.offsetOf(owned);
   }
 
   firstPassOf(state: PartitionState): FirstPass | undefined {
@@ -181,8 +186,7 @@ export class Positions implements GroupJournal {
   /** These partitions are gone, and may come back. Call it before they are forgotten. */
   lose(states: readonly PartitionState[]): void {
     for (const state of this.#options.config.autoCommit ? states : []) {
-      const owned = this.#options.taken.of(state)?.owned;
-      const committed = owned && this.#committer.offsetOf(owned);
+      const committed = this.committedOf(state);
       const offset = state.processedPosition;
       // A record whose results can no longer be committed is delivered again.
       const isWhole = state.results.bytes === 0;
@@ -280,7 +284,7 @@ export class Positions implements GroupJournal {
     return this.end([...this.#options.states()]);
   }
 
-  keep(state: PartitionState, progress: Pick<OffsetProgress, "done" | "attempts">): void {
+  keep(state: PartitionState, progress: RunProgress): void {
     const taken = this.#options.taken.of(state);
     if (taken !== undefined) {
       taken.found = new FoundProgress(state.processedPosition, { ...progress, isRunning: false });
@@ -312,8 +316,8 @@ export class Positions implements GroupJournal {
   #progressOf(state: PartitionState): Uint8Array | null {
     const run = this.#options.run();
     const isRunning = run?.countsAttempts === true && state.heldBy === undefined && !this.#isEnding;
-    const known =
-      run?.progress(state) ?? progressOf(state.processedPosition, [], this.found(state));
+    const start = state.processedPosition;
+    const known = run?.progress(state) ?? progressFrom(start, this.found(state)?.from(start) ?? []);
     return isRunning || known.done.length > 0 || known.attempts.length > 0
       ? encodeOffsetProgress({ ...known, isRunning })
       : null;

@@ -1,14 +1,26 @@
-import type { OffsetProgress } from "@millrace/protocol";
+import type { Offset } from "@millrace/protocol";
+import type { WaitReason } from "@millrace/protocol/internal";
 import type { PartitionState } from "../partitions/partition-state.js";
 import type { ResultsOutlet } from "./results-outlet.js";
-import type { FoundProgress } from "./run-progress.js";
+import type { FoundProgress, RunProgress } from "./run-progress.js";
+
+export interface RunWait {
+  readonly reason: WaitReason;
+  /** By the monotonic clock. */
+  readonly sinceMs: number;
+  /** The record that has failed or is being handled alone. */
+  readonly offset?: Offset | undefined;
+  readonly attempts?: number | undefined;
+}
 
 /** The interface of the current run that a group uses. */
 export interface RunUnderWay {
   /** Records are counted that may have ended a process. */
   readonly countsAttempts: boolean;
   /** Returns the partition's progress beyond its processed position. */
-  progress(state: PartitionState): Pick<OffsetProgress, "done" | "attempts">;
+  progress(state: PartitionState): RunProgress;
+  /** Returns why the run leaves records of the partition unfinished, apart from a handler at work. */
+  waitIn(state: PartitionState): RunWait | undefined;
   /** Results were committed: there is room for more. */
   wake(): void;
   /** Results cannot be committed, and trying again will not help. */
@@ -35,5 +47,5 @@ export interface GroupJournal {
   /** Commits everything. Never rejects. */
   flush(): Promise<void>;
   /** The run is over: what it knows of the partition is for the next one, here or elsewhere. */
-  keep(state: PartitionState, progress: Pick<OffsetProgress, "done" | "attempts">): void;
+  keep(state: PartitionState, progress: RunProgress): void;
 }

@@ -15,7 +15,7 @@ import { fateOf, isUnfit, type RetryPolicy, retryPolicy } from "./fate.js";
 import type { RunContext } from "./run-context.js";
 import type { RunConfig } from "./run-options.js";
 import type { RunSchedule } from "./run-schedule.js";
-import type { RunTask } from "./run-task.js";
+import { countAttempt, type RunTask } from "./run-task.js";
 
 export interface FailingRun extends Pick<DeadLetterOfficeOptions, "outlet"> {
   readonly config: Pick<RunConfig, "deadLetter" | "retry">;
@@ -75,7 +75,9 @@ export class RunFailures {
       // Another member gets the record, or the consumer was sent elsewhere.
       this.#run.schedule.fail(task);
     } else {
-      task.attempts += isCounted ? 0 : 1;
+      if (!isCounted) {
+        countAttempt(task, this.#context.runtime.clock.monotonicMs());
+      }
       await this.#failed(task, error);
     }
   }

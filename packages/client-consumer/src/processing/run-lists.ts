@@ -18,7 +18,7 @@ import type { RunTask } from "./run-task.js";
 export interface RunListsOptions
   extends ListLimits,
     Pick<RunRoomOptions, "maxPendingBytes" | "maxPrefetchBytes"> {
-  readonly clock: Pick<Clock, "setTimer">;
+  readonly clock: Pick<Clock, "monotonicMs" | "setTimer">;
   readonly schedule: RunSchedule;
   /** The partition's list has lingered. */
   onDue(state: PartitionState): void;
@@ -35,6 +35,8 @@ interface OpenList {
   attempts: number;
   /** Behind the empty offsets that follow its records. */
   readTo: Offset;
+  /** When its first record came, by the monotonic clock. */
+  begunAtMs: number;
   timer: Timer | undefined;
   isDue: boolean;
 }
@@ -112,6 +114,11 @@ export class RunLists implements RecordSink {
     return list?.generation === state.generation && list.records.length > 0;
   }
 
+  /** Returns undefined unless the partition has gathered records. */
+  gatheringSinceMs(state: PartitionState): number | undefined {
+    return this.has(state) ? this.#lists.get(state)?.begunAtMs : undefined;
+  }
+
   /** Schedules all lists, however short they are. */
   flush(): void {
     for (const list of [...this.#lists.values()]) {
@@ -126,6 +133,7 @@ export class RunLists implements RecordSink {
   #begin(list: OpenList, first: ConsumerRecord, attempts: number): void {
     const { clock, lingerMs, schedule } = this.#options;
     list.attempts = attempts;
+    list.begunAtMs = clock.monotonicMs();
     if (schedule.isSuspect(list.state, first.offset)) {
       // It may have ended a process, so it runs alone.
       this.#schedule(list);
@@ -169,6 +177,7 @@ export class RunLists implements RecordSink {
       bytes: 0,
       attempts: 0,
       readTo: -1,
+      begunAtMs: 0,
       timer: undefined,
       isDue: false,
     };

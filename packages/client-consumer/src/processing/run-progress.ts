@@ -19,16 +19,19 @@ function numberBytes(value: number): number {
   return value < 256 ? 2 : value < 65_536 ? 3 : value < 2 ** 32 ? 5 : 9;
 }
 
+export type RunProgress = Pick<OffsetProgress, "done" | "attempts" | "isList">;
+
 /** Something to remember about one record, or about a range of them that are done. */
 type Fact =
   | { readonly from: Offset; readonly to: Offset }
-  | { readonly offset: Offset; readonly attempts: number };
+  | { readonly offset: Offset; readonly attempts: number; readonly isList: boolean | undefined };
 
 interface Task {
   readonly record: { readonly offset: Offset };
   readonly attempts: number;
   readonly state: string;
   readonly isCommitting?: boolean;
+  readonly failure?: { readonly isList: boolean } | undefined;
 }
 
 /** The previous owner's progress. */
@@ -37,13 +40,15 @@ export class FoundProgress {
   readonly #endOffset: Offset;
   /** The member before vanished while it was at work. */
   readonly wasRunning: boolean;
+  /** Whether its attempts were those of a list; undefined if it has not said. */
+  readonly isList: boolean | undefined;
   /**
    * The member before knew that its own predecessor had vanished, and had begun no record from this
    * offset on. So one of the records below ends its process, it seems. 0: none is under suspicion.
    */
   readonly suspectsTo: Offset;
 
-  constructor(committed: Offset, { done, attempts, isRunning }: OffsetProgress) {
+  constructor(committed: Offset, { done, attempts, isList, isRunning }: OffsetProgress) {
     let at = committed;
     const ranges = done.map((range) => {
       const from = at + range.open;
@@ -52,12 +57,13 @@ export class FoundProgress {
     });
     const tried = attempts
       .filter((entry) => entry.attempts > 0)
-      .map((entry) => ({ offset: committed + entry.distance, attempts: entry.attempts }));
+      .map((entry) => ({ offset: committed + entry.distance, attempts: entry.attempts, isList }));
     const mark = attempts.find((entry) => entry.attempts === 0);
     this.suspectsTo = isRunning && mark !== undefined ? committed + mark.distance + 1 : 0;
     this.#facts = [...ranges, ...tried];
     this.#endOffset = Math.max(at, ...tried.map(({ offset }) => offset + 1));
     this.wasRunning = isRunning;
+    this.isList = isList;
   }
 
   isDone(offset: Offset): boolean {
@@ -106,13 +112,25 @@ export function progressOf(
   tasks: readonly Task[],
   found: FoundProgress | undefined,
   onCut?: () => void,
-): Pick<OffsetProgress, "done" | "attempts"> {
+): RunProgress {
   const takenTo = (tasks.at(-1)?.record.offset ?? start - 1) + 1;
+  return progressFrom(
+    start,
+    [...factsOf(tasks, found?.isList), ...(found?.from(takenTo) ?? [])],
+    onCut,
+  );
+}
+
+/** Returns as much of the facts as fits into a commit. */
+export function progressFrom(
+  start: Offset,
+  facts: readonly Fact[],
+  onCut?: () => void,
+): RunProgress {
   const done: { open: number; done: number }[] = [];
   const attempts: { distance: number; attempts: number }[] = [];
   let at = start;
   let bytes = 0;
-  const facts = [...factsOf(tasks), ...(found?.from(takenTo) ?? [])];
   for (const { from, to } of facts.filter((fact) => "to" in fact)) {
     bytes += pairBytes(from - at, to - from);
     if (bytes > PROGRESS_BYTES_MAX) {
@@ -122,7 +140,8 @@ export function progressOf(
     done.push({ open: from - at, done: to - from });
     at = to;
   }
-  for (const fact of facts.filter((each) => "offset" in each)) {
+  const tried = facts.filter((each) => "offset" in each);
+  for (const fact of tried) {
     bytes += pairBytes(fact.offset - start, fact.attempts);
     if (bytes > PROGRESS_BYTES_MAX) {
       onCut?.();
@@ -130,10 +149,11 @@ export function progressOf(
     }
     attempts.push({ distance: fact.offset - start, attempts: fact.attempts });
   }
-  return { done, attempts };
+  return { done, attempts, isList: tried[0]?.isList };
 }
 
-function factsOf(tasks: readonly Task[]): Fact[] {
+/** @param wasList holds for the attempts that a task has taken over from the previous owner */
+function factsOf(tasks: readonly Task[], wasList: boolean | undefined): Fact[] {
   const facts: Fact[] = [];
   /** Where the range began that is being built. */
   let from: Offset | undefined;
@@ -144,7 +164,7 @@ function factsOf(tasks: readonly Task[]): Fact[] {
       from = undefined;
     }
   };
-  for (const { attempts, isCommitting, record, state } of tasks) {
+  for (const { attempts, failure, isCommitting, record, state } of tasks) {
     const { offset } = record;
     if (state === "done" || isCommitting) {
       from ??= offset;
@@ -153,7 +173,7 @@ function factsOf(tasks: readonly Task[]): Fact[] {
     }
     endRange();
     if (attempts > 0) {
-      facts.push({ offset, attempts });
+      facts.push({ offset, attempts, isList: failure?.isList ?? wasList });
     }
   }
   endRange();

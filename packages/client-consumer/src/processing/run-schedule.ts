@@ -294,7 +294,16 @@ export class RunSchedule {
       // The memory is free only with the last part.
       const bytes = index === lists.length - 1 ? task.bytes : 0;
       const record = list[0] as ConsumerRecord;
-      return { ...task, record, list, isHalf, bytes, attempts: 0, state: "waiting" };
+      return {
+        ...task,
+        record,
+        list,
+        isHalf,
+        bytes,
+        attempts: 0,
+        failure: undefined,
+        state: "waiting",
+      };
     });
     replace(lane.tasks, task, parts);
     replace(progress.tasks, task, parts);

@@ -18,11 +18,23 @@ export interface RunTask {
   readonly lane: TaskLane;
   /** How often it was tried without success. */
   attempts: number;
+  /** The first and the last attempt that this run has counted, by the monotonic clock. */
+  failure?:
+    | { readonly firstMs: number; readonly lastMs: number; readonly isList: boolean }
+    | undefined;
   state: "waiting" | "running" | "resting" | "setAside" | "done";
   /** Its output waits for a commit, which therefore reports the record as done. */
   isCommitting?: boolean;
   /** When its handler was called, by the monotonic clock. */
   startedAtMs: number;
+}
+
+export const isList = ({ list }: RunTask): boolean => (list?.length ?? 1) > 1;
+
+/** Counts an attempt that has failed, or that may end the process. */
+export function countAttempt(task: RunTask, nowMs: number): void {
+  task.attempts++;
+  task.failure = { firstMs: task.failure?.firstMs ?? nowMs, lastMs: nowMs, isList: isList(task) };
 }
 
 export interface TaskLane {

@@ -18,6 +18,7 @@ import { NO_RESULT, type Result } from "../partitions/held-results.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 import type { CurrentWork, LoopOwner } from "../reading/delivery.js";
 import { noOutlet } from "./dead-letters.js";
+import type { RunWait } from "./group-journal.js";
 import { RunAdvice } from "./run-advice.js";
 import type { RunContext } from "./run-context.js";
 import { RunEnding } from "./run-ending.js";
@@ -28,7 +29,7 @@ import type { RunConfig } from "./run-options.js";
 import { markOf, progressOf } from "./run-progress.js";
 import { RunResults } from "./run-results.js";
 import { RunSchedule } from "./run-schedule.js";
-import type { RunTask } from "./run-task.js";
+import { countAttempt, isList, type RunTask } from "./run-task.js";
 import { RunWatch } from "./run-watch.js";
 
 /**
@@ -219,8 +220,31 @@ export class Run implements LoopOwner {
 
   workIn(state: PartitionState): CurrentWork | undefined {
     const task = this.#schedule.oldestRunning(state);
-    const isList = (task?.list?.length ?? 1) > 1;
-    return task && { sinceMs: task.startedAtMs, offset: isList ? undefined : task.record.offset };
+    return (
+      task && { sinceMs: task.startedAtMs, offset: isList(task) ? undefined : task.record.offset }
+    );
+  }
+
+  waitIn(state: PartitionState): RunWait | undefined {
+    const tasks = this.#schedule.tasksOf(state);
+    const {
+      attempts,
+      failure,
+      lane,
+      record,
+      state: phase,
+    } = tasks.find((task) => task.failure !== undefined && task.state !== "done") ?? {};
+    if (failure !== undefined) {
+      const reason = phase === "setAside" ? "blocked" : "retrying";
+      const offset = failure.isList ? undefined : record?.offset;
+      // An attempt that is due or running may be sound, so its time counts only once it has failed.
+      const isTried =
+        phase === "running" || (phase === "resting" && lane?.restsUntilMs === undefined);
+      const openMs = isTried ? this.#context.runtime.clock.monotonicMs() - failure.lastMs : 0;
+      return { reason, sinceMs: failure.firstMs + openMs, offset, attempts };
+    }
+    const sinceMs = tasks.length === 0 ? this.#lists?.gatheringSinceMs(state) : undefined;
+    return sinceMs === undefined ? undefined : { reason: "gathering", sinceMs };
   }
 
   /** Whether the caller's signal has aborted. */
@@ -245,14 +269,14 @@ export class Run implements LoopOwner {
   progress(state: PartitionState): ReturnType<typeof progressOf> {
     const found = this.#context.journal?.found(state);
     const start = state.processedPosition;
-    const { attempts, done } = progressOf(start, this.#schedule.tasksOf(state), found, () => {
+    const { attempts, ...rest } = progressOf(start, this.#schedule.tasksOf(state), found, () => {
       if (!this.#hasCutAttempts) {
         this.#hasCutAttempts = true;
         this.#context.runtime.logger.warn({ topic: state.topic }, ATTEMPTS_CUT);
       }
     });
     return {
-      done,
+      ...rest,
       attempts: [...markOf(start, this.#watch.begunTo(state)), ...attempts],
     };
   }
@@ -455,7 +479,7 @@ export class Run implements LoopOwner {
     if (task.attempts >= (this.#config.retry?.attempts ?? 1)) {
       throw new Error(`the process ended during each of ${task.attempts} attempts`);
     }
-    task.attempts++;
+    countAttempt(task, this.#context.runtime.clock.monotonicMs());
     await this.#context.journal?.store(task.partitionState);
   }
 

@@ -91,6 +91,7 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
       events.tell("topicDeleted", error),
     );
     this.#member = new QueueMember(link, {
+      isPaused: () => fetcher.isPaused,
       onAssigned: (assignedPartitions) => {
         this.#hasJoined = true;
         this.#missing.update(
@@ -262,7 +263,7 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
     });
     return summarize(
       this.#closing === undefined ? this.#missing.addTo(partitions) : partitions,
-      this.#context.supervisor.overdue.count,
+      this.#context.supervisor.overdue?.count,
     );
   }
 

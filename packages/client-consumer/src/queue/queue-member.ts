@@ -19,6 +19,7 @@ const WORKERS_PER_CONNECTION = 64;
 
 export interface MemberListener {
   onAssigned(assignedPartitions: readonly QueuePartition[]): void;
+  isPaused(): boolean;
   onFatal(error: MillraceError): void;
 }
 
@@ -108,6 +109,7 @@ export class QueueMember {
       settings: isJoining || !this.#hasSentSettings ? settings : null,
       startTimestamp,
       isolationLevel: isolationLevels[config.isolation],
+      isPaused: this.#listener.isPaused(),
     };
     const options = { signal, timeoutMs: waitMs + config.requestTimeoutMs };
     this.#hasSentSettings = false;

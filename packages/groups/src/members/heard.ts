@@ -9,7 +9,7 @@ import { connectionProblem, membershipOf, sessionTimeoutMs } from "./membership.
 
 export function heard(
   state: GroupState,
-  { groupId, memberId, client, held }: CommandOf<"heard">,
+  { groupId, memberId, client, held, isPaused, waits }: CommandOf<"heard">,
   at: Moment,
 ): GroupDecision<"heard"> {
   const membership = membershipOf(state, { groupId, memberId });
@@ -17,21 +17,26 @@ export function heard(
     return { answer: undefined };
   }
   const endMs = at.submittedMs + sessionTimeoutMs(membership.member, state.config);
-  return { answer: undefined, ...renewSession(state, { groupId, memberId, held }, client, endMs) };
+  const atMs = at.monotonicMs;
+  const firstAtMs = membership.group.sessions.get(memberId)?.stated?.firstAtMs ?? atMs;
+  const report = { groupId, memberId, held, isPaused, stated: waits && { waits, atMs, firstAtMs } };
+  return { answer: undefined, ...renewSession(state, report, client, endMs) };
 }
 
 /** Writes nothing: a full disk ends no session. */
 export function renewSession(
   { groups }: GroupState,
-  { groupId, held, memberId }: MemberName & Pick<Session, "held">,
+  { groupId, memberId, ...report }: MemberName & Pick<Session, "held" | "isPaused" | "stated">,
   client: ClientInfo,
   endMs: number,
 ): Effects<StateRecord, GroupCommand> {
   const known = groups.get(groupId)?.sessions.get(memberId);
-  const isSameReport = held === undefined || (held.length === 0 && known?.held?.length === 0);
+  const { held = known?.held, isPaused = known?.isPaused, stated = known?.stated } = report;
+  const isSameHeld = held === known?.held || (held?.length === 0 && known?.held?.length === 0);
+  const isSameReport = isSameHeld && isPaused === known?.isPaused && stated === known?.stated;
   const isNews =
     known?.isConnected !== true || known.client.connection !== client.connection || !isSameReport;
-  const session = { client, isConnected: true, held: held ?? known?.held };
+  const session = { client, isConnected: true, held, isPaused, stated };
   return {
     volatile: isNews ? [{ kind: "session", groupId, memberId, session }] : [],
     timers: [sessionTimer({ groupId, memberId }, endMs)],

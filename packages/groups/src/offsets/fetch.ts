@@ -1,5 +1,6 @@
 // Committed offsets, read.
 
+import type { Moment } from "@millrace/coordinator";
 import { decodeOffsetProgress, errorCode, type ResponseOf } from "@millrace/protocol";
 import { withoutFailurePages } from "@millrace/protocol/internal";
 import type { CommandOf, GroupDecision } from "../command.js";
@@ -30,6 +31,7 @@ const UNSTABLE = {
 export function fetchOffsets(
   state: GroupState,
   { request }: CommandOf<"fetch">,
+  at: Moment,
 ): GroupDecision<"fetch"> {
   const group = state.groups.get(request.groupId);
   const isPending = pendingIn(state, request.groupId);
@@ -65,7 +67,7 @@ export function fetchOffsets(
         group &&
         !group.share && {
           standstills: standstillsOf(group, partitions),
-          reports: reportsOf(group),
+          reports: reportsOf(group, at.monotonicMs),
         }),
     },
   };
@@ -84,17 +86,28 @@ const standstillsOf = ({ offsets }: Group, partitions: readonly PartitionRespons
         };
   });
 
-const reportsOf = ({ sessions }: Group): NonNullable<ResponseOf<"offsetFetch">["reports"]> =>
-  [...sessions].flatMap(([memberId, { held }]) => (held === undefined ? [] : { memberId, held }));
+type Reports = NonNullable<ResponseOf<"offsetFetch">["reports"]>;
+
+export const reportsOf = ({ sessions }: Group, monotonicMs: number): Reports =>
+  [...sessions].flatMap(([memberId, { held, stated }]) => {
+    const since = (atMs: number): number => Math.max(0, Math.round(monotonicMs - atMs));
+    const times = stated && { ageMs: since(stated.atMs), memberForMs: since(stated.firstAtMs) };
+    return held === undefined && stated === undefined
+      ? []
+      : { memberId, held: held ?? [], ...(times && { stated: { waits: stated.waits, ...times } }) };
+  });
 
 const NO_FAILURE = { failedOffset: -1, attempts: 0 };
 
-function firstFailureOf({ offset, progress }: CommittedOffset): typeof NO_FAILURE {
+function firstFailureOf({
+  offset,
+  progress,
+}: CommittedOffset): typeof NO_FAILURE & { isList?: boolean | undefined } {
   try {
-    const first =
-      progress && decodeOffsetProgress(progress).attempts.find(({ attempts }) => attempts > 0);
+    const { attempts = [], isList } = progress ? decodeOffsetProgress(progress) : {};
+    const first = attempts.find((entry) => entry.attempts > 0);
     return first && Number.isSafeInteger(offset + first.distance)
-      ? { failedOffset: offset + first.distance, attempts: first.attempts }
+      ? { failedOffset: offset + first.distance, attempts: first.attempts, isList }
       : NO_FAILURE;
   } catch {
     // A client may commit any bytes.

@@ -47,6 +47,8 @@ export interface GroupOverview {
         readonly offset: Offset;
         readonly progress?: Uint8Array | null;
         readonly committedAtMs?: number;
+        /** The time of the first commit of this offset. */
+        readonly reachedAtMs?: number;
       }
     >
   >;

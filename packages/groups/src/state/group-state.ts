@@ -99,6 +99,17 @@ export interface Session {
   readonly isConnected: boolean;
   /** What its last heartbeat has said of paused and busy partitions; absent if it reports none. */
   readonly held?: HeldPartitions;
+  /** The waits of its last heartbeat; absent if it states none. */
+  readonly stated?: StatedWaits | undefined;
+  /** A queue's worker has paused itself. */
+  readonly isPaused?: boolean | undefined;
+}
+
+interface StatedWaits {
+  readonly waits: NonNullable<RequestOf<"consumerGroupHeartbeat">["waits"]>;
+  /** The times of the member's last and first statement, by the monotonic clock. */
+  readonly atMs: number;
+  readonly firstAtMs: number;
 }
 
 export type HeldPartitions = RequestOf<"consumerGroupHeartbeat">["held"];

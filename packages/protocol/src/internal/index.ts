@@ -136,11 +136,6 @@ export { recordLoss } from "../messages/cluster/replicas.js";
 export { GROUP_ID_LENGTH_MAX, type QueuePage } from "../messages/groups/groups.js";
 export { REPLACED_NOTE } from "../messages/keys.js";
 export { type ForwardedUser, forwardedUser } from "../messages/nodes.js";
-export {
-  failingMsOf,
-  type QueueActivity,
-  timeSinceSuccessMs,
-} from "../messages/queues/failing-queue.js";
 export { JOB_WAITS_MAX, READ_JOBS_MAX, WATCHED_JOBS_MAX } from "../messages/queues/jobs.js";
 export {
   changeResults,
@@ -229,4 +224,14 @@ export {
   RECEIPT_INTERVAL_MS,
 } from "../transfer.js";
 export type { UndeliveredReason } from "../undelivered.js";
+export { currentWaits } from "../waits/member-waits.js";
+export { failingMsOf, type QueueActivity, queueWaits } from "../waits/queue-waits.js";
+export {
+  knownWaits,
+  STUCK_AFTER_MS,
+  type Verdict,
+  verdictsOf,
+  type Wait,
+  type WaitReason,
+} from "../waits/verdict.js";
 export { BY_OFFSET_TIMESTAMP } from "./by-offset.js";

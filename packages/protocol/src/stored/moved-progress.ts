@@ -37,7 +37,8 @@ export function progressAfterMove(committed: Committed, offset: number): Uint8Ar
   const attempts = stored.attempts
     .filter((entry) => entry.distance >= by && entry.attempts > 0)
     .map((entry) => ({ ...entry, distance: entry.distance - by }));
-  const kept = { done, attempts, isRunning: false };
+  const isList = attempts.length > 0 ? stored.isList : undefined;
+  const kept = { done, attempts, isList, isRunning: false };
   return done.length + attempts.length === 0 ? null : encodeOffsetProgress(kept);
 }
 

@@ -22,6 +22,18 @@ describe("what is committed beside an offset", () => {
     expect(decodeOffsetProgress(bytes)).toEqual(progress);
   });
 
+  it("says whether its attempts were those of a list", () => {
+    const hex = "a464646f6e658068617474656d707473818200036669734c697374f569697352756e6e696e67f4";
+    const list = {
+      done: [],
+      attempts: [{ distance: 0, attempts: 3 }],
+      isList: true,
+      isRunning: false,
+    };
+    expect(toHex(encodeOffsetProgress(list))).toBe(hex);
+    expect(decodeOffsetProgress(fromHex(hex))).toEqual(list);
+  });
+
   it("needs only what is done", () => {
     expect(decodeOffsetProgress(fromHex("a164646f6e6580"))).toEqual({
       done: [],

@@ -1,10 +1,11 @@
 // Queues (share groups): their operations, their metrics and their shutdown.
 
 import type { QueueSettingName } from "@millrace/controller/internal";
-import { failingMsOf } from "@millrace/protocol/internal";
+import { failingMsOf, knownWaits, type Wait } from "@millrace/protocol/internal";
 import { groupBy } from "@millrace/runtime/internal";
 import type { MetricName } from "../../monitoring/metrics-catalogue.js";
 import type { MetricsText } from "../../monitoring/metrics-text.js";
+import { addVerdict } from "../../monitoring/verdict-metric.js";
 import { inParallel } from "../../partitions/in-parallel.js";
 import { within } from "../../util/within.js";
 import { type FeatureContext, type RunningFeature, withServices } from "../feature.js";
@@ -69,6 +70,11 @@ export function queues(
         name: "forgetting the attempts of idle queues",
         intervalMs: FORGET_MS,
         run: () => broker.queues.forgetIdleAttempts(),
+      },
+      {
+        name: "noting the arrival of jobs",
+        intervalMs: FORGET_MS,
+        run: () => broker.queues.noteArrivals(),
       },
       {
         name: "closing idle waits for results",
@@ -155,6 +161,9 @@ async function groupFigures(broker: QueueBroker, group: string): Promise<TopicFi
   }));
 }
 
+const waitsOf = (partitions: readonly QueueFigures[]): Wait[] =>
+  knownWaits(partitions.flatMap(({ waits = [] }) => waits));
+
 function addQueues(text: MetricsText, topics: readonly TopicFigures[], nowMs: number): void {
   for (const { labels, partitions } of topics) {
     for (const state of ["waiting", "running", "delayed"] as const) {
@@ -165,7 +174,13 @@ function addQueues(text: MetricsText, topics: readonly TopicFigures[], nowMs: nu
     text.add("millrace_queue_oldest_seconds", (nowMs - Math.min(nowMs, ...times)) / 1000, labels);
     const fullCount = partitions.filter(({ isFull }) => isFull).length;
     text.add("millrace_queue_full_partitions", fullCount, labels);
-    const failingMs = failingMsOf(partitions.flatMap(({ activity }) => activity ?? []));
-    text.add("millrace_queue_failing_seconds", failingMs / 1000, labels);
+    text.add("millrace_queue_failing_seconds", failingMsOf(partitions) / 1000, labels);
+    const waitingMs = waitsOf(partitions)
+      .filter(({ reason }) => reason === "awaiting-worker")
+      .reduce((most, { forMs }) => Math.max(most, forMs), 0);
+    text.add("millrace_queue_waiting_seconds", waitingMs / 1000, labels);
+  }
+  for (const [group, own] of groupBy(topics, ({ labels }) => labels.group)) {
+    addVerdict(text, group, waitsOf(own.flatMap(({ partitions }) => partitions)));
   }
 }

@@ -231,12 +231,13 @@ export const offsetFetch: NativeOperation<"offsetFetch", Services> = {
       caller.responses.demandRoomFor(sizes.reduce((sum, each) => sum + each, 0));
       const defaults = found.queueDefaults;
       if (defaults === undefined) {
-        const standstills = found.standstills?.filter(
-          ({ topicId }) => !access.topicProblem(topicId),
-        );
-        const reports = found.reports?.map(({ held, memberId }) => ({
+        const isVisible = ({ topicId }: { topicId: string }): boolean =>
+          !access.topicProblem(topicId);
+        const standstills = found.standstills?.filter(isVisible);
+        const reports = found.reports?.map(({ held, memberId, stated }) => ({
           memberId,
-          held: held.filter(({ topicId }) => !access.topicProblem(topicId)),
+          held: held.filter(isVisible),
+          stated: stated && { ...stated, waits: stated.waits.filter(isVisible) },
         }));
         return { body: { partitions, ...(standstills && { standstills, reports }) } };
       }

@@ -92,6 +92,7 @@ const informational: readonly WorkProblem["kind"][] = [
   "held-log",
   "left-out",
   "long-jobs",
+  "waiting-jobs",
 ];
 
 /** A failure of these checks is reported like their findings: it must not fail the command. */

@@ -2,12 +2,11 @@
 
 import type { GroupDescription, GroupMember } from "@millrace/client-admin";
 import {
-  failedPartition,
   missingTopicsOf,
   missingTopicsText,
   type PartitionLag,
-  stuckPartitions,
-  stuckText,
+  verdictsOn,
+  waitText,
 } from "@millrace/client-admin/internal";
 import { counted } from "@millrace/runtime/internal";
 import type { ClientOptions, Definition } from "../../command.js";
@@ -133,10 +132,9 @@ function print(
   if (rows.some(({ queue }) => queue?.unreadWaiting)) {
     terminal.note(UPPER_BOUND);
   }
-  // A consumer that crashes on a record is outside its group for most of the time.
-  const failed = group.members.length === 0 ? failedPartition(rows) : undefined;
-  for (const row of failed === undefined ? stuckPartitions(rows) : [failed]) {
-    terminal.note(escapeControls(stuckText(group.groupId, row)));
+  const lines = verdictsOn(rows).flatMap((it) => (it.level ? waitText(group.groupId, it) : []));
+  for (const line of new Set(lines)) {
+    terminal.note(escapeControls(line));
   }
   const missingTopics = missingTopicsOf(group);
   if (missingTopics.length > 0) {
@@ -156,7 +154,7 @@ async function describeGroup(
   const { signal, terminal } = context;
   await withAdmin(context, options, async (admin, client) => {
     const group = await admin.describeGroup(name, { signal });
-    const partitions = await workWatchOf(client).partitions(name, { signal });
+    const partitions = await workWatchOf(client).partitions(group, { signal });
     if (options.json) {
       const isKnown = !partitions.some(({ isOffline }) => isOffline);
       const lag = isKnown ? partitions.reduce((sum, row) => sum + row.lag, 0) : null;

@@ -1,7 +1,12 @@
 // `millrace groups list`
 
 import type { GroupListing } from "@millrace/client-admin";
-import { type GroupHealth, userGroups } from "@millrace/client-admin/internal";
+import {
+  type GroupHealth,
+  reasonForWaiting,
+  userGroups,
+  verdictsOn,
+} from "@millrace/client-admin/internal";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { jsonText } from "../../terminal/json.js";
@@ -18,11 +23,15 @@ const LAG_TIMEOUT_MS = 20_000;
 
 type Row = GroupListing & GroupHealth;
 
-function healthOf({ failingMs, failure, isUncertain, stall }: Row): string {
-  if (stall !== null || failingMs !== undefined) {
+function healthOf({ failure, isUncertain, stall, verdict }: Row): string {
+  if (stall !== null || verdict?.level === "failing") {
     return stall === null ? "failing" : "stalled";
   }
   return failure !== null || isUncertain ? "?" : "ok";
+}
+
+function reasonOf({ verdict }: Row): string {
+  return (verdict && reasonForWaiting(verdictsOn([verdict.row]))?.reason) ?? "-";
 }
 
 /** Scripts read the columns by position, so new ones go to the end. */
@@ -38,8 +47,7 @@ const columnsOf = (colors: Colors): readonly Column<Row>[] => [
   {
     title: "Health",
     value: healthOf,
-    paint: (text, { failingMs, stall }) =>
-      stall === null && failingMs === undefined ? text : colors.yellow(text),
+    paint: (text, { stall, verdict }) => (stall || verdict?.level ? colors.yellow(text) : text),
   },
   { title: "Lag", value: ({ lag }) => (lag === null ? "?" : formatCount(lag)), align: "right" },
   {
@@ -47,6 +55,7 @@ const columnsOf = (colors: Colors): readonly Column<Row>[] => [
     value: ({ lagMs }) => (lagMs === null ? "-" : formatMs(lagMs)),
     align: "right",
   },
+  { title: "Reason", value: reasonOf, isOptional: true },
 ];
 
 async function listGroups(context: CommandContext, options: ClientOptions): Promise<void> {

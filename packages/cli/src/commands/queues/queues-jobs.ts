@@ -14,8 +14,13 @@ import {
   type ListedJob,
   listedStates,
   listJobs,
+  type PartitionVerdict,
+  reasonForWaiting,
+  verdictsOn,
+  waitText,
 } from "@millrace/client-admin/internal";
-import { isMillraceError } from "@millrace/protocol";
+import type { ClusterClient } from "@millrace/client-core";
+import { isMillraceError, reasonOf } from "@millrace/protocol";
 import { resultsTopicOf } from "@millrace/protocol/internal";
 import { Option } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
@@ -28,6 +33,7 @@ import { printTable } from "../../terminal/results.js";
 import type { Column } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";
+import { workWatchOf } from "../groups/work-watch.js";
 import { onlyTopicOf } from "./only-topic.js";
 
 interface ListOptions extends ClientOptions, Pick<JobList, "state" | "topic"> {
@@ -243,6 +249,27 @@ async function resultOf(
   }
 }
 
+/** Returns why the jobs of this partition wait. The job is shown also if that cannot be read. */
+async function waitOf(
+  { signal, terminal }: CommandContext,
+  { admin, client }: { readonly admin: Admin; readonly client: ClusterClient },
+  queue: string,
+  { partition, topic }: QueueJob,
+): Promise<PartitionVerdict | undefined> {
+  try {
+    const group = await admin.describeGroup(queue, { signal });
+    const rows = await workWatchOf(client).partitions(group, { signal });
+    const own = verdictsOn(rows).filter(
+      ({ row }) => row.topic === topic && row.partition === partition,
+    );
+    return reasonForWaiting(own);
+  } catch (error) {
+    signal.throwIfAborted();
+    terminal.note(escapeControls(`The reason for its wait could not be read: ${reasonOf(error)}`));
+    return undefined;
+  }
+}
+
 async function showJob(
   context: CommandContext,
   queue: string,
@@ -250,16 +277,20 @@ async function showJob(
   options: JobOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
-  const { job, result } = await withAdmin(context, options, async (admin) => {
+  const { job, result, wait } = await withAdmin(context, options, async (admin, client) => {
     const { queues } = admin;
     const found = await queues.job(queue, await withTopic(context, admin, queue, name), { signal });
     return {
       job: found,
       result: found.state === "done" ? await resultOf(context, queues, queue, found) : undefined,
+      wait:
+        found.state === "waiting"
+          ? await waitOf(context, { admin, client }, queue, found)
+          : undefined,
     };
   });
   if (options.json) {
-    terminal.out(jsonText({ ...jsonOf(job), result }));
+    terminal.out(jsonText({ ...jsonOf(job), result, waitReason: wait?.reason }));
   } else if (job.state === "delayed") {
     const priority = job.priority === undefined ? "" : ` Its priority is ${job.priority}.`;
     terminal.out(`The job is delayed until ${formatTimestamp(job.deliverAt)}.${priority}`);
@@ -267,6 +298,9 @@ async function showJob(
     terminal.out("The job was removed while it was delayed.");
   } else if (job.state !== "unknown") {
     printJobs(context, job.state, [job]);
+    if (wait !== undefined) {
+      terminal.note(escapeControls(waitText(queue, wait)));
+    }
     // The table cuts long texts. The text of a plain Error begins with its name, as the title does.
     const error = job.error?.replace(/^Error: /, "");
     for (const [title, text] of Object.entries({ Error: error, Result: result })) {

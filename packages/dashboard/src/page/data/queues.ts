@@ -1,11 +1,16 @@
 // The figures of the queue views: each queue's jobs by state, and its settings.
 
-import { brokerFactsOf, countDone, type QueueActivity } from "@millrace/client-admin/internal";
+import {
+  brokerFactsOf,
+  countDone,
+  type PartitionVerdict,
+  type QueueActivity,
+} from "@millrace/client-admin/internal";
 import type { DeadLetterTopic, QueueSettings, ScheduledRecords } from "millrace";
 import { admin, cluster, reason } from "./cluster.js";
 import { count } from "./format.js";
 import { client } from "./records.js";
-import { readWork } from "./work.js";
+import { readWork, reasonForWaiting, verdictsOn, workWatch } from "./work.js";
 
 export { endOf, type ListPosition, listJobs } from "@millrace/client-admin/internal";
 
@@ -62,15 +67,26 @@ export async function readQueues(page: number): Promise<QueuePage> {
 export interface QueueDetails extends QueueFigures {
   readonly workers: number;
   readonly activity: readonly QueueActivity[];
+  /** Why its jobs do not start or finish; undefined if none waits. */
+  readonly verdict: PartitionVerdict | undefined;
 }
 
 export async function readQueue(groupId: string): Promise<QueueDetails> {
-  const [{ members }, scheduled, activity] = await Promise.all([
+  const [group, scheduled, facts] = await Promise.all([
     admin.describeGroup(groupId),
     admin.scheduled.list({ limit: 0 }),
-    brokerFactsOf(cluster()).queueActivity(groupId),
+    brokerFactsOf(cluster()).queue(groupId),
   ]);
-  return { workers: members.length, activity, ...(await readFigures(groupId, scheduled)) };
+  const [figures, rows] = await Promise.all([
+    readFigures(groupId, scheduled),
+    workWatch().partitions(group),
+  ]);
+  return {
+    ...figures,
+    workers: group.members.length,
+    activity: [...facts.values()].flatMap(({ activity }) => activity ?? []),
+    verdict: reasonForWaiting(verdictsOn(rows)),
+  };
 }
 
 async function readFigures(groupId: string, { counts }: ScheduledRecords): Promise<QueueFigures> {

@@ -14,7 +14,7 @@ import { lagHistory } from "./lag-history.js";
 import { link } from "./router.js";
 import { clusterWatch } from "./stats.js";
 
-export { standstillOf, stuckPartitions, stuckText } from "@millrace/client-admin/internal";
+export { reasonForWaiting, verdictsOn, waitText } from "@millrace/client-admin/internal";
 
 /** One for each login. */
 const watches = new WeakMap<object, WorkWatch>();

@@ -7,7 +7,7 @@ import { count, duration, plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import type { QueueDetails as Queue } from "../data/queues.js";
 import { link } from "../data/router.js";
-import { standstillOf } from "../data/work.js";
+import { waitText } from "../data/work.js";
 import { BytesPreview } from "../records/bytes-preview.js";
 import { Problem } from "../ui/bits.js";
 
@@ -17,33 +17,19 @@ const NOTED_WAIT_MS = 5_000;
 
 const decoder = new TextDecoder();
 
-/** Returns the first reason that applies, in the order in which the brokers check them. */
-function reasonOf(queue: Queue, keys: readonly LimitedKey[]): string {
-  const { isFull, maxRunning, maxRunningPerKey = 0, paused, rateLimit, running, workers } = queue;
-  if (paused) {
-    return "The queue is paused.";
-  }
-  if (workers === 0) {
-    return "The queue has no worker.";
-  }
-  const { longestRunMs } = standstillOf(queue.activity);
-  if (longestRunMs !== undefined) {
-    return `No job has succeeded for a minute or more, and one has been running for ${duration(longestRunMs)}. If the jobs are shorter, their handlers hang.`;
-  }
+/** Names the limits that the leaders have said hold jobs back. */
+function limitText(queue: Queue, keys: readonly LimitedKey[]): string {
+  const { maxRunning, maxRunningPerKey = 0, rateLimit, running } = queue;
   if (maxRunning !== undefined && running >= maxRunning) {
     return `The queue is at its limit of ${plural(maxRunning, "running job")}.`;
-  }
-  if (isFull) {
-    return "Too many jobs are running, held back or waiting for a retry, so no new job starts.";
   }
   if (keys.some(({ waiting }) => waiting > 0)) {
     const subject = keys.length === 1 ? "1 key is" : `${count(keys.length)} keys are`;
     return `${subject} at the limit of ${plural(maxRunningPerKey, "running job")} for each key.`;
   }
-  const busy = `${plural(workers, "worker")} with ${plural(running, "running job")}`;
   return rateLimit === null
-    ? `No limit holds them back. The queue has ${busy}: more workers or a higher concurrency would take more.`
-    : `The rate limit allows ${plural(rateLimit.max, "job")} in ${duration(rateLimit.perMs)}, and the queue has ${busy}.`;
+    ? "Too many jobs are running, held back or waiting for a retry, so no new job starts."
+    : `The rate limit allows ${plural(rateLimit.max, "job")} in ${duration(rateLimit.perMs)}.`;
 }
 
 export function Bottleneck({
@@ -59,30 +45,31 @@ export function Bottleneck({
     2_000,
     hasKeyLimit,
   );
-  const { oldestTimestamp, waiting } = queue;
+  const { oldestTimestamp, verdict, waiting } = queue;
   const isOld = oldestTimestamp !== null && Date.now() - oldestTimestamp >= NOTED_WAIT_MS;
-  const { failingMs } = standstillOf(queue.activity);
-  if (failingMs !== undefined && !queue.paused) {
+  if (verdict?.reason === "failing" && queue.retrying > 0) {
     const retrying = link(["queues", groupId], { state: "retrying" });
     return (
       <section class="bottleneck" aria-label="Why jobs are waiting">
         <p>
-          <b>No job has succeeded for {duration(failingMs)}.</b> The{" "}
+          <b>No job has succeeded for {duration(verdict.forMs)}.</b> The{" "}
           <a href={retrying}>jobs that wait for a retry</a> show their errors.
         </p>
       </section>
     );
   }
-  if (waiting === 0 || (!isOld && keys.length === 0)) {
+  if (!verdict || (!verdict.level && (waiting === 0 || (!isOld && keys.length === 0)))) {
     return <Problem error={error} />;
   }
   return (
     <section class="bottleneck" aria-label="Why jobs are waiting">
       <p>
-        <b>
-          {plural(waiting, "job")} {waiting === 1 ? "is" : "are"} waiting.
-        </b>{" "}
-        {reasonOf(queue, keys)}
+        {waiting > 0 && (
+          <b>
+            {plural(waiting, "job")} {waiting === 1 ? "is" : "are"} waiting.{" "}
+          </b>
+        )}
+        {verdict.reason === "limited" ? limitText(queue, keys) : waitText(groupId, verdict)}
       </p>
       <Problem error={error} />
       {keys.length > 0 && (

@@ -91,7 +91,21 @@ const heldPartition = tuple({
   offset: safeInteger,
 });
 
-export const consumerGroupHeartbeatRequest = withOptional<"held">()(
+/** Why a member does not finish pending records of a partition. */
+const memberWait = tuple({
+  topicId,
+  partition: count,
+  /** Such as "retrying" or "gathering". A reader ignores the reasons that it does not know. */
+  reason: text(32),
+  /** For how long that has been so. */
+  forMs: integer(0),
+  /** The record that has failed or is being handled alone; -1 for a list, or for none. */
+  offset: safeInteger,
+  /** The failed attempts at that record or list. */
+  attempts: count,
+});
+
+export const consumerGroupHeartbeatRequest = withOptional<"held" | "waits">()(
   map({
     groupId,
     memberId,
@@ -106,11 +120,13 @@ export const consumerGroupHeartbeatRequest = withOptional<"held">()(
     maxWaitMs: milliseconds,
     /** Needed to join; later null: as before. */
     settings: optional(nullable(memberSettings), null),
-    /** For health. A member that leaves it out does not report such partitions. */
+    /** For the health checks of 0.9.0, which do not know `waits`. */
     held: sparse<readonly Infer<typeof heldPartition>[] | undefined>(
       array(heldPartition),
       undefined,
     ),
+    /** For health: all waits that have lasted for some seconds. Without the field, health guesses them. */
+    waits: sparse<readonly Infer<typeof memberWait>[] | undefined>(array(memberWait), undefined),
   }),
 );
 
@@ -153,7 +169,7 @@ export const leaveGroupResponse = map({
  * A consumer's progress in a partition beyond its committed offset. It travels and is stored as a
  * byte string that holds this as one CBOR item; the broker reads only its attempts.
  */
-export const offsetProgress = withOptional<"firstPass">()(
+export const offsetProgress = withOptional<"firstPass" | "isList">()(
   map({
     /**
      * `[open, done]`: behind the committed offset, or behind the pair before, come `open` records that are not
@@ -162,6 +178,8 @@ export const offsetProgress = withOptional<"firstPass">()(
     done: array(tuple({ open: count, done: count })),
     /** `[distance, attempts]`: how often the record at committed offset + `distance` was tried without success. */
     attempts: optional(array(tuple({ distance: count, attempts: count })), []),
+    /** Whether the first count of `attempts` is that of a list which begins at its record. Absent: unknown. */
+    isList: sparse<boolean | undefined>(boolean, undefined),
     /** True while a member is at work. A successor that finds it true follows a member that vanished. */
     isRunning: optional(boolean, false),
     /** `[offset, leaderEpoch]`: how far the group had read before it was moved back. */
@@ -242,18 +260,37 @@ export const queuePages = sparse<readonly QueuePage[] | undefined>(
   undefined,
 );
 
-const standstill = tuple({
-  topicId,
-  partition: count,
-  /** The first commit of the present offset. */
-  sinceMs: safeInteger,
-  /** The first record that was tried without success; -1 if the consumer has committed no attempts. */
-  failedOffset: safeInteger,
-  /** The attempts at that record. */
-  attempts: count,
+const standstill = withOptional<"isList">()(
+  tuple({
+    topicId,
+    partition: count,
+    /** The first commit of the present offset. */
+    sinceMs: safeInteger,
+    /** The first record that was tried without success; -1 if the consumer has committed no attempts. */
+    failedOffset: safeInteger,
+    /** The attempts at that record. */
+    attempts: count,
+    /** Whether they were attempts at a list which begins at that record. Absent: unknown. */
+    isList: sparse<boolean | undefined>(boolean, undefined),
+  }),
+);
+
+const statedWaits = tuple({
+  waits: array(memberWait),
+  /** The time since the heartbeat that has stated them. */
+  ageMs: integer(0),
+  /** The time since the first such heartbeat to this coordinator. */
+  memberForMs: integer(0),
 });
 
-const memberReport = tuple({ memberId, held: array(heldPartition) });
+const memberReport = withOptional<"stated">()(
+  tuple({
+    memberId,
+    held: array(heldPartition),
+    /** Absent if the member states no waits. */
+    stated: sparse<Infer<typeof statedWaits> | undefined>(statedWaits, undefined),
+  }),
+);
 
 export const offsetFetchResponse = withOptional<"queueDefaults" | "standstills" | "reports">()(
   map({

@@ -60,20 +60,24 @@ export const JOB_NOTE_BYTES_MAX = 1_024;
 
 const noteText = nullable(text(JOB_NOTE_BYTES_MAX));
 
-export const queueHeartbeatRequest = map({
-  groupId,
-  memberId,
-  /** 0 to join, then that of the last response. */
-  memberEpoch: groupEpoch,
-  /** How long the response may wait. */
-  maxWaitMs: milliseconds,
-  /** Needed to join; later null. */
-  settings: optional(nullable(memberSettings), null),
-  /** Where a new group starts: -2 at the first record, -1 at the end, or else at this time. */
-  startTimestamp: optional(integer(-2), -2),
-  /** For a new group: 1 for committed records only, 0 for all. */
-  isolationLevel: optional(integer(0, 1), 1),
-});
+export const queueHeartbeatRequest = withOptional<"isPaused">()(
+  map({
+    groupId,
+    memberId,
+    /** 0 to join, then that of the last response. */
+    memberEpoch: groupEpoch,
+    /** How long the response may wait. */
+    maxWaitMs: milliseconds,
+    /** Needed to join; later null. */
+    settings: optional(nullable(memberSettings), null),
+    /** Where a new group starts: -2 at the first record, -1 at the end, or else at this time. */
+    startTimestamp: optional(integer(-2), -2),
+    /** For a new group: 1 for committed records only, 0 for all. */
+    isolationLevel: optional(integer(0, 1), 1),
+    /** For health: the worker has paused itself, and asks for no jobs. */
+    isPaused: sparse(boolean, false),
+  }),
+);
 
 export const queueHeartbeatResponse = map({
   memberEpoch: groupEpoch,
@@ -247,7 +251,7 @@ export const describeQueueRequest = withOptional<"withActivity">()(
      * node leads.
      */
     partitions: optional(nullable(array(topicIdPartition, PARTITIONS_MAX)), null),
-    /** The response has `activity`. */
+    /** The response has `activity` and `waits`. */
     withActivity: sparse<boolean | undefined>(boolean, undefined),
   }),
 );
@@ -256,7 +260,7 @@ export const describeQueueRequest = withOptional<"withActivity">()(
 const queueActivity = map({
   /** The time since the last job has succeeded; null if none has. */
   succeededAgoMs: nullable(integer(0)),
-  /** While a failed job waits for its retry: for how long no job has succeeded. Else 0. */
+  /** For how long attempts have failed or waited for their retries, without a success. 0 without unfinished jobs. */
   retryingForMs: integer(0),
   /** The running time of the oldest running job; 0 for none. */
   longestRunMs: integer(0),
@@ -264,9 +268,12 @@ const queueActivity = map({
   minutes: array(tuple({ minute: safeInteger, succeeded: offset, failed: offset })),
 });
 
+/** Why jobs of a partition do not finish. A reader ignores the reasons that it does not know. */
+const queueWait = tuple({ reason: text(32), forMs: integer(0) });
+
 export const describeQueueResponse = map({
   partitions: array(
-    withOptional<"unreadWaiting" | "activity">()(
+    withOptional<"unreadWaiting" | "activity" | "waits">()(
       map({
         topic: topicName,
         topicId,
@@ -289,6 +296,8 @@ export const describeQueueResponse = map({
         unreadWaiting: sparse<number | undefined>(integer(0), undefined),
         /** With `withActivity`, if a worker has used the partition lately. */
         activity: sparse<Infer<typeof queueActivity> | undefined>(queueActivity, undefined),
+        /** With `withActivity`. A leader states those of its jobs, and the coordinator adds those of the workers. */
+        waits: sparse<readonly Infer<typeof queueWait>[] | undefined>(array(queueWait), undefined),
       }),
     ),
   ),

@@ -85,6 +85,21 @@ export class QueueDelivery {
     return this.#offer() !== undefined;
   }
 
+  /** What keeps the waiting jobs from starting, while the queue is not paused. */
+  get obstacle(): "awaiting-worker" | "blocked" | "limited" {
+    const { awaitsClaims, gate } = this.#queue;
+    if (this.hasWork) {
+      return gate.isOpen ? "awaiting-worker" : "limited";
+    }
+    if (awaitsClaims() || this.remotePosition !== undefined) {
+      return "blocked";
+    }
+    const { isFull, lockedCount } = this.#window;
+    const isLimited = isFull || lockedCount >= this.#locksMax || this.#keyLimit.isSet;
+    // Otherwise the order is being prepared, which takes a moment.
+    return isLimited ? "limited" : "awaiting-worker";
+  }
+
   /** Whether the holder's fetch would get a record, or pass over a gap. */
   hasWorkFor(holder: QueueHolder): boolean {
     const offer = this.#offer(holder);
@@ -192,20 +207,20 @@ export class QueueDelivery {
     return this.#queue.gate.values.prioritized ? this.#parts.ranking : this.#plain;
   }
 
+  get #locksMax(): number {
+    const { gate, settings } = this.#queue;
+    return Math.min(settings.locksMax, gate.values.maxRunning ?? Number.POSITIVE_INFINITY);
+  }
+
   #offer(holder?: QueueHolder): Offer | undefined {
     this.remotePosition = undefined;
     if (this.#queue.awaitsClaims()) {
       return undefined;
     }
-    const { gate, settings } = this.#queue;
     const nowMs = this.#queue.nowMs();
     this.#parts.parking.moveJobs(nowMs);
     const end = this.#partition.readableEnd(this.#queue.isolation());
-    const locksMax = Math.min(
-      settings.locksMax,
-      gate.values.maxRunning ?? Number.POSITIVE_INFINITY,
-    );
-    const offer = this.#order.offer(nowMs, end, locksMax, holder?.skipsSuspects);
+    const offer = this.#order.offer(nowMs, end, this.#locksMax, holder?.skipsSuspects);
     if (offer === undefined || this.#keyLimit.isStuckAt(offer.first)) {
       return undefined;
     }

@@ -3,6 +3,7 @@
 import type { Offset } from "@millrace/protocol";
 import { queueActions } from "@millrace/protocol/internal";
 import { jobClock } from "@millrace/runtime/internal";
+import { openEnd } from "../../../coordinators/group-lags.js";
 import type { QueueHolder } from "../jobs/queue-holder.js";
 import {
   culpritDelayMs,
@@ -58,7 +59,8 @@ export class QueueLocks {
       change = { event: "reject" };
     }
     const state = changeJobs(window, span, change);
-    if (window.ranges.length === 0 && window.parked.count === 0) {
+    const isEmpty = window.ranges.length === 0 && window.parked.count === 0;
+    if (isEmpty && window.next >= openEnd(this.#queue.partition)) {
       this.#queue.attempts.emptied();
     }
     if (action !== queueActions.renew) {

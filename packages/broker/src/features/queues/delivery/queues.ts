@@ -4,6 +4,7 @@ import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
 import type { BrokerConfig } from "../../../config/broker-config.js";
 import type { WorkLimits } from "../../../config/work-limits.js";
+import { Arrivals } from "../../../partitions/arrivals.js";
 import type { Partition } from "../../../partitions/partition.js";
 import type { PartitionName } from "../../../util/partition-map.js";
 import { AttemptHistories } from "../jobs/attempt-history.js";
@@ -59,6 +60,7 @@ export class Queues {
   readonly counts: QueueCounts = { ...noCounts };
   readonly notes: JobNotes = new JobNotes();
   readonly attempts: AttemptHistories;
+  readonly arrivals: Arrivals;
   /** The fetches that are not waiting. Each wakes the next one if it leaves jobs. */
   activeFetches = 0;
   readonly #services: QueueServices;
@@ -77,6 +79,7 @@ export class Queues {
   constructor(services: QueueServices) {
     this.#services = services;
     this.attempts = new AttemptHistories(services.runtime.clock);
+    this.arrivals = new Arrivals(services.runtime.clock);
     this.#permits = {
       parkedJobs: new PagePermit(services, "parkedJobs"),
       failurePages: new PagePermit(services, "failurePages"),
@@ -183,6 +186,12 @@ export class Queues {
   findAt(groupId: string, { partition, topicId }: PartitionName): QueuePartition | undefined {
     const found = this.#services.partitions.find(topicId, partition);
     return found.ok ? this.find(groupId, found.partition) : undefined;
+  }
+
+  noteArrivals(): void {
+    for (const partition of this.#open.keys()) {
+      this.arrivals.note(partition);
+    }
   }
 
   forgetIdleAttempts(): void {

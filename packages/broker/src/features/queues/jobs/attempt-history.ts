@@ -23,6 +23,7 @@ export class AttemptHistory {
   #succeededAtMs: number | undefined;
   /** The first failure since the last success, or since the queue was empty. */
   #failingSinceMs: number | undefined;
+  #failedAtMs: number | undefined;
   readonly #createdAtMs: number;
 
   constructor(clock: Pick<Clock, "monotonicMs" | "nowMs">) {
@@ -38,7 +39,8 @@ export class AttemptHistory {
 
   failed(count: number): void {
     this.#currentMinute().failed += count;
-    this.#failingSinceMs ??= this.#clock.monotonicMs();
+    this.#failedAtMs = this.#clock.monotonicMs();
+    this.#failingSinceMs ??= this.#failedAtMs;
   }
 
   /** The last unfinished job has failed finally, so the next failure begins a new series. */
@@ -58,6 +60,18 @@ export class AttemptHistory {
   /** For how long a job that now waits for a retry has seen no success, as far as this leader knows. */
   get unsuccessfulMs(): number {
     return this.#msSince(this.#failingSinceMs ?? this.#succeededAtMs ?? this.#createdAtMs);
+  }
+
+  /** The time from the first to the last of the failures since the last success. */
+  get failuresSpanMs(): number {
+    const lastMs = this.#failedAtMs ?? 0;
+    return Math.round(lastMs - (this.#failingSinceMs ?? lastMs));
+  }
+
+  /** The time since an attempt has ended; Infinity if none has. */
+  get quietMs(): number {
+    const never = Number.NEGATIVE_INFINITY;
+    return this.#msSince(Math.max(this.#succeededAtMs ?? never, this.#failedAtMs ?? never));
   }
 
   /** The counts of the last hour. */

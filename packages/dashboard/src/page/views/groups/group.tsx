@@ -9,7 +9,7 @@ import { usePolling } from "../../data/polling.js";
 import { go, link } from "../../data/router.js";
 import type { PartitionLag } from "../../data/shared.js";
 import { useWork } from "../../data/use-work.js";
-import { stuckPartitions, stuckText, workWatch } from "../../data/work.js";
+import { verdictsOn, waitText, workWatch } from "../../data/work.js";
 import { Button, notify, Pending, Problem, Waiting } from "../../ui/bits.js";
 import { Dialog, Form } from "../../ui/dialog.js";
 import { type Column, Table } from "../../ui/table.js";
@@ -94,7 +94,11 @@ const listLink = ({ type }: GroupDescription): JSX.Element =>
 export function GroupView({ groupId }: { readonly groupId: string }): JSX.Element {
   const { data: group, error } = usePolling(() => admin.describeGroup(groupId), 2_000, groupId);
   // The members are shown even when the lag cannot be read.
-  const lags = usePolling(() => workWatch().partitions(groupId), 2_000, groupId);
+  const lags = usePolling(
+    async () => workWatch().partitions(await admin.describeGroup(groupId)),
+    2_000,
+    groupId,
+  );
   const health = useWork().data?.groups.find((each) => each.groupId === groupId);
   const [dialog, setDialog] = useState<"move" | "delete">();
   if (group === undefined) {
@@ -104,7 +108,8 @@ export function GroupView({ groupId }: { readonly groupId: string }): JSX.Elemen
   const failure = lags.error === undefined ? (health?.failure ?? null) : reason(lags.error);
   const lagError = failure === null ? undefined : `Could not read the lag: ${failure}`;
   const lag = rows.reduce((sum, row) => sum + row.lag, 0);
-  const [stuck] = health?.stuck ?? stuckPartitions(rows);
+  // The state beside the title says so if the group has no members.
+  const stuck = verdictsOn(rows).find(({ level, reason }) => level && reason !== "no-worker");
   const close = (): void => setDialog(undefined);
   return (
     <>
@@ -132,7 +137,7 @@ export function GroupView({ groupId }: { readonly groupId: string }): JSX.Elemen
         />
       </div>
       <Problem error={error ?? lagError} />
-      <Problem error={stuck && stuckText(groupId, stuck)} />
+      <Problem error={stuck && waitText(groupId, stuck)} />
       <LagChart groups={health === undefined ? [] : [health]} />
       {lags.data === undefined ? (
         failure === null ? (

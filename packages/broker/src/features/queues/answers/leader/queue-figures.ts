@@ -8,6 +8,7 @@ import {
   type RequestOf,
   type ResponseOf,
 } from "@millrace/protocol";
+import { knownWaits, queueWaits } from "@millrace/protocol/internal";
 import type { Clock } from "@millrace/runtime";
 import { groupBy, jobClock } from "@millrace/runtime/internal";
 import { openRecords } from "../../../../coordinators/group-lags.js";
@@ -18,7 +19,7 @@ import { allSliced } from "../../../../requests/slices.js";
 import type { PartitionName } from "../../../../util/partition-map.js";
 import { itemError, noError } from "../../../../util/wire-error.js";
 import { within } from "../../../../util/within.js";
-import { countByState, stateOf } from "../../jobs/job-states.js";
+import { countByState } from "../../jobs/job-states.js";
 import type { QueueHolder } from "../../jobs/queue-holder.js";
 import { QueueWindow } from "../../jobs/queue-window.js";
 import type { QueueBroker } from "../../services.js";
@@ -29,6 +30,7 @@ import { FigureReads } from "../../storage/figure-reads.js";
 import { windowOf } from "../../storage/queue-progress.js";
 import { QueueStore } from "../../storage/queue-store.js";
 import { countGapsAmong, unreadOffsets } from "../../storage/unread-gaps.js";
+import { stateWaits } from "./leader-waits.js";
 
 export type QueueFigures = ResponseOf<"describeQueue">["partitions"][number];
 
@@ -106,7 +108,16 @@ export async function describeGroupQueues(
       },
     );
   });
-  return (await Promise.all(lists)).flat();
+  const figures = (await Promise.all(lists)).flat();
+  // An older leader states no waits, and the client then guesses those of the whole queue.
+  if (!withActivity || figures.some((it) => it.errorCode === 0 && it.waits === undefined)) {
+    return figures.map((it) => ({ ...it, waits: undefined }));
+  }
+  const waits = queueWaits(
+    figures.map((it) => ({ ...it, waits: knownWaits(it.waits ?? []) })),
+    broker.groups.of(groupId).workersOf(groupId),
+  );
+  return figures.map((it, index) => ({ ...it, waits: waits[index] }));
 }
 
 /** Describes partitions that this node leads. */
@@ -134,7 +145,7 @@ async function describe(
 ): Promise<QueueFigures> {
   const { arePagesFull, defaults, window } = await currentState(broker, groupId, partition);
   if (window === undefined) {
-    return blank(broker, partition);
+    return { ...blank(broker, partition), ...(withActivity && { waits: [] }) };
   }
   const { isFull, next, parked, start } = window;
   const isolation = new QueueSettings(groupId, broker).isolation(defaults);
@@ -145,44 +156,23 @@ async function describe(
   const undelivered = await countUndelivered(broker, partition, next, isolation);
   const inWindow =
     unread.length === 0 ? noGaps : await countUnreadGaps(broker, partition, unread, isolation);
-  return {
-    ...blank(broker, partition),
-    startOffset: Math.max(start, partition.logStartOffset),
+  const counts = {
     waiting: Math.max(0, undelivered.count + waiting - inWindow.gaps),
-    unreadWaiting: inWindow.unread + undelivered.unread || undefined,
     running,
     delayed: retrying,
-    isFull: isFull || (arePagesFull && parked.subqueues.size > 0),
-    oldestTimestamp: await oldestTimestamp(broker, partition, oldest),
-    activity: withActivity ? activityOf(broker, groupId, partition, window) : undefined,
   };
-}
-
-function activityOf(
-  { queues, runtime }: QueueBroker,
-  groupId: string,
-  partition: Partition,
-  { parked, ranges }: QueueWindow<QueueHolder>,
-): QueueFigures["activity"] {
-  const history = queues.attempts.find(groupId, partition);
-  if (history === undefined) {
-    return undefined;
-  }
-  const clock = jobClock(runtime.clock);
-  const [monotonicMs, nowMs] = [clock.monotonicMs(), Math.floor(clock.nowMs())];
-  // A postponed job gets its attempt back. Parked jobs are too many to look at each.
-  const isRetrying =
-    ranges.some((it) => it.attempts > 0 && stateOf(it, monotonicMs) === "retrying") ||
-    (history.isFailing && parked.count > parked.countDue(monotonicMs));
-  const firstStart = ranges.reduce(
-    (first, { holder, startedAt = nowMs }) => (holder ? Math.min(first, startedAt) : first),
-    nowMs,
-  );
+  const timestamp = await oldestTimestamp(broker, partition, oldest);
+  const timeFrom = async (offset: number): Promise<number> =>
+    offset === oldest ? timestamp : await oldestTimestamp(broker, partition, offset);
   return {
-    succeededAgoMs: history.succeededAgoMs,
-    retryingForMs: isRetrying ? history.unsuccessfulMs : 0,
-    longestRunMs: nowMs - firstStart,
-    minutes: history.minutes,
+    ...blank(broker, partition),
+    ...counts,
+    startOffset: Math.max(start, partition.logStartOffset),
+    unreadWaiting: inWindow.unread + undelivered.unread || undefined,
+    isFull: isFull || (arePagesFull && parked.subqueues.size > 0),
+    oldestTimestamp: timestamp,
+    ...(withActivity &&
+      (await stateWaits(broker, { groupId, partition, window, counts, timestampFrom: timeFrom }))),
   };
 }
 

@@ -1,0 +1,67 @@
+// Completes the waits that the leaders of a queue's partitions state. Each leader knows only its own
+// jobs, and only the coordinator knows the workers. Pure.
+
+import type { describeQueueResponse } from "../messages/queues/queues.js";
+import type { Infer } from "../schema.js";
+import { STUCK_AFTER_MS, type Wait } from "./verdict.js";
+
+/** How a queue's jobs have fared at one partition's leader. */
+export type QueueActivity = NonNullable<
+  Infer<typeof describeQueueResponse>["partitions"][number]["activity"]
+>;
+
+export interface LedPartition {
+  readonly waiting: number;
+  readonly running: number;
+  readonly activity?: QueueActivity | undefined;
+  readonly waits: readonly Wait[];
+}
+
+export interface Workers {
+  readonly count: number;
+  /** Those that have called `pause()`. */
+  readonly pausedCount: number;
+}
+
+type Active = Pick<LedPartition, "activity">;
+
+/** Returns the time since the queue's last success in any partition; Infinity if none is known. */
+const timeSinceSuccessMs = (partitions: readonly Active[]): number =>
+  partitions.reduce(
+    (least, { activity }) => Math.min(least, activity?.succeededAgoMs ?? least),
+    Number.POSITIVE_INFINITY,
+  );
+
+/** Returns for how long attempts have failed while no job has succeeded. */
+export const failingMsOf = (partitions: readonly Active[]): number =>
+  Math.min(
+    timeSinceSuccessMs(partitions),
+    partitions.reduce((most, { activity }) => Math.max(most, activity?.retryingForMs ?? 0), 0),
+  );
+
+/** Returns the waits of each partition. */
+export function queueWaits(partitions: readonly LedPartition[], workers: Workers): Wait[][] {
+  const hasSucceeded = timeSinceSuccessMs(partitions) < STUCK_AFTER_MS;
+  const failingMs = failingMsOf(partitions);
+  const activeCount = workers.count - workers.pausedCount;
+  const hasIdleWorker = partitions.reduce((sum, { running }) => sum + running, 0) < activeCount;
+  return partitions.map(({ activity, waiting, waits: stated }) => {
+    const find = (reason: Wait["reason"]) => stated.find((wait) => wait.reason === reason);
+    const waits = stated.filter(({ reason }) => reason !== "unserved" || hasIdleWorker);
+    const forMs = find("awaiting-worker")?.forMs;
+    if (workers.count === 0 && waiting > 0) {
+      waits.push({ reason: "no-worker", forMs: forMs ?? 0 });
+    } else if (workers.count === 0 && find("backing-off") && !find("paused")) {
+      waits.push({ reason: "no-worker-for-retry", forMs: 0 });
+    } else if (activeCount === 0 && forMs !== undefined) {
+      waits.push({ reason: "workers-paused", forMs });
+    }
+    if (activity?.retryingForMs && !find("paused")) {
+      waits.push({ reason: "failing", forMs: failingMs });
+    }
+    if (activity?.longestRunMs && !hasSucceeded) {
+      waits.push({ reason: "running", forMs: activity.longestRunMs });
+    }
+    return waits;
+  });
+}
