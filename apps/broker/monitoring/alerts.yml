@@ -68,30 +68,44 @@ groups:
         annotations:
           summary: "{{ $labels.group }} falls behind in {{ $labels.topic }}"
       - alert: MillraceGroupBehind
-        expr: max by (group, topic) (millrace_group_lag_seconds) > 600
+        expr: max by (group, topic) (millrace_group_waiting_seconds) > 600
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.group }} is more than ten minutes behind in {{ $labels.topic }}"
-      - alert: MillraceQueueFailing
-        expr: max by (group) (millrace_queue_failing_seconds) > 60 unless max by (group) (millrace_queue_paused) > 0
+      - alert: MillraceWorkStalled
+        # The verdict of millrace cluster health. The reason may change while the stall lasts.
+        expr: max by (group) (millrace_group_stuck_seconds{level="stalled"})
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Jobs of {{ $labels.group }} wait for their retries, and none succeeds"
-      # Queues name their dead-letter topics NAME-dead. Add the names of your other ones.
+          summary: "The work of {{ $labels.group }} stands still; millrace cluster health says why"
+      - alert: MillraceJobsStarving
+        expr: max by (group) (millrace_queue_waiting_seconds) > 600
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "A job of {{ $labels.group }} has waited for a worker for more than ten minutes"
+      - alert: MillraceQueueFailing
+        expr: max by (group) (millrace_group_stuck_seconds{level="failing"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Jobs of {{ $labels.group }} fail, and none succeeds"
+      # Queues name their dead-letter topics NAME-dead. Add the names of your other ones to the second part.
       - alert: MillraceDeadLetters
-        expr: sum by (topic) (increase(millrace_topic_appended_records_total{topic=~"(?i).*[-._](dead|dlq|dlt)"}[1h])) > 0
+        expr: min by (topic) (millrace_dead_letter_age_seconds) < 3600 or sum by (topic) (increase(millrace_topic_appended_records_total{topic=~"(?i).*[-._](dead|dlq|dlt)"}[1h])) > 0
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.topic }} has got dead letters within the last hour"
       - alert: MillraceBackupFailing
-        expr: max(millrace_backup_failing) > 0
+        # A broker that has lost its remote.storage.url reports only the age of the last backup.
+        expr: max(millrace_backup_failing) > 0 or max(millrace_backup_age_seconds unless millrace_backup_failing) > 3600
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "Backups fail or are overdue; millrace cluster health has the cause"
+          summary: "Backups fail, are overdue, or were turned off; millrace backup list shows the last one"
       - alert: MillraceRecordIdsNearLimit
         expr: millrace_record_ids > 0.8 * millrace_record_ids_limit
         for: 1m
