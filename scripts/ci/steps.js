@@ -46,6 +46,7 @@ export const seedCounts = {
   handlers: 100,
   streams: 8,
   operator: 10,
+  services: 300,
   twins: 4,
 };
 

@@ -23,6 +23,7 @@ const bugs = {
     queueAcknowledge: replacing(queueActions.release, queueActions.accept),
   },
   "ignores-the-clusters-retention": creatingWith({ "retention.ms": "604800000" }),
+  "states-no-waits": { consumerGroupHeartbeat: (body) => ({ ...body, waits: [] }) },
   // Only the twins that wait get beyond this window.
   "forgets-ids-early": creatingWith({ "deduplication.window.ms": "8000" }),
 } satisfies Record<string, RequestBug>;

@@ -14,6 +14,7 @@ import { operatorSuite } from "./operator/operator-suite.js";
 import { queuesSuite } from "./queues/queues-suite.js";
 import { raftSuite } from "./raft/raft-suite.js";
 import { replicationSuite } from "./replication/replication-suite.js";
+import { servicesSuite } from "./services/services-suite.js";
 import { storageSuite, windowsStorageSuite } from "./storage/storage-suite.js";
 import { streamsSuite } from "./streams/streams-suite.js";
 import type { Suite } from "./suite.js";
@@ -39,6 +40,7 @@ export const suites: readonly Suite[] = [
   handlersSuite,
   streamsSuite,
   operatorSuite,
+  servicesSuite,
   everythingSuite,
   shortEverythingSuite,
   twinsSuite,
