@@ -2,13 +2,13 @@
 // its first cell. The scenario runs on real BullMQ (`b`) and on Millrace (`m`).
 
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
 import { setTimeout } from "node:timers/promises";
 import { createTestBroker } from "@millrace/testing";
 import { defineQueue, json } from "millrace";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { millrace } from "../../support/cli/millrace.js";
 import { lacksTool } from "../../support/process/tools.js";
+import { guide, guideRows } from "./guide.js";
 import { BULLMQ_VERSION, loadBullMq, type Redis, startRedis } from "./peer.js";
 import { Side } from "./sides.js";
 
@@ -346,6 +346,29 @@ row("debounce", {
   same: [3],
 });
 
+row("run again after a running job", {
+  queue: { maxRunningPerKey: 1 },
+  ...given(
+    { deduplication: { id: "a", keepLastIfActive: true } },
+    { ...id, key: "a", delayMs: 1, replace: true },
+    async (side, options) => {
+      await side.add(1, options);
+      side.work(side.hold, { concurrency: 5 });
+      for (const data of [2, 3]) {
+        await side.started(1);
+        await side.add(data, options);
+      }
+      const whileRunning = await side.started(1);
+      side.release();
+      return [whileRunning, await side.drained()];
+    },
+  ),
+  differs: [
+    [[1], [1, 3]],
+    [[1], [1, 2, 3]],
+  ],
+});
+
 // Adding jobs
 
 row("name a job", {
@@ -384,9 +407,9 @@ for (const [name, ofBull, ofMillrace] of [
   [
     "change a delay",
     (job) => job.changeDelay(1),
-    (m) => m.admin.scheduled.reschedule({ topic: "jobs", recordId: "a" }, { delayMs: 1 }),
+    (m, recordId) => m.admin.scheduled.reschedule({ topic: "jobs", recordId }, { delayMs: 1 }),
   ],
-  ["run a delayed job now", (job) => job.promote(), (m) => m.queue.retryNow("a")],
+  ["run a delayed job now", (job) => job.promote(), (m, added) => m.queue.retryNow(added)],
 ]) {
   row(name, {
     b: (b) =>
@@ -396,8 +419,8 @@ for (const [name, ofBull, ofMillrace] of [
         .then(() => run(b, [])),
     m: (m) =>
       m
-        .add(1, { ...id, delayMs: "1h" })
-        .then(() => ofMillrace(m))
+        .add(1, { delayMs: "1h" })
+        .then((added) => ofMillrace(m, added.jobId))
         .then(() => run(m, [])),
     same: [1],
   });
@@ -456,6 +479,24 @@ row("run several jobs at once", {
   same: range(3),
 });
 
+row("change the concurrency", {
+  ...given(
+    (_, worker) => {
+      worker.concurrency = 3;
+    },
+    (m, worker) => Promise.all([m.work(m.hold, { concurrency: 3 }), worker.close()]),
+    async (side, change) => {
+      const worker = side.work(({ data }) => data > 0 && side.hold());
+      await side.add(0);
+      await side.drained();
+      await change(side, worker);
+      await addAll(side, range(5));
+      return await side.started(4);
+    },
+  ),
+  same: [0, 1, 2, 3],
+});
+
 row("give each job its attempts", {
   queue: { retryFor: ({ data }) => ({ attempts: data, backoffMs: () => 10 }) },
   ...given(
@@ -483,6 +524,27 @@ row("read the id and the attempt", {
   same: ["a 1", "a 2"],
 });
 
+row("tell the last attempt", {
+  queue: { retry: { attempts: 2, backoffMs: 1 } },
+  ...given(
+    [{ attempts: 2 }, (job) => `${job.attemptsMade} ${job.attemptsMade + 1 === job.opts.attempts}`],
+    [{}, (job) => `${job.failedAttempts} ${job.isLastAttempt}`],
+    async (side, [options, read]) => {
+      const seen = [];
+      await run(side, [1], (job) => seen.push(read(job)) && fail(), options);
+      return seen;
+    },
+  ),
+  same: ["0 false", "1 true"],
+});
+
+row("keep no failed job", {
+  queue: { ...oneAttempt, keepFailed: false },
+  b: async (b) => [await run(b, [1], fail, { removeOnFail: true }), await b.queue.getFailedCount()],
+  m: async (m) => [await run(m, [1], fail), (await m.queue.counts()).failed],
+  same: [[1], 0],
+});
+
 row("fail without a retry", {
   ...given(
     [{ ...jobId, attempts: 5 }, () => Promise.reject(new bullmq.UnrecoverableError("bad"))],
@@ -506,6 +568,23 @@ row("put a job off without using an attempt", {
     (side, postpone) => run(side, [1], (...all) => side.runs.length < 3 && postpone(...all)),
   ),
   same: [1, 1, 1],
+});
+
+row("obey a target's rate limit", {
+  ...given(
+    [
+      { limiter: { max: 100, duration: 1 } },
+      (b) => b.queue.rateLimit(HOUR_MS).then(() => Promise.reject(new bullmq.RateLimitError())),
+      1,
+    ],
+    [{}, (_, job) => job.postpone({ delayMs: "1h" }), 2],
+    async (side, [options, putOff, count]) => {
+      await addAll(side, range(2));
+      side.work((job) => putOff(side, job), options);
+      return await side.started(count);
+    },
+  ),
+  differs: [[1], [1, 2]],
 });
 
 row("report progress", {
@@ -702,13 +781,10 @@ row("count jobs", {
     ["done", (queue, ...states) => queue.counts({ states })],
     async (side, [done, count]) => {
       await run(side, range(3), ({ data }) => data > 1 && fail());
-      return [
-        await count(side.queue, "delayed", "failed"),
-        await outcome(() => count(side.queue, done)),
-      ];
+      return Object.values(await count(side.queue, "delayed", "failed", done));
     },
   ),
-  differs: ["accepted", "INVALID_CONFIG_VALUE"].map((done) => [{ delayed: 0, failed: 2 }, done]),
+  same: [0, 2, 1],
 });
 
 row("retry failed jobs", {
@@ -730,24 +806,42 @@ row("retry failed jobs", {
 
 row("drop failed jobs", {
   queue: oneAttempt,
-  async b(b) {
-    await run(b, range(2), fail);
-    return [(await b.queue.clean(0, 0, "failed")).length, await b.queue.getFailedCount()];
-  },
-  async m(m) {
-    await run(m, range(2), fail);
-    return [await m.queue.clear({ states: ["failed"] }), (await m.queue.counts()).failed];
-  },
-  same: [2, 0],
+  ...given(
+    async (queue, ms) => (await queue.clean(ms, 0, "failed")).length,
+    (queue, olderThanMs) => queue.clear({ states: ["failed"], olderThanMs }),
+    async (side, drop) => {
+      await run(side, range(2), fail);
+      return [
+        await drop(side.queue, HOUR_MS),
+        await drop(side.queue, 0),
+        await drop(side.queue, 0),
+      ];
+    },
+  ),
+  same: [0, 2, 0],
 });
 
 row("remove a job", {
-  ...given(jobId, id, async (side, options) => {
-    await side.add(1, options);
-    await side.queue.remove("a");
-    return await run(side, [2]);
-  }),
-  same: [2],
+  queue: { retry: { attempts: 2, backoffMs: 1 } },
+  ...given(
+    (name) => ({ jobId: name, attempts: 2 }),
+    (name) => ({ id: name }),
+    async (side, optionsOf) => {
+      await addAll(side, ["running", "waiting"], optionsOf);
+      side.work(() => side.hold().then(fail));
+      await side.started(1);
+      const answers = [await side.queue.remove("waiting"), await side.queue.remove("running")];
+      side.release();
+      return [answers.map(Boolean), await side.drained()];
+    },
+  ),
+  differs: [
+    [
+      [true, false],
+      ["running", "running"],
+    ],
+    [[true, true], ["running"]],
+  ],
 });
 
 row("stop a running job", {
@@ -886,9 +980,6 @@ for (const [name, code, ofBull, ofMillrace = ofBull] of [
 }
 
 it("each row of the guide has a scenario", () => {
-  const url = new URL("../../../../docs/guides/coming-from-bullmq.md", import.meta.url);
-  const guide = readFileSync(url, "utf8");
-  const cells = guide.matchAll(/^\| (?!---)(.+?) \|.*\n(?!\| ---)/gm);
-  expect(Array.from(cells, ([, first]) => first)).toEqual(rows);
+  expect(guideRows).toEqual(rows);
   expect(guide).toContain(`BullMQ ${BULLMQ_VERSION}`);
 });
