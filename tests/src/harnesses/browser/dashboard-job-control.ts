@@ -65,7 +65,7 @@ async function fillQueue(client: Millrace) {
   return { queue, worker };
 }
 
-const follow = (page: Page, name: string): Promise<void> =>
+const follow = (page: Page, name: string | RegExp): Promise<void> =>
   page.getByRole("link", { name, exact: true }).click();
 const press = (page: Page, name: string): Promise<void> =>
   page.getByRole("button", { name, exact: true }).click();
@@ -109,7 +109,7 @@ async function readPages(page: Page, { look }: Scene): Promise<void> {
   await page.locator(".job-facts", { hasText: /Attempts1.*Started.*Finished/ }).waitFor();
   await look("result");
   await follow(page, "reports");
-  await follow(page, "Done");
+  await follow(page, /^Done \d+$/);
   await page.getByRole("row", { name: /^hooli-1 .* ago .* 7 / }).waitFor();
   await look("done");
   await follow(page, "Failed 3");

@@ -110,7 +110,7 @@ row(
   [1],
   async (day) => {
     const config = { "segment.ms": "1000" };
-    await day.client.admin().alterConfig({ topic: "jobs" }, config);
+    await day.client.admin().alterConfig({ topic: "jobs" }, { set: config });
     await day.setUp((queue) => queue.add(1, id));
     await day.sleep(11 * MINUTE_MS);
     day.work();
@@ -148,7 +148,7 @@ row("add a job once", [1], async (day) => {
 });
 
 row("throttle", [1, 3], async (day) => {
-  await day.client.admin().alterConfig({ topic: "jobs" }, { "deduplication.window.ms": "20000" });
+  await day.client.admin().alterConfig({ topic: "jobs" }, { set: { "deduplication.window.ms": "20000" } });
   day.work();
   for (const data of [1, 2, 3]) {
     await day.setUp((queue) => queue.add(data, id));
