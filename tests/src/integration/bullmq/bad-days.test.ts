@@ -232,7 +232,7 @@ row("repeat a job", [1, 1], async (day) => {
   return await day.drained();
 });
 
-row("list the schedules", ["s", "t"], async (day) => {
+row("list schedules", ["s", "t"], async (day) => {
   for (const name of ["s", "t"]) {
     await day.setUp((queue) => queue.schedule(name, { everyMs: "1d" }, 1));
   }
@@ -518,7 +518,8 @@ row(
   true,
   async (day) => {
     await runAll(day, many);
-    return day.times.slice(5).every((atMs, at) => atMs - day.times[at] >= 10_000);
+    // The ways to the workers differ by up to a few milliseconds.
+    return day.times.slice(5).every((atMs, at) => atMs - day.times[at] >= 9_990);
   },
   { limit: "5/10s" },
 );

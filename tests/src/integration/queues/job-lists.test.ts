@@ -120,6 +120,7 @@ it.each([undefined, json()])(
       expect(idsOf(await listAll(queue, "done", 1))).toEqual(["retried", "done"]);
       expect(idsOf(await listAll(queue, "failed", 1))).toEqual(["last", "failed"]);
       expect((await queue.counts()).failed).toBe(2);
+      expect(await queue.counts({ states: ["done"] })).toEqual({ done: 2 });
       await queue.clear({ states: ["failed"] });
       expect(await listAll(queue, "failed")).toEqual([]);
     }),

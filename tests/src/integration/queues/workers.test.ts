@@ -127,7 +127,7 @@ it("counts with states gives a plain object of those states", () =>
     const counts = await queue.counts({ states: ["waiting", "failed"] });
     expect(counts).toStrictEqual({ waiting: 1, failed: 0 });
     expect(Object.keys(await queue.counts())).not.toContain("failed");
-    await expect(queue.counts({ states: ["done"] })).rejects.toThrow("not counted");
+    await expect(queue.counts({ states: ["completed"] })).rejects.toThrow('write "done"');
     await expect(queue.counts({ states: ["active"] })).rejects.toThrow("running");
     await expect(queue.counts(["failed"])).rejects.toThrow(/states|object/);
   }));

@@ -19,6 +19,8 @@ interface Call {
   readonly state: ListedState;
   /** A result of false or 0 fails the cell, because the call has then missed its job. */
   call(queue: Mails, id: string): Promise<unknown>;
+  /** The call is made once before its measurement, so that the broker knows what it may remember. */
+  readonly isRepeat?: boolean;
   readonly grows?: string;
   /** The number of jobs that it returns. Each may cost twice its data, and 1 kB. */
   readonly returns?: number;
@@ -96,6 +98,11 @@ const calls: Record<string, Call> = {
   ...inEach("counts", ["delayed", "waiting", "failed"], () => ({
     call: (queue) => queue.counts(),
   })),
+  "counts (done, again)": {
+    state: "done",
+    isRepeat: true,
+    call: async (queue) => (await queue.counts({ states: ["done"] })).done,
+  },
   ...inEach("remove", ["delayed", "waiting", "retrying"], () => ({
     call: (queue, id) => queue.remove(id),
   })),
@@ -164,12 +171,15 @@ const calls: Record<string, Call> = {
 export const queueRows: Record<string, Way> = waysOf(
   "queue",
   calls,
-  ({ call, grows, returns, state }, name) => ({
+  ({ call, grows, isRepeat, returns, state }, name) => ({
     covers: [`Queue.${name.split(" ")[0]}`],
     grows,
     bytesMax: returns && returns * (2 * VALUE.length + 1_000),
     measure: metered(async (scene) => {
       const queue = await prepare(scene, state);
+      if (isRepeat) {
+        await call(queue, "");
+      }
       return await scene.measure(async () => {
         const outcome = await call(queue, `id-${scene.backlog / 4}`);
         if (outcome === false || outcome === 0) {
