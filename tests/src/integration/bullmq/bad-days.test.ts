@@ -148,7 +148,9 @@ row("add a job once", [1], async (day) => {
 });
 
 row("throttle", [1, 3], async (day) => {
-  await day.client.admin().alterConfig({ topic: "jobs" }, { set: { "deduplication.window.ms": "20000" } });
+  await day.client
+    .admin()
+    .alterConfig({ topic: "jobs" }, { set: { "deduplication.window.ms": "20000" } });
   day.work();
   for (const data of [1, 2, 3]) {
     await day.setUp((queue) => queue.add(data, id));

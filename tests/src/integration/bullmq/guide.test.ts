@@ -205,7 +205,9 @@ row("first run of an interval", {
   },
   async m(m) {
     const { nextAt } = await m.queue.schedule("later", { everyMs: "1d" }, 1);
-    await Promise.all(range(4).map(() => m.queue.schedule("s", { everyMs: "1d", immediately: true }, 2)));
+    await Promise.all(
+      range(4).map(() => m.queue.schedule("s", { everyMs: "1d", immediately: true }, 2)),
+    );
     m.work();
     return [hoursUntil(nextAt), await m.started(1)];
   },
