@@ -8,6 +8,7 @@ import type { SeedOptions, SeedResult, Suite } from "../suite.js";
 import { type JobData, QUEUE } from "./application.js";
 import { RETRY_BUG } from "./bulk-retries.js";
 import type { Caller } from "./caller.js";
+import { RETENTION_BUG, SCHEDULE_BUG } from "./chores.js";
 import { events } from "./events.js";
 import { type Ending, judge } from "./judge.js";
 import { UNIQUE_BUG } from "./planted-bug.js";
@@ -81,7 +82,8 @@ async function runSeed({ bug, log, seed }: SeedOptions): Promise<SeedResult> {
     }
     await simulation.sleep(CALM_MS);
     await world.stopCallers();
-    history.problems.push(...(await world.retries.judge(world.site)));
+    const judged = [world.retries, world.chores].map((queue) => queue.judge(world.site));
+    history.problems.push(...(await Promise.all(judged)).flat());
     return await world.withCaller(async (caller) => {
       await drain(world, caller);
       return judge(history, await endingOf(world, caller, plan));
@@ -113,4 +115,7 @@ const suite = withRequestBug("takes-a-failure-for-a-success", {
   run: runSeed,
 });
 
-export const jobAnswersSuite: Suite = { ...suite, bugs: [...suite.bugs, UNIQUE_BUG, RETRY_BUG] };
+export const jobAnswersSuite: Suite = {
+  ...suite,
+  bugs: [...suite.bugs, UNIQUE_BUG, RETRY_BUG, SCHEDULE_BUG, RETENTION_BUG],
+};

@@ -8,6 +8,7 @@ import { Site } from "../site.js";
 import { Application, CLERK, QUEUE } from "./application.js";
 import { BulkRetries } from "./bulk-retries.js";
 import { Caller } from "./caller.js";
+import { Chores, quickRetention, withChoreBug } from "./chores.js";
 import { overlookingDelayedJobs, UNIQUE_BUG } from "./planted-bug.js";
 
 const CALLERS = 3;
@@ -30,6 +31,7 @@ export class World {
   readonly simulation: Simulation;
   readonly app: Application;
   readonly retries: BulkRetries;
+  readonly chores: Chores;
   readonly store: SimObjectStore;
   readonly #plan: Plan;
   site!: Site;
@@ -41,6 +43,7 @@ export class World {
     this.simulation = simulation;
     this.app = new Application(simulation, plan.hasResults);
     this.retries = new BulkRetries(simulation, plan.bug);
+    this.chores = new Chores(simulation);
     this.store = new SimObjectStore(simulation.node("bucket").runtime());
     this.#plan = plan;
   }
@@ -52,6 +55,7 @@ export class World {
     const config = keepsIds ? {} : { "deduplication.window.ms": 0 };
     await this.site.admin.createTopic(QUEUE, { partitions, config });
     await this.withCaller(({ queue }) => queue.ready());
+    await this.chores.create(this.site);
     this.startApplication();
   }
 
@@ -63,7 +67,7 @@ export class World {
     for (let number = 1; number <= nodes; number++) {
       punctualMachine(this.simulation, `${name}-${number}`);
     }
-    const broker = { "remote.storage.url": "s3://bucket/prod" };
+    const broker = { ...quickRetention, "remote.storage.url": "s3://bucket/prod" };
     const planted = this.#notingHandOvers();
     return Site.start(this.simulation, name, { nodes, broker, planted, objectStore: this.store });
   }
@@ -83,7 +87,9 @@ export class World {
             this.app.history.addOutage({ fromMs, toMs: fromMs + CLAIM_MS }, true);
           }
         });
-        return this.#plan.bug === UNIQUE_BUG ? overlookingDelayedJobs(parts) : parts;
+        return this.#plan.bug === UNIQUE_BUG
+          ? overlookingDelayedJobs(parts)
+          : withChoreBug(parts, this.#plan.bug);
       },
     };
   }
@@ -114,13 +120,14 @@ export class World {
     }
     app.startWorkers(site);
     this.retries.start(site);
+    this.chores.start(site);
     this.#isCalling = true;
     this.#calling = callers.map((caller) => this.#call(caller));
   }
 
   async stopCallers(): Promise<void> {
     this.#isCalling = false;
-    await Promise.all([...this.#calling, this.retries.stop()]);
+    await Promise.all([...this.#calling, this.retries.stop(), this.chores.stop()]);
   }
 
   async withCaller<T>(
