@@ -59,7 +59,7 @@ const longTests = [
   "tests/src/integration/durability/kills.test.ts",
   "tests/src/integration/operating/remedies.test.ts",
   "tests/src/integration/properties/**/*.test.ts",
-  "tests/src/integration/queues/many-callers.test.ts",
+  "tests/src/integration/queues/{many-callers,one-service}.test.ts",
   "tests/src/integration/releases/commands.test.ts",
   "tests/src/integration/security/moving.test.ts",
   "tests/src/integration/sizes/features.test.ts",

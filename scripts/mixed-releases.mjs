@@ -2,11 +2,13 @@
 //
 // Runs today's build beside each of the two previous releases, which it builds from git unless built
 // checkouts are named. The recorded programs must print their output with the clients of one release
-// and the broker of the other, and a cluster must lose nothing in a rolling upgrade.
+// and the broker of the other, and a cluster must lose nothing in a rolling upgrade. A service must lose no
+// job to a worker or a mirror of that release.
 
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
+import { runShop } from "../tests/dist/harnesses/sim/job-service/course.js";
 import { ownRoot, recordedFiles } from "../tests/dist/integration/releases/checkout.js";
 import {
   expectedOutput,
@@ -48,6 +50,11 @@ for (const checkout of checkouts) {
         console.log(output);
       }
     }
+  }
+  const problem = await runShop(checkout).catch(String);
+  report(`a service's jobs, with a worker and a mirror of ${version}`, problem === undefined);
+  if (problem !== undefined) {
+    console.log(problem);
   }
   const upgrade = ["scripts/verify.mjs", "upgrade", "--from", checkout, "--sdks", checkout];
   const { status } = spawnSync(process.execPath, upgrade, { cwd: ownRoot, stdio: "inherit" });
