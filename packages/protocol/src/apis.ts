@@ -414,11 +414,11 @@ const nodeApis = () =>
       backups.describeLocalStartResponse,
     ),
     findUnfinishedJobs: forNodes(
-    1210,
-    unique.findUnfinishedJobsRequest,
-    unique.findUnfinishedJobsResponse,
-  ),
-  findDelayedJobs: forNodes(1117, unique.findDelayedJobsRequest, unique.findDelayedJobsResponse),
+      1210,
+      unique.findUnfinishedJobsRequest,
+      unique.findUnfinishedJobsResponse,
+    ),
+    findDelayedJobs: forNodes(1117, unique.findDelayedJobsRequest, unique.findDelayedJobsResponse),
     storeDelayedJobs: forNodes(
       1118,
       unique.storeDelayedJobsRequest,

@@ -346,7 +346,7 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
     value: null,
     headers: [],
   }),
-  listSchedules: () => ({ partition: 0, after: "" }),
+  listSchedules: ({ topicId }) => ({ partition: 0, after: "", topicId }),
   deleteSchedule: () => ({ id: "none" }),
   consumerGroupDescribe: () => ({ groupIds: [GROUP] }),
   deleteGroups: () => ({ groupIds: [GROUP] }),
@@ -802,7 +802,7 @@ describe("the rights of the native protocol", () => {
         const { error } = await admin.exchange(name, 9, [frame]);
         expect(error, name).toBe("CLUSTER_AUTHORIZATION_FAILED");
       }
-      expect(forNodes).toHaveLength(32);
+      expect(forNodes).toHaveLength(33);
     }));
 });
 
@@ -900,12 +900,11 @@ describe("the declarations of the operations", () => {
         .map(([name]) => name);
     // The request that `schemaRegistry` carries runs an operation with its own permission.
     // `cancelScheduled` checks the topic of the record that it finds; see scheduling.test.ts.
-    // `deleteSchedule` and `listSchedules` do the same for schedules.
+    // `deleteSchedule` does the same for schedules.
     // `readMirrorCut` needs the random id of a cut, and leaves out what the ACLs hide.
     expect(unguarded(nativeOperations).sort()).toEqual([
       "cancelScheduled",
       "deleteSchedule",
-      "listSchedules",
       "readMirrorCut",
       "schemaRegistry",
     ]);

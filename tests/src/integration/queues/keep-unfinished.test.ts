@@ -192,6 +192,20 @@ it.each([
   ),
 );
 
+it("deletes the done jobs of a transaction, whose marker ends the log", () =>
+  simulated(
+    async ({ client, sleep, world }) => {
+      const queue = client.queue(
+        defineQueue("trials", { keepUnfinished: true, retentionMs: 2_000 }),
+      );
+      void queue.work(() => undefined);
+      await client.transaction((transaction) => queue.add(1, { transaction }));
+      await sleep(5_000);
+      expect(await stateOf(world, "trials")).toMatchObject({ logStartOffset: 2, sizeBytes: 0 });
+    },
+    { broker },
+  ));
+
 it("is named by health, and counted by the plan of a lowered retention", () =>
   simulated(
     async (scene) => {
@@ -209,7 +223,12 @@ it("is named by health, and counted by the plan of a lowered retention", () =>
       await scene.sleep(70_000);
       const { clock } = client.runtime;
       const traffic = await new ClusterWatch(admin).read({ include: ["groups", "topics"] });
-      const watch = new WorkWatch({ admin, clock, brokers: brokerFactsOf(client), probe: recordProbeOf(client) });
+      const watch = new WorkWatch({
+        admin,
+        clock,
+        brokers: brokerFactsOf(client),
+        probe: recordProbeOf(client),
+      });
       const { problems } = await watch.read(traffic);
       expect(problems.map(({ kind }) => kind)).not.toContain("expiring-jobs");
       expect(problems.find(({ kind }) => kind === "held-log").message).toMatch(

@@ -91,7 +91,9 @@ export const listSchedules: NativeOperation<"listSchedules", SchedulingBroker> =
         (schedule.isUnique || !onlyUnique) &&
         schedule.id > after &&
         access.topicProblem(topicId, "read") === undefined;
-      return isWanted && topic !== undefined ? [{ ...schedule, isUnique: schedule.isUnique || undefined, topic }] : [];
+      return isWanted && topic !== undefined
+        ? [{ ...schedule, isUnique: schedule.isUnique || undefined, topic }]
+        : [];
     });
     shown.sort((a, b) => (a.id < b.id ? -1 : 1));
     // A mirror's copy may share its id with a local schedule, so a page ends between two ids.
