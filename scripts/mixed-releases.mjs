@@ -18,6 +18,8 @@ import { buildRelease, versions } from "./release-plans.js";
 
 /** The page on compatibility states this number. */
 const SUPPORTED_RELEASES = 2;
+/** The service runs beside this release and later ones. */
+const FIRST_SHOP_RELEASE = "0.9.0";
 
 /** @param {string} name @param {boolean} isRight */
 function report(name, isRight) {
@@ -51,10 +53,12 @@ for (const checkout of checkouts) {
       }
     }
   }
-  const problem = await runShop(checkout).catch(String);
-  report(`a service's jobs, with a worker and a mirror of ${version}`, problem === undefined);
-  if (problem !== undefined) {
-    console.log(problem);
+  if (version.localeCompare(FIRST_SHOP_RELEASE, "en", { numeric: true }) >= 0) {
+    const problem = await runShop(checkout).catch(String);
+    report(`a service's jobs, with a worker and a mirror of ${version}`, problem === undefined);
+    if (problem !== undefined) {
+      console.log(problem);
+    }
   }
   const upgrade = ["scripts/verify.mjs", "upgrade", "--from", checkout, "--sdks", checkout];
   const { status } = spawnSync(process.execPath, upgrade, { cwd: ownRoot, stdio: "inherit" });
