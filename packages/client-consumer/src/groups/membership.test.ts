@@ -82,7 +82,7 @@ function scene(body: (scene: Scene) => Promise<void>): Promise<void> {
     };
     const tell = (word: string) => () => void told.push(word);
     const membership = new Membership({
-      held: () => [],
+      report: () => ({}),
       client: { runtime: { clock, random, logger: silentLogger } } as unknown as ClusterPort,
       link: { request } as unknown as CoordinatorLink,
       member: new Member({ groupId: "billing", memberId: "a", settings, maxWaitMs: 10_000 }),
