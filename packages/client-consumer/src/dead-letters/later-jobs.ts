@@ -9,6 +9,7 @@ import {
   parseJobRecord,
   RECORD_COPY_HEADER,
   REPLAY_FIRST_HEADER,
+  REPLAY_ORIGIN_HEADER,
   replayGroupIn,
   replayOriginIn,
   resultsTopicOf,
@@ -67,7 +68,7 @@ export async function forEachId<Item>(
   await Promise.all(Array.from({ length: CONCURRENCY }, work));
 }
 
-const headerOf = ({ headers }: FoundRecord, name: string): string | undefined =>
+const headerOf = ({ headers }: Pick<FoundRecord, "headers">, name: string): string | undefined =>
   headers.findLast(({ key }) => key === name)?.value;
 
 const startIn = (partition: number, oldest: JobPlace): Offset =>
@@ -104,6 +105,22 @@ export class QueueHistory {
 
   find(job: Parameters<JobLookUps["find"]>[0]): Promise<JobStatus | undefined> {
     return this.#ask(this.#source.find(job));
+  }
+
+  /** Resolves to whether a record has only copied the id of other jobs, as from forwarded headers. */
+  async hasCopiedId(jobId: string, place: JobPlace): Promise<boolean> {
+    if (!this.isDelayed(jobId) && !this.#candidates.has(jobId)) {
+      return false;
+    }
+    const { offset, partition } = place;
+    const found = await this.#ask(search(this.#source, { partition, offset, name: jobId }));
+    const record = found?.record?.offset === offset ? found.record : undefined;
+    const isCopy = record !== undefined && headerOf(record, RECORD_COPY_HEADER) !== undefined;
+    // A retry is a copy too, and keeps its id even after retention has deleted its original.
+    if (!isCopy || headerOf(record, REPLAY_ORIGIN_HEADER) !== undefined) {
+      return false;
+    }
+    return ((await this.find(place))?.jobId ?? jobId) !== jobId;
   }
 
   /** Resolves to the id's records from `oldest` on; to none if that is the last one. */

@@ -116,7 +116,17 @@ async function weighReplacements(
   }
 }
 
-async function judgeId(history: QueueHistory, failures: Failure[]): Promise<void> {
+async function judgeId(history: QueueHistory, all: readonly Failure[]): Promise<void> {
+  const failures: Failure[] = [];
+  for (const failure of all) {
+    // Such a job has an id of its own, so it stays due, and supersedes no other.
+    if (!(await history.hasCopiedId(failure.jobId, failure))) {
+      failures.push(failure);
+    }
+  }
+  if (failures.length === 0) {
+    return;
+  }
   const [{ hasOwnId, jobId }] = failures as [Failure];
   if (history.isDelayed(jobId)) {
     for (const failure of failures) {

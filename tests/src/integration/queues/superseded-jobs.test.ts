@@ -205,3 +205,22 @@ it("carries the verdicts to a dead-letter topic that is restored under another n
     const groupIds = (await admin.listGroups()).map(({ groupId }) => groupId);
     expect(groupIds).toContain("millrace-dead-letters-copy~superseded");
   }));
+
+it("does not take a job with forwarded headers for a job of their id", () =>
+  simulated(async (scene) => {
+    const { add, open, retry, state } = shop(scene);
+    const forward = async (value) => {
+      const [{ record }] = (await scene.client.deadLetters(DEAD)).open;
+      const headers = record.headers.filter(({ key }) => !key.startsWith("__dlq"));
+      await scene.client
+        .producer()
+        .send({ topic: "prices", value: JSON.stringify(value), headers });
+      await scene.sleep(3_000);
+    };
+    state.failing = ["old", "before", "new", "after"];
+    await add("old");
+    await forward("before");
+    await add("new");
+    await forward("after");
+    expect([await retry([]), await open()]).toEqual([3, ["old"]]);
+  }));
