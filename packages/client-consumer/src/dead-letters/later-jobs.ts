@@ -142,11 +142,12 @@ export class QueueHistory {
   }
 
   /**
-   * Resolves to the ids that have got a new job since the history was read.
+   * Resolves to the ids that have got a new job in the topic since the history was read. A job that is
+   * still delayed will follow the retry.
    * @param retries the number of retries that the caller has sent for each id meanwhile
    */
   async findAdded(retries: ReadonlyMap<string, number>): Promise<string[]> {
-    const added = new Set(await this.#source.findDelayed([...retries.keys()]));
+    const added = new Set<string>();
     for (const [partition, unseenFrom] of this.#unseenFrom) {
       const ids = [...retries.keys()].filter((jobId) => unseenFrom.has(jobId));
       const suspects: string[] = [];

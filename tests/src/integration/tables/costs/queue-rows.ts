@@ -144,6 +144,7 @@ const calls: Record<string, Call> = {
   pause: { state: "waiting", call: (queue) => queue.pause() },
   resume: { state: "waiting", call: (queue) => queue.pause().then(() => queue.resume()) },
   schedule: { state: "delayed", call: (queue) => queue.schedule("a", hourly, DATA) },
+  schedules: { state: "delayed", call: (queue) => queue.schedules() },
   unschedule: {
     state: "delayed",
     call: (queue) => queue.schedule("a", hourly, DATA).then(() => queue.unschedule("a")),
