@@ -11,13 +11,8 @@ import {
   pastHalfOfRetention,
 } from "./expiry-warnings.js";
 import type { Sightings } from "./guessed-waits.js";
-import {
-  type LagOptions,
-  measure,
-  type PartitionLag,
-  type PartitionVerdict,
-  verdictsOn,
-} from "./partition-waits.js";
+import type { PartitionLag } from "./partition-lag.js";
+import { type LagOptions, measure, type PartitionVerdict, verdictsOn } from "./partition-waits.js";
 import { nameOf, type WorkSources } from "./work-sources.js";
 
 export type GroupSummary = Pick<GroupListing, "groupId" | "state" | "memberCount">;

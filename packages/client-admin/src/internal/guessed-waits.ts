@@ -3,7 +3,7 @@
 
 import { queueWaits, STUCK_AFTER_MS, type Wait } from "@millrace/protocol/internal";
 import type { QueueSettings } from "../features/queue-types.js";
-import type { PartitionLag, RecordWait } from "./partition-waits.js";
+import type { PartitionLag, RecordWait } from "./partition-lag.js";
 import { nameOf, type PartitionReport, type QueueFacts } from "./work-sources.js";
 
 /** Remembers earlier checks of a group. Up to 0.7.0, a broker takes a repeated commit for progress. */

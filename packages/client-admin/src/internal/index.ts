@@ -46,7 +46,8 @@ export {
   missingTopicsText,
 } from "./group-health.js";
 export { hasLogin } from "./has-login.js";
-export { type PartitionLag, type PartitionVerdict, verdictsOn } from "./partition-waits.js";
+export type { PartitionLag } from "./partition-lag.js";
+export { type PartitionVerdict, verdictsOn } from "./partition-waits.js";
 export { partitionWarning } from "./partition-warning.js";
 export { readableConfigs } from "./readable-config.js";
 export type { RemovalPlan } from "./removal-losses.js";

@@ -1,4 +1,4 @@
-// A group's lag in each partition, in records and in time, and the reasons why its records wait.
+// Measures a group's lag in each partition, in records and in time, and collects the reasons why it waits.
 
 import {
   currentWaits,
@@ -16,31 +16,8 @@ import {
   guessQueueWaits,
   type Sightings,
 } from "./guessed-waits.js";
+import type { PartitionLag, RecordWait } from "./partition-lag.js";
 import { type GroupFacts, nameOf, type WorkSources } from "./work-sources.js";
-
-export interface RecordWait extends Wait {
-  /** The record that has failed or is being handled alone; -1 for a list. Absent if that is unknown. */
-  readonly offset?: number;
-  readonly attempts?: number;
-}
-
-export interface PartitionLag extends GroupLag {
-  /** The age of the first unprocessed record; null if there is none or it cannot be read. */
-  readonly lagMs: number | null;
-  /** How long that record has waited at the committed offset; null if that is unknown, or there is none. */
-  readonly waitedMs: number | null;
-  /** The first unprocessed record with failed attempts that its consumer has committed; null for none, and for a list. */
-  readonly failedOffset: number | null;
-  /** The number of those attempts. */
-  readonly attempts: number;
-  /** For how long a handler or a loop's body has been at work here, if its member reports that. */
-  readonly busyMs?: number;
-  /** The record that it works on. Absent if it works on a list. */
-  readonly busyOffset?: number;
-  /** Set if its member has paused the partition. */
-  readonly isPaused?: true;
-  readonly waits: readonly RecordWait[];
-}
 
 export type PartitionVerdict = Verdict<RecordWait & { readonly row: PartitionLag }>;
 

@@ -13,7 +13,8 @@ import { type DeadLetterCount, DeadLetterCounter } from "./dead-letter-counts.js
 import { checkGroup, type GroupHealth, type GroupSummary } from "./group-health.js";
 import { Sightings } from "./guessed-waits.js";
 import { heldLogProblems } from "./held-logs.js";
-import { type LagOptions, measure, type PartitionLag } from "./partition-waits.js";
+import type { PartitionLag } from "./partition-lag.js";
+import { type LagOptions, measure } from "./partition-waits.js";
 import { recordTimesOf } from "./record-times.js";
 import {
   historyProblems,
