@@ -147,7 +147,7 @@ export function waitText(groupId: string, verdict: PartitionVerdict, more = ""):
   return level === null ? finding : `${finding}${more} ${remedy}`;
 }
 
-/** Returns the wait that explains best why jobs have not started; undefined if there is none. */
+/** Returns the wait that explains best why work has not started; undefined if there is none. */
 export const reasonForWaiting = (
   verdicts: readonly PartitionVerdict[],
 ): PartitionVerdict | undefined =>
@@ -158,4 +158,6 @@ const startReasons: readonly WaitReason[] = [
   "paused",
   "limited",
   "awaiting-worker",
+  "backing-off",
+  "gathering",
 ];

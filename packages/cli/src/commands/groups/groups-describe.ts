@@ -132,7 +132,11 @@ function print(
   if (rows.some(({ queue }) => queue?.unreadWaiting)) {
     terminal.note(UPPER_BOUND);
   }
-  const lines = verdictsOn(rows).flatMap((it) => (it.level ? waitText(group.groupId, it) : []));
+  // The head says so if the group has no members.
+  const lines = rows.flatMap((row) => {
+    const worst = verdictsOn([row]).find(({ level, reason }) => level && reason !== "no-worker");
+    return worst === undefined ? [] : waitText(group.groupId, worst);
+  });
   for (const line of new Set(lines)) {
     terminal.note(escapeControls(line));
   }

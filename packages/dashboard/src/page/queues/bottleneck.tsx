@@ -61,6 +61,10 @@ export function Bottleneck({
   if (!verdict || (!verdict.level && (waiting === 0 || (!isOld && keys.length === 0)))) {
     return <Problem error={error} />;
   }
+  // Busy workers do not hide a key's limit, which more workers would not lift.
+  const isLimited =
+    verdict.reason === "limited" ||
+    (verdict.reason === "awaiting-worker" && keys.some((key) => key.waiting > 0));
   return (
     <section class="bottleneck" aria-label="Why jobs are waiting">
       <p>
@@ -69,7 +73,7 @@ export function Bottleneck({
             {plural(waiting, "job")} {waiting === 1 ? "is" : "are"} waiting.{" "}
           </b>
         )}
-        {verdict.reason === "limited" ? limitText(queue, keys) : waitText(groupId, verdict)}
+        {isLimited ? limitText(queue, keys) : waitText(groupId, verdict)}
       </p>
       <Problem error={error} />
       {keys.length > 0 && (
