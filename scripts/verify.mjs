@@ -25,6 +25,7 @@ const harnesses = new Map([
   ["pauses", ["pauses/main.js", "times the pauses beside a broker that half works"]],
   ["fitness", ["fitness/main.js", "fills the volumes of real brokers, and saturates them"]],
   ["disks", ["disks/main.js", "damages the files of one of three real brokers"]],
+  ["alerts", ["alerts/main.js", "tests each shipped alert in Prometheus"]],
   ["kubernetes", ["containers/kubernetes.js", "operates the pods of the Helm chart under load"]],
   ["memory", ["containers/memory.js", "loads a broker that has a memory limit"]],
   ["balance", ["balance/main.js", "grows, shrinks and repairs a loaded cluster"]],

@@ -104,6 +104,7 @@ export const fullSteps = [
   verify("pauses", "pauses --seconds 15", "iproute", "gcc"),
   verify("fitness", "fitness --minutes 1", "gcc"),
   verify("disks", "disks"),
+  verify("alerts", "alerts", "prometheus"),
   verify("memory", "memory"),
   verify("year", "year"),
   npm("previous-tests", "test:previous", "gcc", "helm", "nginx", "python", "strace"),

@@ -91,6 +91,7 @@ export const tools = {
   maven: debian("mvn", "maven", "default-jdk-headless"),
   nginx: debian("nginx", "nginx"),
   postgresql: debian("/usr/lib/postgresql/*/bin/initdb", "postgresql"),
+  prometheus: debian("promtool", "prometheus"),
   python: debian("python3", "python3"),
   redis: debian("redis-server", "redis-server"),
   seaweedfs: condaForge("weed", "seaweedfs", "4.18"),
