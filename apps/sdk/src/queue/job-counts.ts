@@ -3,10 +3,10 @@
 import { countDone, countStates, type JobQuery } from "@millrace/client-admin/internal";
 import { listOf, oneOf, type Rule, refusal } from "@millrace/client-core";
 
-/** A state whose jobs `counts` can count. */
-export type CountedState = "delayed" | "waiting" | "running" | "retrying" | "failed" | "done";
+/** A state that plain `counts()` has. Its option `states` also takes `"done"`. */
+export type CountedState = "delayed" | "waiting" | "running" | "retrying" | "failed";
 
-export const countedStates: Rule<readonly CountedState[]> = listOf((value, name) => {
+export const countedStates: Rule<readonly (CountedState | "done")[]> = listOf((value, name) => {
   if (value === "completed") {
     throw refusal(`${name}: no state is named "completed"; write "done"`);
   }
@@ -16,7 +16,7 @@ export const countedStates: Rule<readonly CountedState[]> = listOf((value, name)
 /** Done jobs are counted last, so that a job which ends meanwhile is not missed. */
 export async function countChosen(
   query: JobQuery,
-  states: readonly CountedState[],
+  states: readonly (CountedState | "done")[],
   { withResult }: { readonly withResult: boolean },
 ): Promise<Record<string, number | undefined>> {
   const topic = query.groupId;

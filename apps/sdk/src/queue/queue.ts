@@ -112,7 +112,8 @@ export interface RetryFailedOptions extends QueueCallOptions {
 }
 
 /** The options of `counts` for chosen states. */
-export interface CountOptions<State extends CountedState = CountedState> extends QueueCallOptions {
+export interface CountOptions<State extends CountedState | "done" = CountedState>
+  extends QueueCallOptions {
   /** The states whose jobs are counted. */
   readonly states: readonly State[];
 }
@@ -531,10 +532,12 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
    * Counts the jobs in these states, and resolves to a plain object with one number for each.
    * @throws MillraceError `UNSUPPORTED_VERSION` for `"failed"` with a broker up to 0.7.0, and for `"done"` with one up to 0.9.0
    */
-  counts<State extends CountedState>(options: CountOptions<State>): Promise<Record<State, number>>;
+  counts<State extends CountedState | "done">(
+    options: CountOptions<State>,
+  ): Promise<Record<State, number>>;
   /** Counts the unfinished jobs, and the failed ones. */
   counts(options?: QueueCallOptions): Promise<QueueCounts>;
-  async counts(options: Partial<CountOptions> = {}): Promise<object> {
+  async counts(options: Partial<CountOptions<CountedState | "done">> = {}): Promise<object> {
     const hints = { 0: "pass { states: [...] }" };
     const { signal, states } = readOptions(options, countOptions, hints, refuseUnknown);
     return await this.#call({ signal }, async (given) => {
