@@ -39,6 +39,8 @@ export const metered =
       meter.watchStore(world.store);
       const measure: MeteredScene["measure"] = async (work) => {
         await world.simulation.sleep(12_000);
+        // A drawn delay would decide whether a read ahead ends in time to be counted.
+        world.store.faults = { delayMaxMs: 0 };
         return await meter.measure(work);
       };
       return play({ ...scene, world, backlog, measure });
