@@ -55,7 +55,7 @@ const limitMessages = {
   /** Why the topic gets no more partitions. It follows the queue's name. */
   obstacle: (queue: string) =>
     `limits its running jobs. Remove the limits first: ${unlimit(queue)}`,
-  /** What health says if the queue has several partitions anyway. */
+  /** Health's warning if the queue has several partitions anyway. */
   warning: (queue: string) =>
     `its limit holds in each partition alone. Move it to a topic with one partition, or remove the limits: ${unlimit(queue)}`,
 };

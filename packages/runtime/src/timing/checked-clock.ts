@@ -6,7 +6,7 @@ import type { Clock } from "../clock.js";
 export interface CheckedClock extends Clock {
   /** Returns this machine's own time, even if it is known to be wrong. */
   machineMs(): number;
-  /** Returns the time without a jump forward that nobody has confirmed. No other machine can set it back far. */
+  /** Returns the time without any unconfirmed jump forward. No other machine can set it back far. */
   steadyMs(): number;
   /** Returns the time by which data may be deleted; 0 while that is unknown. */
   deletionMs(): number;

@@ -1,4 +1,4 @@
-// What a registering broker says about its disk, and the condition of each log that follows from it.
+// A registering broker's report on its disk, and the condition of each log that follows from it.
 
 import { parseLogConfig } from "@millrace/storage";
 import { clusterTopicDefaults } from "../../image/cluster-settings.js";

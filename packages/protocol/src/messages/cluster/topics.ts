@@ -229,7 +229,7 @@ export const topicDescription = map({
   backup: sparse<TopicBackup>(topicBackup, undefined),
   /** The reason why a mirror keeps clients from writing; absent if they can write. */
   readOnlyReason: sparse<string | undefined>(text(), undefined),
-  /** What the request's `retention` would free now, for each partition that this broker leads and that is not tiered. */
+  /** The data that the request's `retention` would free now, for each partition that this broker leads and that is not tiered. */
   forecast: sparse<RetentionForecasts>(array(retentionForecast), undefined),
   /** With the request's `retention`: the led partitions in which a queue keeps its unfinished jobs. */
   keptJobs: sparse<KeptJobs>(array(keptJob), undefined),

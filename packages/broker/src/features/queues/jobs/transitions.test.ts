@@ -47,7 +47,7 @@ it.each([
   }
 });
 
-it("refuses a lock without a holder, a job in two places, and a removal that nobody asked for", () => {
+it("refuses a lock without a holder, a job in two places, and an unrequested removal", () => {
   const window = windowOfAll();
   expect(() => changeJobs(window, one(4), { event: "deliver" })).toThrow(violation);
   expect(() => holdBack(window, one(1), [], 0)).toThrow(violation);

@@ -18,7 +18,7 @@ interface Transition {
   readonly to: "locked" | "released" | "finished";
   /** The change of the job's attempts. */
   readonly attempts?: number;
-  /** A worker that resumes its ended lock has not crashed, so that interruption is taken back. */
+  /** A worker that resumes its ended lock has not crashed, so that interruption does not count. */
   readonly resumes?: true;
 }
 
