@@ -248,6 +248,10 @@ describe("a token that a provider did not make for this", () => {
     });
     expect(asked.filter((path) => path.includes("evil"))).toEqual([]);
   });
+
+  it.each(["expired", "not yet valid"])("names the broker's time if it is %s", async (name) => {
+    await expect(provider().check(forgeries[name]())).rejects.toThrow(/clock says \d{4}-/);
+  });
 });
 
 describe("a token of the provider", () => {

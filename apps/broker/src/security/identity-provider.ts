@@ -71,6 +71,14 @@ const isAboutTheToken = (error: unknown): boolean =>
     errors.JWTInvalid,
   ].some((kind) => error instanceof kind);
 
+/** Names this broker's time if a claim of time has failed, because its clock may be the cause. */
+function reasonAt(error: unknown, nowMs: number): string {
+  const isEarly = error instanceof errors.JWTClaimValidationFailed && error.claim === "nbf";
+  return isEarly || error instanceof errors.JWTExpired
+    ? `${reasonOf(error)}, and this broker's clock says ${new Date(nowMs).toISOString()}`
+    : reasonOf(error);
+}
+
 export class IdentityProvider implements TokenChecker {
   readonly #options: IdentityProviderOptions;
   readonly #keys: ProviderKeys;
@@ -108,7 +116,7 @@ export class IdentityProvider implements TokenChecker {
         currentDate: new Date(nowMs),
       });
     } catch (error) {
-      throw isAboutTheToken(error) ? refused(reasonOf(error)) : this.#unavailable(error);
+      throw isAboutTheToken(error) ? refused(reasonAt(error, nowMs)) : this.#unavailable(error);
     }
     const { payload, protectedHeader } = verified;
     const { crit, typ = "JWT" } = protectedHeader;
