@@ -8,7 +8,34 @@ const CAPACITY_MIN = 64;
 const LOAD_MAX = 0.8;
 const LOAD_AFTER_REBUILD = 0.6;
 
+/** Each shard grows on its own, so that no step copies the whole table. */
+const SHARD_BITS = 8;
+
 export class EnvelopeHashTable {
+  readonly #isLive: (offset: Offset) => boolean;
+  readonly #shards = new Map<number, Shard>();
+
+  /** @param isLive whether an envelope still counts; the index forgets the others as it fills */
+  constructor(isLive: (offset: Offset) => boolean) {
+    this.#isLive = isLive;
+  }
+
+  /** Adds an envelope under a signed 32-bit hash. Returns whether another may have that hash. */
+  add(hash: number, offset: Offset): boolean {
+    const shard = this.#shards.get(shardOf(hash)) ?? new Shard(this.#isLive);
+    this.#shards.set(shardOf(hash), shard);
+    return shard.add(hash, offset);
+  }
+
+  offsetsOf(hash: number): Offset[] {
+    return this.#shards.get(shardOf(hash))?.offsetsOf(hash) ?? [];
+  }
+}
+
+/** The lowest bits are no use, because they have chosen the partition. */
+const shardOf = (hash: number): number => hash >>> (32 - SHARD_BITS);
+
+class Shard {
   readonly #isLive: (offset: Offset) => boolean;
   /** An open-addressing table with one slot for each hash. */
   #hashes = new Int32Array(0);
@@ -17,12 +44,10 @@ export class EnvelopeHashTable {
   /** The further envelopes of a hash whose slot is taken. */
   readonly #overflow = new Map<number, Offset[]>();
 
-  /** @param isLive whether an envelope still counts; the index forgets the others as it fills */
   constructor(isLive: (offset: Offset) => boolean) {
     this.#isLive = isLive;
   }
 
-  /** Adds an envelope under a signed 32-bit hash. Returns whether another may have that hash. */
   add(hash: number, offset: Offset): boolean {
     if (this.#usedSlots >= this.#offsets.length * LOAD_MAX) {
       this.#rebuild();

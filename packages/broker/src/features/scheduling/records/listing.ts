@@ -1,6 +1,6 @@
 // Reads the pages of a list of delayed records. The order of delivery is unrelated to the order of
 // the log, so one page may touch every batch. A list that goes on therefore reads further ahead each
-// time, and a whole list passes over the log a bounded number of times.
+// time, so that a whole list passes over the log fewer times.
 
 import type { DecodedRecord, Offset } from "@millrace/protocol";
 import type { Clock, Timer } from "@millrace/runtime";
@@ -9,6 +9,8 @@ import type { DuePosition, WaitingRecords } from "../waiting/waiting-records.js"
 
 /** The most records that are read ahead, as a share of the index. */
 const AHEAD_SHARE = 1 / 32;
+/** More would take too long to select in one turn of the event loop. */
+const AHEAD_MAX = 16_384;
 /** The records that were read ahead are kept this long. */
 const KEEP_MS = 30_000;
 
@@ -83,6 +85,6 @@ export class Listing<Preview> {
     }
     const continues = after.dueAtMs >= ahead.fromMs && after.dueAtMs <= ahead.toMs;
     const most = Math.floor(this.#parts.waiting.size * AHEAD_SHARE);
-    return continues ? Math.min(2 * ahead.previews.size, most) : 0;
+    return continues ? Math.min(2 * ahead.previews.size, most, AHEAD_MAX) : 0;
   }
 }
