@@ -103,6 +103,21 @@ const bytesOf = (records: readonly NewRecord[]): number =>
     0,
   );
 
+function* batchesOf(groups: readonly (readonly NewRecord[])[]): Generator<NewRecord[]> {
+  let batch: NewRecord[] = [];
+  let batchBytes = 0;
+  for (const group of groups) {
+    const bytes = bytesOf(group);
+    if (batchBytes + bytes > WRITE_BYTES.limit) {
+      yield batch;
+      [batch, batchBytes] = [[], 0];
+    }
+    batch.push(...group);
+    batchBytes += bytes;
+  }
+  yield batch;
+}
+
 export class ScheduleLog {
   readonly partition: Partition;
   readonly #runtime: ServerRuntime;
@@ -239,18 +254,14 @@ export class ScheduleLog {
 
   /** As `writeAll`. The records of one group share a batch, so a crash keeps all of them or none. */
   async writeGroups(groups: readonly (readonly NewRecord[])[]): Promise<void> {
-    let batch: NewRecord[] = [];
-    let batchBytes = 0;
-    for (const group of groups) {
-      const bytes = bytesOf(group);
-      if (batchBytes + bytes > WRITE_BYTES.limit) {
-        await this.write(batch);
-        [batch, batchBytes] = [[], 0];
-      }
-      batch.push(...group);
-      batchBytes += bytes;
+    for (const batch of batchesOf(groups)) {
+      await this.write(batch);
     }
-    await this.write(batch);
+  }
+
+  /** As `writeGroups`, but all writes begin in this turn, while the caller's checks still hold. */
+  async writeGroupsAtOnce(groups: readonly (readonly NewRecord[])[]): Promise<void> {
+    await Promise.all(Array.from(batchesOf(groups), (batch) => this.write(batch)));
   }
 
   /**

@@ -2,7 +2,7 @@
 // end and settled, so a cancellation that was committed in time always wins.
 
 import type { Offset, TopicId } from "@millrace/protocol";
-import { inParallel } from "../../../partitions/in-parallel.js";
+import { Budget } from "@millrace/runtime/internal";
 import type { SchedulerContext } from "../context.js";
 import { Names } from "../labels/names.js";
 import { ReceiptChecks } from "../labels/receipt-checks.js";
@@ -11,10 +11,12 @@ import { type ScheduledEnvelope, tombstoneOf } from "../log/schedule-log.js";
 import { Schedules } from "../recurring/schedules.js";
 import { Backlog } from "../waiting/backlog.js";
 import { headOf, jobTokenIn } from "../waiting/entry.js";
-import type { SectionContent } from "../waiting/section.js";
+import type { Section, SectionContent } from "../waiting/section.js";
 
 const ROUND_ENTRIES = 10_000;
-const PARALLEL_RUNS = 64;
+/** Requests wait for a round, so it runs only this many schedules. */
+const ROUND_SCHEDULES = new Budget("delay.round.schedules", 512);
+const ROUND_SCHEDULE_BYTES = 8 * 1024 * 1024;
 
 export class LabelledEntries implements Upkeep {
   readonly checks: ReceiptChecks;
@@ -23,7 +25,9 @@ export class LabelledEntries implements Upkeep {
   readonly schedules: Schedules;
   readonly #context: SchedulerContext;
   readonly #unsettled = new Backlog();
+  /** Records and notes. */
   readonly #due = new Backlog();
+  readonly #dueSchedules = new Backlog();
 
   constructor(context: SchedulerContext) {
     this.#context = context;
@@ -39,21 +43,26 @@ export class LabelledEntries implements Upkeep {
   }
 
   get hasWork(): boolean {
-    return this.#hasAny(this.#unsettled) || this.#hasAny(this.#due);
+    return [this.#unsettled, this.#due, this.#dueSchedules].some((it) => this.#hasAny(it));
   }
 
   /** The time of the oldest entry that is due and waits for a round; infinite for none. */
   get overdueSinceMs(): number {
-    const { services, waiting } = this.#context;
-    const oldest = this.#due.peek(services.controller.image, 1);
-    return Math.min(...oldest.flatMap((offset) => waiting.get(offset)?.dueAtMs ?? []));
+    const { image } = this.#context.services.controller;
+    return this.#earliestOf([...this.#due.peek(image, 1), ...this.#dueSchedules.peek(image, 1)]);
   }
 
   /** As `overdueSinceMs`, for one topic. */
   overdueSinceMsOf(topicId: TopicId): number {
-    const offset = this.#due.firstOf(topicId);
-    const entry = offset === undefined ? undefined : this.#context.waiting.get(offset);
-    return entry?.dueAtMs ?? Number.POSITIVE_INFINITY;
+    return this.#earliestOf(
+      [this.#due, this.#dueSchedules].flatMap((it) => it.firstOf(topicId) ?? []),
+    );
+  }
+
+  #earliestOf(offsets: readonly Offset[]): number {
+    return Math.min(
+      ...offsets.flatMap((offset) => this.#context.waiting.get(offset)?.dueAtMs ?? []),
+    );
   }
 
   add(topicId: TopicId, envelope: ScheduledEnvelope): void {
@@ -65,13 +74,14 @@ export class LabelledEntries implements Upkeep {
     this.schedules.add(topicId, envelope);
   }
 
-  addDue(topicId: TopicId, offset: Offset): void {
-    this.#due.add(topicId, offset);
+  addDue({ content, topicId }: Section, offset: Offset): void {
+    (content === "schedules" ? this.#dueSchedules : this.#due).add(topicId, offset);
   }
 
   remove(topicId: TopicId, offset: Offset): void {
     this.#unsettled.delete(topicId, offset);
     this.#due.delete(topicId, offset);
+    this.#dueSchedules.delete(topicId, offset);
     this.checks.delete(offset);
     this.schedules.remove(offset);
   }
@@ -92,7 +102,7 @@ export class LabelledEntries implements Upkeep {
   async catchUp(): Promise<void> {
     const { services, whenRead } = this.#context;
     const { image } = services.controller;
-    const due = this.#due.peek(image, ROUND_ENTRIES);
+    const due = [...this.#due.peek(image, ROUND_ENTRIES), ...this.#nextSchedules()];
     await whenRead();
     const unsettled = this.#unsettled.peek(image);
     const answered = unsettled.filter((offset) => this.checks.isInTopic(offset) !== undefined);
@@ -106,6 +116,23 @@ export class LabelledEntries implements Upkeep {
     await this.#act(due);
   }
 
+  /** Returns the schedules for one round. Topics share it, and take turns if it is too small for all. */
+  #nextSchedules(): Offset[] {
+    const { sectionAt, services, waiting } = this.#context;
+    const { limit } = ROUND_SCHEDULES;
+    const share = Math.ceil(limit / Math.max(1, this.#dueSchedules.topicCount));
+    const chosen: Offset[] = [];
+    let bytes = 0;
+    for (const offset of this.#dueSchedules.peek(services.controller.image, share)) {
+      this.#dueSchedules.moveBack(sectionAt(offset)?.topicId ?? "");
+      bytes += waiting.get(offset)?.sizeBytes ?? 0;
+      if (chosen.push(offset) === limit || bytes >= ROUND_SCHEDULE_BYTES) {
+        break;
+      }
+    }
+    return chosen;
+  }
+
   /** The topic has admitted these records, which may have become due during their checks. */
   #endChecks(offsets: readonly Offset[]): void {
     const { sectionAt, services, waiting } = this.#context;
@@ -113,7 +140,7 @@ export class LabelledEntries implements Upkeep {
       this.checks.delete(offset);
       const [section, record] = [sectionAt(offset), waiting.get(offset)];
       if (section && record && record.dueAtMs <= services.runtime.clock.nowMs()) {
-        this.#due.add(section.topicId, offset);
+        this.addDue(section, offset);
       }
     }
   }
@@ -127,12 +154,7 @@ export class LabelledEntries implements Upkeep {
     release(records.filter((offset) => !this.checks.has(offset)));
 
     const schedules = dueAmong("schedules");
-    const run = async (offset: Offset): Promise<void> => {
-      if (await this.schedules.run(offset)) {
-        this.#strike(this.#due, [offset]);
-      }
-    };
-    await inParallel(schedules, run, PARALLEL_RUNS);
+    this.#strike(this.#dueSchedules, await this.schedules.run(schedules));
 
     const expired = await log.read(dueAmong("notes"), headOf);
     await log.writeAll(Array.from(expired.values(), tombstoneOf));

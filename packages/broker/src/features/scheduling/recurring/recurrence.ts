@@ -17,6 +17,21 @@ const cronNames: ReadonlyMap<string, string> = new Map([
   ["@weekends", "0 0 * * 0,6"],
 ]);
 
+/** Time zones are slow and take much memory, and many schedules ask the same in one second. */
+const nextRuns = new Map<string, number | undefined>();
+const checkedZones = new Map<string, unknown>();
+const REMEMBERED_MAX = 1_024;
+
+function remembered<T>(known: Map<string, T>, key: string, compute: () => T): T {
+  if (!known.has(key)) {
+    if (known.size >= REMEMBERED_MAX) {
+      known.clear();
+    }
+    known.set(key, compute());
+  }
+  return known.get(key) as T;
+}
+
 /** Returns the expression for `croner`, whose open range of weekdays would end before Sunday, 7. */
 function expanded(cron: string): string {
   const fields = (cronNames.get(cron.trim().toLowerCase()) ?? cron).trim().split(/\s+/);
@@ -37,9 +52,17 @@ export function runAfter(
   if (cron === "") {
     return runMs + (Math.floor((afterMs - runMs) / everyMs) + 1) * everyMs;
   }
-  // Without a callback, `Cron` only calculates. Lists such as "30 2,14 * * *" are fixed times too.
-  const options = { timezone: timeZone, fixedTimeRule: "no-wildcard", sloppyRanges: true } as const;
-  return new Cron(expanded(cron), options).nextRun(new Date(afterMs))?.getTime();
+  // Runs begin at whole seconds.
+  const key = JSON.stringify([Math.floor(afterMs / 1_000), timeZone, cron]);
+  return remembered(nextRuns, key, () => {
+    // Without a callback, `Cron` only calculates. Lists such as "30 2,14 * * *" are fixed times too.
+    const options = {
+      timezone: timeZone,
+      fixedTimeRule: "no-wildcard",
+      sloppyRanges: true,
+    } as const;
+    return new Cron(expanded(cron), options).nextRun(new Date(afterMs))?.getTime();
+  });
 }
 
 /** Returns the first run after both the run at `lastMs` and `nowMs`; undefined if there is none. */
@@ -106,7 +129,7 @@ function commonMistakeIn(cron: string): string | undefined {
 
 function checkZone(timeZone: string): void {
   try {
-    new Intl.DateTimeFormat("en", { timeZone }).format(0);
+    remembered(checkedZones, timeZone, () => new Intl.DateTimeFormat("en", { timeZone }).format(0));
   } catch {
     const got = JSON.stringify(timeZone);
     throw invalid(`timeZone: expected an IANA name such as "Europe/Berlin", got ${got}`);

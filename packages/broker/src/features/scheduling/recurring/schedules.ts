@@ -22,6 +22,7 @@ import {
   SCHEDULE_ID_HEADER,
   SCHEDULE_TIME_HEADER,
 } from "@millrace/protocol/internal";
+import { timeSlices } from "@millrace/runtime/internal";
 import { sameBytes } from "../../../util/same-bytes.js";
 import type { SchedulerContext } from "../context.js";
 import type { Names } from "../labels/names.js";
@@ -32,17 +33,21 @@ import { type Authorize, demandWritable } from "../waiting/change-checks.js";
 import {
   type Entry,
   type EntryContent,
+  type EntryHead,
   enclose,
+  type NewRecord,
   nameOf,
   newKey,
   openEnvelope,
 } from "../waiting/entry.js";
+import { OrderedSchedules } from "./ordered-schedules.js";
 import { firstRunOf, refuseMisread } from "./recurrence.js";
 import { afterRun, firstTimes, isAhead, type RunTimes, rewound } from "./run-times.js";
 
 export type Definition = RequestOf<"upsertSchedule">;
 
 export interface ListedSchedule {
+  readonly offset: Offset;
   readonly id: string;
   readonly topicId: TopicId;
   readonly recurrence: Recurrence;
@@ -50,7 +55,16 @@ export interface ListedSchedule {
   readonly isUnique: boolean;
 }
 
+/** A due schedule, and its times after this run; undefined if no run follows. */
+interface DueSchedule {
+  readonly id: string;
+  readonly entry: Entry;
+  readonly next: RunTimes | undefined;
+}
+
 const operation = "running a schedule";
+/** A cron expression with a time zone takes about a millisecond. */
+const SLICE_MS = 10;
 
 /** Returns the headers that a run has beside its schedule's own. */
 export const runHeaders = (id: string, dueAtMs: number): Entry["headers"] => [
@@ -72,6 +86,7 @@ export class Schedules {
   readonly #names: Names;
   readonly #rounds: Rounds;
   readonly #byOffset = new Map<Offset, ListedSchedule>();
+  readonly #byId = new OrderedSchedules<ListedSchedule>();
   /** The offsets of the waiting runs of unique schedules. */
   readonly #uniqueRuns = new Set<Offset>();
   /** The ids of the schedules that health names, because they are ahead of the clock. */
@@ -86,7 +101,9 @@ export class Schedules {
   add(topicId: TopicId, { dueAtMs: nextAt, isUnique, label, offset }: ScheduledEnvelope): void {
     if (label?.recurrence) {
       const { name: id, recurrence } = label;
-      this.#byOffset.set(offset, { id, topicId, recurrence, nextAt, isUnique });
+      const schedule = { id, offset, topicId, recurrence, nextAt, isUnique };
+      this.#byOffset.set(offset, schedule);
+      this.#byId.add(schedule);
     } else if (isUnique) {
       this.#uniqueRuns.add(offset);
     }
@@ -98,10 +115,11 @@ export class Schedules {
 
   remove(offset: Offset): void {
     this.#uniqueRuns.delete(offset);
-    const subject = this.#byOffset.get(offset)?.id;
-    if (subject !== undefined) {
+    const schedule = this.#byOffset.get(offset);
+    if (schedule !== undefined) {
       this.#byOffset.delete(offset);
-      this.#context.services.runtime.stalls?.resolved({ operation, subject });
+      this.#byId.delete(schedule);
+      this.#context.services.runtime.stalls?.resolved({ operation, subject: schedule.id });
     }
   }
 
@@ -113,6 +131,15 @@ export class Schedules {
 
   list(): Promise<ListedSchedule[]> {
     return this.#rounds.read(() => [...this.#byOffset.values()]);
+  }
+
+  /** Resolves to a page in the order of the ids. */
+  page(
+    after: string,
+    limit: number,
+    isWanted: (schedule: ListedSchedule) => boolean,
+  ): Promise<{ readonly items: ListedSchedule[]; readonly hasMore: boolean }> {
+    return this.#rounds.read(() => this.#byId.page(after, limit, isWanted));
   }
 
   /**
@@ -172,44 +199,76 @@ export class Schedules {
     });
   }
 
-  /** Runs a due schedule, within a round. Resolves to false if its topic has become read-only. */
-  async run(offset: Offset): Promise<boolean> {
-    const { controller, runtime } = this.#context.services;
-    const schedule = this.#byOffset.get(offset);
-    const entry = (await this.#context.log.read([offset], openEnvelope)).get(offset);
-    if (schedule === undefined || entry === undefined) {
-      return true;
+  /** Runs due schedules, within a round. Resolves to their offsets, except where the topic has become read-only. */
+  async run(offsets: readonly Offset[]): Promise<readonly Offset[]> {
+    if (offsets.length === 0) {
+      return offsets;
     }
-    const { id, topicId } = schedule;
-    // A run of an earlier version may have been refused after the upsert.
-    await this.#retireRefusedRuns([entry], (run) => isRunOf(entry, run));
-    const isStuck = await this.#hasStuckRun(schedule);
-    if (!controller.image.topicsById.has(topicId)) {
+    const { counts, log, services } = this.#context;
+    const { controller, runtime } = services;
+    const entries = [...(await log.read(offsets, openEnvelope)).values()];
+    const due = await this.#withNextTimes(entries);
+    const stuck = await this.#stuckRuns(entries);
+    if (entries.some(({ topicId }) => !controller.image.topicsById.has(topicId))) {
       await readBarrier(controller);
     }
-    if (isReadOnly(controller.image, topicId)) {
-      return false;
+    const { image } = controller;
+    const staying = new Set(
+      entries.flatMap(({ offset, topicId }) => (isReadOnly(image, topicId) ? [offset] : [])),
+    );
+    const outcomes: ("merged" | "started")[] = [];
+    const changeOf = ({ entry, id, next }: DueSchedule): NewRecord[] => {
+      const { topicId } = entry;
+      const topic = image.topicsById.get(topicId);
+      if (topic === undefined) {
+        runtime.logger.warn(
+          { schedule: id, topicId },
+          "a schedule has ended: its topic was deleted",
+        );
+        return this.#replacement([entry], []);
+      }
+      const isStuck = stuck.has(runNameOf(entry));
+      outcomes.push(isStuck ? "merged" : "started");
+      const runs = isStuck ? [] : [runOf(entry, id, topic.partitions.length)];
+      return this.#replacement(
+        [entry],
+        next === undefined ? runs : [...runs, withTimes(entry, next)],
+      );
+    };
+    await log.writeGroupsAtOnce(
+      due.filter(({ entry }) => !staying.has(entry.offset)).map(changeOf),
+    );
+    for (const outcome of outcomes) {
+      counts.runs[outcome] += 1;
     }
-    const topic = controller.image.topicsById.get(topicId);
-    if (topic === undefined) {
-      await this.#replace([entry], []);
-      runtime.logger.warn({ schedule: id, topicId }, "a schedule has ended: its topic was deleted");
-      return true;
+    return offsets.filter((offset) => !staying.has(offset));
+  }
+
+  /** Leaves out the schedules whose next run this broker cannot compute, and reports them. */
+  async #withNextTimes(entries: readonly Entry[]): Promise<DueSchedule[]> {
+    const { controller, runtime } = this.#context.services;
+    const nextSlice = timeSlices(runtime.clock, SLICE_MS);
+    const due: DueSchedule[] = [];
+    for (const entry of entries) {
+      await nextSlice();
+      const schedule = this.#byOffset.get(entry.offset);
+      if (schedule === undefined) {
+        continue;
+      }
+      const { id, recurrence, topicId } = schedule;
+      try {
+        due.push({ id, entry, next: afterRun(recurrence, timesOf(entry), runtime.clock.nowMs()) });
+      } catch (error) {
+        if (controller.image.topicsById.has(topicId)) {
+          // The broker that accepted the schedule may know more time zones than this one.
+          const remedy = "update this broker's Node.js, or change the schedule";
+          runtime.stalls?.blocked({ operation, subject: id }, `${reasonOf(error)}: ${remedy}`);
+        } else {
+          due.push({ id, entry, next: undefined });
+        }
+      }
     }
-    let next: RunTimes | undefined;
-    try {
-      next = afterRun(schedule.recurrence, timesOf(entry), runtime.clock.nowMs());
-    } catch (error) {
-      // The broker that accepted the schedule may know more time zones than this one.
-      const remedy = "update this broker's Node.js, or change the schedule";
-      runtime.stalls?.blocked({ operation, subject: id }, `${reasonOf(error)}: ${remedy}`);
-      return true;
-    }
-    const runs = isStuck ? [] : [runOf(entry, id, topic.partitions.length)];
-    const successors = next === undefined ? [] : [withTimes(entry, next)];
-    await this.#replace([entry], [...runs, ...successors]);
-    this.#context.counts.runs[isStuck ? "merged" : "started"] += 1;
-    return true;
+    return due;
   }
 
   /** Returns a schedule from the future to the runs that it has skipped, or reports it. */
@@ -253,7 +312,7 @@ export class Schedules {
     isKept: (run: Entry) => boolean = () => false,
   ): Promise<void> {
     const { count, spoolAt, log } = this.#context;
-    const names = schedules.map(({ label, topicId }) => nameOf.run(topicId, label?.name ?? ""));
+    const names = schedules.map(runNameOf);
     const refused = [...(await this.#names.findAll(names)).values()]
       .flat()
       .flatMap(({ offset }) => (spoolAt(offset)?.refused.has(offset) ? [offset] : []));
@@ -267,10 +326,18 @@ export class Schedules {
     }
   }
 
-  /** A run that cannot reach its topic stands for the later ones too. */
-  async #hasStuckRun({ id, topicId }: ListedSchedule): Promise<boolean> {
-    const runs = await this.#names.find(nameOf.run(topicId, id));
-    return runs.some(({ offset }) => this.#context.spoolAt(offset)?.isStuck(offset));
+  /** Returns the names of the runs that cannot reach their topics. Each stands for the later ones too. */
+  async #stuckRuns(schedules: readonly Entry[]): Promise<ReadonlySet<string>> {
+    const byName = new Map(schedules.map((schedule) => [runNameOf(schedule), schedule]));
+    // A run of an earlier version may have been refused after the upsert.
+    await this.#retireRefusedRuns(schedules, (run) => {
+      const schedule = byName.get(runNameOf(run));
+      return schedule === undefined || isRunOf(schedule, run);
+    });
+    const isStuck = ({ offset }: EntryHead): boolean =>
+      this.#context.spoolAt(offset)?.isStuck(offset) === true;
+    const found = await this.#names.findAll([...byName.keys()]);
+    return new Set([...found].flatMap(([name, runs]) => (runs.some(isStuck) ? [name] : [])));
   }
 
   /** `all` are the entries that a change replaces, and `live` those of them whose topic exists. */
@@ -292,11 +359,16 @@ export class Schedules {
   }
 
   #replace(old: readonly Entry[], fresh: readonly EntryContent[]): Promise<void> {
-    const { log, services } = this.#context;
-    const envelopes = fresh.map((content) => enclose(content, newKey(services.runtime.random)));
-    return log.write([...old.map(tombstoneOf), ...envelopes]);
+    return this.#context.log.write(this.#replacement(old, fresh));
+  }
+
+  #replacement(old: readonly Entry[], fresh: readonly EntryContent[]): NewRecord[] {
+    const { random } = this.#context.services.runtime;
+    return [...old.map(tombstoneOf), ...fresh.map((content) => enclose(content, newKey(random)))];
   }
 }
+
+const runNameOf = ({ label, topicId }: Entry): string => nameOf.run(topicId, label?.name ?? "");
 
 const timesOf = ({ dueAtMs, label }: Entry): RunTimes => ({
   dueAtMs,

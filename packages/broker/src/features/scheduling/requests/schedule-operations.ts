@@ -1,6 +1,6 @@
 // Upserting, listing and deleting schedules.
 
-import { MillraceError, RecordBatchBuilder } from "@millrace/protocol";
+import { MillraceError, RecordBatchBuilder, type TopicId } from "@millrace/protocol";
 import {
   EXPIRY_HEADER,
   LISTED_SCHEDULED_MAX,
@@ -12,7 +12,12 @@ import type { NativeOperation } from "../../../handlers/base/handler.js";
 import type { Access } from "../../../security/access.js";
 import { enableLabels, enableUniqueSchedules } from "../log/enable-labels.js";
 import { firstRunOf } from "../recurring/recurrence.js";
-import { type Definition, runHeaders, uniqueHeaders } from "../recurring/schedules.js";
+import {
+  type Definition,
+  type ListedSchedule,
+  runHeaders,
+  uniqueHeaders,
+} from "../recurring/schedules.js";
 import { inTime, type SchedulingBroker } from "../services.js";
 import { asWriter, demandKey } from "../waiting/change-checks.js";
 import { checkName, targetTopic } from "./envelope-check.js";
@@ -83,23 +88,32 @@ export const listSchedules: NativeOperation<"listSchedules", SchedulingBroker> =
   async handle(broker, request, { access }) {
     const { after, limit = LISTED_SCHEDULED_MAX, onlyUnique = false, partition } = request;
     const { labelled } = await broker.schedulers.of(partition);
-    const all = await inTime(broker, labelled.schedules.list());
-    const shown = all.flatMap(({ topicId, ...schedule }) => {
-      const topic = broker.controller.image.topicsById.get(topicId)?.name;
-      const isWanted =
-        (request.topicId ?? topicId) === topicId &&
-        (schedule.isUnique || !onlyUnique) &&
-        schedule.id > after &&
-        access.topicProblem(topicId, "read") === undefined;
-      return isWanted && topic !== undefined
-        ? [{ ...schedule, isUnique: schedule.isUnique || undefined, topic }]
-        : [];
-    });
-    shown.sort((a, b) => (a.id < b.id ? -1 : 1));
-    // A mirror's copy may share its id with a local schedule, so a page ends between two ids.
-    const nextId = shown.slice(limit).find(({ id }) => id !== shown[0]?.id)?.id;
-    const schedules = shown.filter(({ id }) => nextId === undefined || id < nextId);
-    return { body: { schedules, hasMore: nextId !== undefined } };
+    const names = new Map<TopicId, string | undefined>();
+    /** Undefined for a topic that is deleted, or that the caller may not read. */
+    const nameOf = (topicId: TopicId): string | undefined => {
+      if (!names.has(topicId)) {
+        const mayRead = access.topicProblem(topicId, "read") === undefined;
+        names.set(
+          topicId,
+          mayRead ? broker.controller.image.topicsById.get(topicId)?.name : undefined,
+        );
+      }
+      return names.get(topicId);
+    };
+    const isWanted = ({ isUnique, topicId }: ListedSchedule): boolean =>
+      (request.topicId ?? topicId) === topicId &&
+      (isUnique || !onlyUnique) &&
+      nameOf(topicId) !== undefined;
+    const { hasMore, items } = await inTime(
+      broker,
+      labelled.schedules.page(after, limit, isWanted),
+    );
+    const schedules = items.map(({ id, isUnique, nextAt, recurrence, topicId }) => ({
+      ...{ id, nextAt, recurrence },
+      isUnique: isUnique || undefined,
+      topic: nameOf(topicId) as string,
+    }));
+    return { body: { schedules, hasMore } };
   },
 };
 

@@ -462,10 +462,7 @@ export class Scheduler implements OrderedScheduler {
         break;
       }
       if (record.isLabelled) {
-        this.labelled.addDue(
-          (this.#sections[record.section - 1] as Section).topicId,
-          record.offset,
-        );
+        this.labelled.addDue(this.#sections[record.section - 1] as Section, record.offset);
       } else {
         due.push(record.offset);
       }

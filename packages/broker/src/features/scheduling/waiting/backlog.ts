@@ -11,6 +11,10 @@ export const isReadOnly = (image: MetadataImage, topicId: TopicId): boolean =>
 export class Backlog {
   readonly #byTopic = new Map<TopicId, Set<Offset>>();
 
+  get topicCount(): number {
+    return this.#byTopic.size;
+  }
+
   add(topicId: TopicId, offset: Offset): void {
     this.#byTopic.set(topicId, (this.#byTopic.get(topicId) ?? new Set<Offset>()).add(offset));
   }
@@ -19,6 +23,14 @@ export class Backlog {
     const offsets = this.#byTopic.get(topicId);
     if (offsets?.delete(offset) === true && offsets.size === 0) {
       this.#byTopic.delete(topicId);
+    }
+  }
+
+  /** Lets the topic's entries follow those of all other topics. */
+  moveBack(topicId: TopicId): void {
+    const offsets = this.#byTopic.get(topicId);
+    if (offsets !== undefined && this.#byTopic.delete(topicId)) {
+      this.#byTopic.set(topicId, offsets);
     }
   }
 

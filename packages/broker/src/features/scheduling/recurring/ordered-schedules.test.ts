@@ -1,0 +1,40 @@
+import { expect, it } from "vitest";
+import { OrderedSchedules } from "./ordered-schedules.js";
+
+it("lists all pages in order, with about one visit of each schedule", () => {
+  const ordered = new OrderedSchedules();
+  const all = Array.from({ length: 6_000 }, (_, offset) => ({
+    id: `id-${(offset * 7_919) % 6_000}`,
+    offset,
+  }));
+  for (const item of all) {
+    ordered.add(item);
+  }
+  for (const item of all.filter(({ id }) => id < "id-3")) {
+    ordered.delete(item);
+  }
+  const ids = [];
+  let visits = 0;
+  for (let hasMore = true; hasMore; ) {
+    const page = ordered.page(ids.at(-1) ?? "", 100, () => ++visits > 0);
+    ids.push(...page.items.map(({ id }) => id));
+    ({ hasMore } = page);
+  }
+  expect(ids).toEqual(all.flatMap(({ id }) => (id < "id-3" ? [] : id)).sort());
+  expect(visits).toBeLessThan(1.1 * ids.length);
+});
+
+it.each([
+  ["", 1, ["a"], true],
+  ["", 2, ["a"], true],
+  ["", 3, ["a", "b", "b"], true],
+  ["a", 1, ["b", "b"], true],
+  ["b", 1, ["c"], false],
+])("ends a page between two ids: after %j, at most %i", (after, limit, ids, hasMore) => {
+  const ordered = new OrderedSchedules();
+  for (const [offset, id] of ["b", "c", "a", "b"].entries()) {
+    ordered.add({ id, offset });
+  }
+  const page = ordered.page(after, limit, () => true);
+  expect([page.items.map(({ id }) => id), page.hasMore]).toEqual([ids, hasMore]);
+});
