@@ -189,16 +189,12 @@ export type RunConfig = Omit<ConfigOf<typeof runOptions>, "retry"> & {
 };
 
 /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-export function readRunOptions(
-  options: RunOptions<Duration>,
-  warn?: Warn,
-  isQueue = false,
-): RunConfig {
+export function readRunOptions(options: RunOptions<Duration>, warn?: Warn): RunConfig {
   const config = readOptions(options, runOptions, runHints, warn);
   if (config.deadLetterExpired && config.deadLetter === undefined) {
     throw refusal('deadLetterExpired: needs a topic; add deadLetter: "..."');
   }
-  if (config.holdAfterTimeout && config.timeoutMs === undefined && !isQueue) {
+  if (config.holdAfterTimeout && config.timeoutMs === undefined) {
     warn?.("holdAfterTimeout: needs a time limit; add timeoutMs");
   }
   if (config.compression !== undefined && !config.transactional) {

@@ -115,7 +115,7 @@ export class QueueRun implements JobSink {
     const { client, config } = context.link;
     const { runtime } = client;
     this.#context = context;
-    this.#config = readRunOptions(options, warnerOf(runtime.logger), true);
+    this.#config = readRunOptions(options, warnerOf(runtime.logger));
     this.#calls = new HandlerCalls(context.supervisor, {
       ...this.#config,
       handler: handlerOption(handler, "handler"),
@@ -179,7 +179,7 @@ export class QueueRun implements JobSink {
   }
 
   begin(job: Job): void {
-    job.keepsPlace = this.#config.holdAfterTimeout;
+    job.keepsPlace = this.#config.holdAfterTimeout && this.#config.timeoutMs !== undefined;
     this.#busyCount += 1;
     this.#waiting.push(job);
     if (this.#busyCount === 1) {

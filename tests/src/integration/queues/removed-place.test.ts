@@ -7,9 +7,10 @@ import { hostOf, stateOf } from "../tiering/fixtures.js";
 
 const syncs = defineQueue("syncs", { maxRunningPerKey: 1 });
 const unique = { id: "sync", key: "acme", unique: true };
+const holding = { holdAfterTimeout: true, timeoutMs: 100_000 };
 
 /** Removes a running job, whose handler then takes longer than a lock lasts. Adds its successor. */
-async function afterRemoval({ client, connect, sleep }, holdAfterTimeout: boolean) {
+async function afterRemoval({ client, connect, sleep }, options) {
   const events = [];
   const handler = async ({ data }, { signal }) => {
     events.push(`${data} starts`);
@@ -20,7 +21,9 @@ async function afterRemoval({ client, connect, sleep }, holdAfterTimeout: boolea
     }
   };
   const queue = client.queue(syncs);
-  void connect().queue(syncs).work(handler, { concurrency: 5, holdAfterTimeout });
+  void connect()
+    .queue(syncs)
+    .work(handler, { concurrency: 5, ...options });
   await queue.add("first", unique);
   await sleep(5_000);
   expect(await queue.remove("sync")).toBe(true);
@@ -34,7 +37,7 @@ it.each([false, true])("stays with holdAfterTimeout (with a failover: %s)", (fai
   simulated(
     async (scene) => {
       const { sleep, warnings, world } = scene;
-      const { events, queue } = await afterRemoval(scene, true);
+      const { events, queue } = await afterRemoval(scene, holding);
       expect(await queue.counts()).toMatchObject({ waiting: 1, running: 0 });
       if (failsOver) {
         hostOf(world, (await stateOf(world, "syncs")).leaderId).crash({ powerLoss: true }, 5_000);
@@ -48,11 +51,16 @@ it.each([false, true])("stays with holdAfterTimeout (with a failover: %s)", (fai
   ),
 );
 
-it("is free at once for other workers", () =>
+it.each([
+  ["without holdAfterTimeout", { timeoutMs: 100_000 }, []],
+  ["without timeoutMs", { holdAfterTimeout: true }, [expect.stringContaining("add timeoutMs")]],
+])("is free at once for a worker %s", (_, options, warnings) =>
   simulated(async (scene) => {
-    expect((await afterRemoval(scene, false)).events).toEqual(["first starts", "second starts"]);
+    expect((await afterRemoval(scene, options)).events).toEqual(["first starts", "second starts"]);
+    expect(scene.warnings).toEqual(warnings);
     await scene.sleep(45_000);
-  }));
+  }),
+);
 
 it("ends when the worker dies, and the removed job does not return", () =>
   simulated(async (scene) => {
@@ -65,7 +73,7 @@ it("ends when the worker dies, and the removed job does not return", () =>
           runtime: world.simulation.node("doomed").runtime(),
         }),
     };
-    await afterRemoval(other, true);
+    await afterRemoval(other, holding);
     world.simulation.node("doomed").crash();
     const started = [];
     void client.queue(syncs).work(({ data }) => started.push(data));

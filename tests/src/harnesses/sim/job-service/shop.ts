@@ -11,6 +11,7 @@ import type { Site } from "../site.js";
 export const RETENTION_MS = 3_000;
 const ORDER_MS = 150;
 const ROLLBACK_MS = 2_000;
+const holding = { holdAfterTimeout: true, timeoutMs: 600_000 };
 
 interface Order {
   readonly name: string;
@@ -66,7 +67,7 @@ export class Shop {
         { name: "digest" },
       );
     }
-    void this.#client.queue(orders).work((job) => this.#handle(job), { holdAfterTimeout: true });
+    void this.#client.queue(orders).work((job) => this.#handle(job), holding);
     this.#startEarlierWorker(site.host.urls);
   }
 
@@ -193,7 +194,7 @@ export class Shop {
       await this.#simulation.sleep(ROLLBACK_MS);
       events.push(`${data} ends`);
     };
-    void worker.run(sync, { concurrency: 2, holdAfterTimeout: true });
+    void worker.run(sync, { concurrency: 2, ...holding });
     const options = { id: "acme", key: "acme", unique: true };
     await queue.add("removed", options);
     await this.#site.until(() => events.length > 0);
