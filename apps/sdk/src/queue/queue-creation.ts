@@ -108,7 +108,7 @@ export class QueueCreation {
     this.#created = undefined;
     await this.ensure().catch((error: unknown) =>
       this.#parts.warnOnce(
-        `the queue was created again, and may ignore priorities until its next use: ${reasonOf(error)}`,
+        `the queue was created again, and may ignore prioritized and keepUnfinished until its next use: ${reasonOf(error)}`,
       ),
     );
   }

@@ -28,6 +28,10 @@ const flags = {
 type Flag = keyof typeof flags;
 const flagNames = Object.keys(flags) as Flag[];
 
+/** Returns whether the queue's creation turns a setting on. */
+export const hasFlags = (definition: Pick<Definition, Flag>): boolean =>
+  flagNames.some((flag) => definition[flag] === true);
+
 const CREATION_MS = 60_000;
 
 export const hasCode = (error: unknown, ...codes: readonly ErrorName[]): boolean =>

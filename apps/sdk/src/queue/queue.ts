@@ -65,6 +65,7 @@ import {
 import {
   applyLimits,
   createQueue,
+  hasFlags,
   isMissing,
   retentionWarning,
   settingsOf,
@@ -252,13 +253,13 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
     if (transaction !== undefined) {
       transaction.send(record);
       await underSignal(this.#creation.ensureForTransaction(), signal);
-      if (this.#definition.prioritized === true) {
+      if (hasFlags(this.#definition)) {
         await this.#creation.restoreSettings();
       }
       return { jobId: id };
     }
     const sent = await this.#creation.send(record, signal);
-    if (this.#definition.prioritized === true) {
+    if (hasFlags(this.#definition)) {
       await this.#creation.restoreSettings();
     }
     return Object.assign(sent, { jobId: jobIdOfSent(sent, id) });
