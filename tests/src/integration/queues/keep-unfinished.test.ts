@@ -55,6 +55,17 @@ const startOf = async ({ admin }) =>
   (await admin.describeTopic("trials")).partitions[0].logStartOffset;
 const heldLogs = async ({ admin }) => (await admin.describeStats({ include: ["topics"] })).heldLogs;
 
+async function problemsOf({ admin, client }) {
+  const traffic = await new ClusterWatch(admin).read({ include: ["groups", "topics"] });
+  const watch = new WorkWatch({
+    admin,
+    clock: client.runtime.clock,
+    brokers: brokerFactsOf(client),
+    probe: recordProbeOf(client),
+  });
+  return (await watch.read(traffic)).problems;
+}
+
 it("keeps a job on every replica, and deletes the jobs before it and then the rest", () =>
   simulated(
     async (scene) => {
@@ -221,15 +232,7 @@ it("is named by health, and counted by the plan of a lowered retention", () =>
       ]);
       await admin.alterConfig(resource, change);
       await scene.sleep(70_000);
-      const { clock } = client.runtime;
-      const traffic = await new ClusterWatch(admin).read({ include: ["groups", "topics"] });
-      const watch = new WorkWatch({
-        admin,
-        clock,
-        brokers: brokerFactsOf(client),
-        probe: recordProbeOf(client),
-      });
-      const { problems } = await watch.read(traffic);
+      const problems = await problemsOf(scene.world.prod);
       expect(problems.map(({ kind }) => kind)).not.toContain("expiring-jobs");
       expect(problems.find(({ kind }) => kind === "held-log").message).toMatch(
         /The job "held" at offset 10 of trials-0 holds [\d,]+ bytes/,
@@ -237,6 +240,46 @@ it("is named by health, and counted by the plan of a lowered retention", () =>
     },
     { broker },
   ));
+
+it("names a job that was removed before its turn, until a worker has passed it", () =>
+  simulated(
+    async ({ client, sleep, world }) => {
+      const queue = client.queue(
+        defineQueue("trials", { keepUnfinished: true, retentionMs: RETENTION_MS }),
+      );
+      await queue.add(padding, { id: "first" });
+      await queue.add(padding, { id: "held" });
+      expect([await queue.remove("held"), await queue.remove("first")]).toEqual([true, true]);
+      await sleep(70_000);
+      const problems = await problemsOf(world.prod);
+      expect(problems.find(({ kind }) => kind === "held-log").message).toMatch(
+        /The job "held" at offset 1 .* removed before its turn, start a worker/,
+      );
+      const ran = [];
+      void queue.work(({ id }) => ran.push(id));
+      await sleep(8_000);
+      expect([ran, await startOf(world.prod)]).toEqual([[], 2]);
+    },
+    { broker },
+  ));
+
+it.each(["keepUnfinished", "prioritized"])(
+  "turns %s on again in a queue that another client has created again",
+  (flag) =>
+    simulated(async ({ client, connect, sleep, world }) => {
+      const { admin } = world.prod;
+      const queue = client.queue(defineQueue("trials", { [flag]: true }));
+      await queue.add(1);
+      await admin.queues.setKeepUnfinished("trials", false);
+      await admin.queues.setPrioritized("trials", false);
+      await admin.deleteGroup("trials");
+      await admin.deleteTopic("trials");
+      await connect().queue(defineQueue("trials")).add(2);
+      await sleep(1_000);
+      await queue.add(3);
+      expect(await admin.queues.settings("trials")).toMatchObject({ [flag]: true });
+    }),
+);
 
 it.each([
   [false, 6_000, 1],

@@ -13,6 +13,7 @@ import type { KeptJob, KeptJobs } from "../../../../extensions.js";
 import { BatchCursor } from "../../../../partitions/batch-cursor.js";
 import { COMMITTED, type Partition } from "../../../../partitions/partition.js";
 import { within } from "../../../../util/within.js";
+import type { QueuePartition } from "../../delivery/queue-partition.js";
 import type { QueueBroker } from "../../services.js";
 import { keepingQueues, type QueuesOfTopic } from "../../settings/keeping-queues.js";
 import { QueueStore } from "../../storage/queue-store.js";
@@ -62,6 +63,12 @@ export class KeptQueueJobs implements KeptJobs {
     } else if (job.offset !== before?.offset || job.queue !== before.queue) {
       this.#holds.set(partition, { ...job, storeBytes: 0 });
     }
+    if (job) {
+      // An idle queue does not store that it has skipped a few removed jobs or transaction markers.
+      this.#queuePast(job, partition)
+        ?.store()
+        .catch(() => undefined);
+    }
     return job === null ? 0 : job?.offset;
   }
 
@@ -77,7 +84,7 @@ export class KeptQueueJobs implements KeptJobs {
   }
 
   async holder(partition: Partition): ReturnType<KeptJobs["holder"]> {
-    const { queues, runtime } = this.#broker;
+    const { runtime } = this.#broker;
     const hold = this.#holds.get(partition);
     if (hold === undefined) {
       return undefined;
@@ -85,7 +92,7 @@ export class KeptQueueJobs implements KeptJobs {
     const { queue } = hold;
     const offset = Math.max(hold.offset, partition.logStartOffset);
     const heldBytes = Math.max(hold.storeBytes, this.#heldOnDisk(partition, offset));
-    const hasEnded = (queues.find(queue, partition)?.window?.start ?? offset) > offset;
+    const hasEnded = this.#queuePast({ queue, offset }, partition) !== undefined;
     const isKept = this.#keepersOf(partition.topic).includes(queue);
     if (heldBytes === 0 || hasEnded || !isKept) {
       return undefined;
@@ -93,6 +100,12 @@ export class KeptQueueJobs implements KeptJobs {
     hold.jobId ??= this.#idAt(partition, offset).catch(() => null);
     const jobId = await within(runtime.clock, READ_TIMEOUT_MS, hold.jobId).catch(() => null);
     return { queue, offset, jobId, heldBytes };
+  }
+
+  /** Returns the open queue if its state in memory is beyond the job. */
+  #queuePast({ offset, queue }: KeptJob, partition: Partition): QueuePartition | undefined {
+    const open = this.#broker.queues.find(queue, partition);
+    return (open?.window?.start ?? offset) > offset ? open : undefined;
   }
 
   /** A mirror's copy and a topic that is being restored may not have their positions yet. */
