@@ -89,7 +89,7 @@ export class QueueDelivery {
   get obstacle(): "awaiting-worker" | "blocked" | "limited" {
     const { awaitsClaims, gate } = this.#queue;
     if (this.hasWork) {
-      return gate.isOpen ? "awaiting-worker" : "limited";
+      return gate.isShortOfPermits ? "limited" : "awaiting-worker";
     }
     if (awaitsClaims() || this.remotePosition !== undefined) {
       return "blocked";

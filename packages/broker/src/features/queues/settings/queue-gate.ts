@@ -19,6 +19,8 @@ type Permits = ResponseOf<"queuePermits">;
 
 const REQUEST_TIMEOUT_MS = 1_000;
 const RETRY_MS = 100;
+/** A worker that is short of permits gets this long to ask again before its silence counts. */
+const ASK_AGAIN_MS = 10_000;
 
 export class QueueGate {
   values: QueueSettingValues;
@@ -32,6 +34,9 @@ export class QueueGate {
   /** Runs until the coordinator has permits again. */
   #rest: Timer | undefined;
   #unreturned = 0;
+  /** Whether the last request got fewer permits than it wanted. */
+  #wasShort = false;
+  #shortUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(services: QueueStoreServices, groupId: string, settings: QueueSettings) {
     this.#services = services;
@@ -48,6 +53,12 @@ export class QueueGate {
   /** Whether a fetch may try to take records. The gate wakes the queues when it opens. */
   get isOpen(): boolean {
     return !this.values.paused && (!this.isLimited || (!this.#isBusy && this.#rest === undefined));
+  }
+
+  /** Whether jobs wait for the rate limit. The gate is also open between a worker's requests for permits. */
+  get isShortOfPermits(): boolean {
+    const nowMs = jobClock(this.#services.runtime.clock).monotonicMs();
+    return this.isLimited && (!this.isOpen || nowMs < this.#shortUntilMs);
   }
 
   get isUnused(): boolean {
@@ -74,6 +85,7 @@ export class QueueGate {
       rateLimitText(values.rateLimit) !== rateLimitText(before.rateLimit)
     ) {
       this.#services.runtime.stalls?.resolved(this.#work);
+      this.#shortUntilMs = Number.NEGATIVE_INFINITY;
       this.#endRest();
     } else if (values !== before) {
       this.#wake();
@@ -101,6 +113,7 @@ export class QueueGate {
     this.#isBusy = true;
     try {
       const { granted, waitMs } = await this.#ask(wanted, 0);
+      this.#noteShortage(waitMs > 0);
       if (waitMs > 0) {
         this.#rest = jobClock(this.#services.runtime.clock).setTimer(waitMs, () => this.#endRest());
       }
@@ -123,6 +136,15 @@ export class QueueGate {
       });
     }
     this.#unreturned += count;
+  }
+
+  /** A permit that was awaited has left the bucket empty, so the next one is an interval away. */
+  #noteShortage(isShort: boolean): void {
+    const { rateLimit } = this.values;
+    const emptyMs = this.#wasShort && rateLimit !== null ? rateLimit.perMs / rateLimit.max : 0;
+    const nowMs = jobClock(this.#services.runtime.clock).monotonicMs();
+    this.#shortUntilMs = nowMs + (isShort ? ASK_AGAIN_MS : emptyMs);
+    this.#wasShort = isShort;
   }
 
   #endRest(): void {
