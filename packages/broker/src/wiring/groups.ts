@@ -1,5 +1,6 @@
 // Consumer groups and transactions: their metrics, and the shutdown of their coordinators.
 
+import { DEAD_LETTER_MARKS_PREFIX, marksSupersededLetters } from "@millrace/protocol/internal";
 import { type GroupAge, GroupAges } from "../coordinators/group-ages.js";
 import type { MetricsText } from "../monitoring/metrics-text.js";
 import { addVerdict } from "../monitoring/verdict-metric.js";
@@ -30,12 +31,13 @@ function addGroups(text: MetricsText, all: readonly GroupAge[]): void {
     text.add("millrace_group_members", memberCount, { group });
     text.add("millrace_group_rebalances_total", epoch, { group });
     text.add("millrace_group_lag_omitted_partitions", omittedPartitions, { group });
-    for (const { ageMs, records, topic, waitMs } of topics) {
+    for (const { ageMs, records, topic, waitMs } of marksSupersededLetters(group) ? [] : topics) {
       text.add("millrace_group_lag_records", records, { group, topic });
       if (ageMs !== undefined) {
         text.add("millrace_group_lag_seconds", ageMs / 1000, { group, topic });
       }
-      if (waitMs !== undefined) {
+      // Open letters wait for an operator, and have an alert of their own.
+      if (waitMs !== undefined && !group.startsWith(DEAD_LETTER_MARKS_PREFIX)) {
         text.add("millrace_group_waiting_seconds", waitMs / 1000, { group, topic });
       }
     }

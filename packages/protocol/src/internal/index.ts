@@ -67,6 +67,7 @@ export {
   HAS_RETRIES,
   type LetterSpan,
   marksGroupOfCopy,
+  marksSupersededLetters,
   mergeSpans,
   TOO_MANY_MARKS,
 } from "../marks/dead-letter-marks.js";

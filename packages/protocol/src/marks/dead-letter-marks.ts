@@ -27,6 +27,10 @@ type MarkedTopic = Parameters<typeof deadLetterMarksGroup>[0];
 export const groupBesideMarks = (topic: MarkedTopic, suffix: "~lock" | "~superseded"): string =>
   deadLetterMarksGroup(topic).slice(0, GROUP_ID_LENGTH_MAX - suffix.length) + suffix;
 
+/** Such a group's offsets say nothing about open letters, so it has no lag. */
+export const marksSupersededLetters = (groupId: string): boolean =>
+  groupId.startsWith(DEAD_LETTER_MARKS_PREFIX) && groupId.endsWith("~superseded");
+
 /** Returns the id that a group of marks has for a topic's copy; undefined for any other group. */
 export function marksGroupOfCopy(
   groupId: string,
