@@ -1,17 +1,13 @@
 // The result of `queue.counts()`.
 
 import { countDone, countStates, type JobQuery } from "@millrace/client-admin/internal";
-import { listOf, oneOf, type Rule, refusal } from "@millrace/client-core";
+import { listOf, type Rule } from "@millrace/client-core";
+import { listedState } from "./job-pages.js";
 
 /** A state that plain `counts()` has. Its option `states` also takes `"done"`. */
 export type CountedState = "delayed" | "waiting" | "running" | "retrying" | "failed";
 
-export const countedStates: Rule<readonly (CountedState | "done")[]> = listOf((value, name) => {
-  if (value === "completed") {
-    throw refusal(`${name}: no state is named "completed"; write "done"`);
-  }
-  return oneOf("delayed", "waiting", "running", "retrying", "failed", "done")(value, name);
-});
+export const countedStates: Rule<readonly (CountedState | "done")[]> = listOf(listedState);
 
 /** Done jobs are counted last, so that a job which ends meanwhile is not missed. */
 export async function countChosen(

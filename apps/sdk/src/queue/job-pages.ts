@@ -72,7 +72,7 @@ const otherNames = new Map<unknown, ListedState>([
   ["completed", "done"],
 ]);
 
-const listedState: Rule<ListedState> = (value, name) => {
+export const listedState: Rule<ListedState> = (value, name) => {
   if (otherNames.has(value)) {
     throw refusal(`${name}: no state is named "${value}"; write "${otherNames.get(value)}"`);
   }

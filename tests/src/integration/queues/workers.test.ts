@@ -128,6 +128,7 @@ it("counts with states gives a plain object of those states", () =>
     expect(counts).toStrictEqual({ waiting: 1, failed: 0 });
     expect(Object.keys(await queue.counts())).not.toContain("failed");
     await expect(queue.counts({ states: ["completed"] })).rejects.toThrow('write "done"');
+    await expect(queue.counts({ states: ["active"] })).rejects.toThrow('write "running"');
     await expect(queue.counts({ states: ["active"] })).rejects.toThrow("running");
     await expect(queue.counts(["failed"])).rejects.toThrow(/states|object/);
   }));
