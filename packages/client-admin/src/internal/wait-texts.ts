@@ -2,7 +2,7 @@
 
 import { pasteable, type WaitReason } from "@millrace/protocol/internal";
 import { counted } from "@millrace/runtime/internal";
-import type { PartitionVerdict } from "./partition-waits.js";
+import { type PartitionVerdict, verdictsOn } from "./partition-waits.js";
 import { nameOf } from "./work-sources.js";
 
 export function ageText(ms: number): string {
@@ -36,6 +36,12 @@ export function failureText({ attempts = 0, offset, row }: PartitionVerdict): st
   return `${offset < 0 ? "A list of records" : `Offset ${offset}`} of ${nameOf(row)} has failed ${times}`;
 }
 
+/** New workers alone start no job of a paused queue. */
+export const startWorkersText = (groupId: string, verdict: PartitionVerdict | undefined): string =>
+  verdict && verdictsOn([verdict.row]).some(({ reason }) => reason === "paused")
+    ? `It is paused too. Start its workers, and resume it (${pasteable`millrace queues resume ${groupId}`}).`
+    : "Start its workers.";
+
 const retrying: Line = (subject) => {
   const { attempts = 0, name, offset = -1, place, row, time } = subject;
   const first = row.endOffset - row.lag;
@@ -54,10 +60,10 @@ const retrying: Line = (subject) => {
 };
 
 const texts: Record<WaitReason, string | Line> = {
-  "no-worker": ({ name, row }) => [
-    `${name} has no ${row.queue ? "workers" : "members"}.`,
-    `Start its ${row.queue ? "workers" : "consumers"}.`,
-  ],
+  "no-worker": (subject) =>
+    subject.row.queue
+      ? [`${subject.name} has no workers.`, startWorkersText(subject.groupId, subject)]
+      : [`${subject.name} has no members.`, "Start its consumers."],
   blocked: ({ name, place, row, time }) =>
     row.queue
       ? [

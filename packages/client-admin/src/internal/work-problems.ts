@@ -8,7 +8,7 @@ import type { DeadLetterCount } from "./dead-letter-counts.js";
 import type { OffsetExpiry } from "./expiry-warnings.js";
 import { type GroupHealth, missingTopicsText } from "./group-health.js";
 import { verdictsOn } from "./partition-waits.js";
-import { ageText, failureText, waitText } from "./wait-texts.js";
+import { ageText, failureText, startWorkersText, waitText } from "./wait-texts.js";
 
 export interface WorkProblem {
   readonly kind:
@@ -32,10 +32,11 @@ export interface WorkProblem {
   readonly message: string;
 }
 
-function memberlessMessage({ failed, groupId, isQueue, lag, lagMs }: GroupHealth): string {
+function memberlessMessage(group: GroupHealth): string {
+  const { failed, groupId, isQueue, lag, lagMs, verdict } = group;
   const behind = `${counted(lag ?? 0, "record")}${lagMs === null ? "" : ` (${ageText(lagMs)})`}`;
   if (isQueue) {
-    return `Queue ${groupId} has no workers and is ${behind} behind. Start its workers. Deleting only its group would make a later worker run the finished jobs again; if the queue is no longer needed: ${pasteable`millrace queues delete ${groupId}`}`;
+    return `Queue ${groupId} has no workers and is ${behind} behind. ${startWorkersText(groupId, verdict)} Deleting only its group would make a later worker run the finished jobs again; if the queue is no longer needed: ${pasteable`millrace queues delete ${groupId}`}`;
   }
   // A group that was not checked may be a queue.
   const otherwise = isQueue === false ? ", or delete the group if it is no longer needed" : "";

@@ -93,3 +93,54 @@ it("reports a failing queue without changing the exit code of --strict, until a 
     expect(await scene.run("cluster health --strict")).not.toContain("webhooks");
   });
 });
+
+async function metricsOf({ machines, simulation }, pattern: RegExp) {
+  const url = `${machines[0].url.replace("ws", "http")}/metrics`;
+  const { body } = await simulation.node("desk").request(url);
+  return String(body)
+    .split("\n")
+    .filter((line) => pattern.test(line));
+}
+
+it("never blames the workers of a queue that waits for its rate limit", () =>
+  withCluster(1, async (scene) => {
+    const { simulation } = scene;
+    void (await queueOf(scene, "quick", 20, { limit: "1/5m" })).work(() => {});
+    void (await queueOf(scene, "slow", 20, { limit: "1/m" })).work(() => simulation.sleep(30_000));
+    void (await queueOf(scene, "busy", 99, { limit: "10/s" })).work(() => simulation.sleep(5_000));
+    await simulation.sleep(130_000);
+    for (let look = 0; look < 40; look++) {
+      await simulation.sleep(1_510);
+      expect(await metricsOf(scene, /^millrace_group_stuck_seconds/)).toEqual([
+        expect.stringMatching(/"busy".*"awaiting-worker"/),
+      ]);
+    }
+  }));
+
+it("says that a queue without workers is paused too", () =>
+  withCluster(1, async (scene) => {
+    await (await queueOf(scene, "exports", 2)).pause();
+    for (const command of ["cluster health", "queues job exports job-0"]) {
+      const output = (await scene.run(command)) + scene.shell.stderr;
+      expect(output).toMatch(/no workers.*millrace queues resume exports/);
+    }
+  }));
+
+it("counts no marks of dead letters as a group that is behind", () =>
+  withCluster(1, async (scene) => {
+    const queue = await queueOf(scene, "prices", 0, { retry: { attempts: 1 } });
+    void queue.work(({ data }) => data === "old" && fail());
+    for (const [id, data] of [
+      ["a", "old"],
+      ["b", "old"],
+      ["b", "new"],
+    ]) {
+      await queue.add(data, { id, unique: true });
+      await scene.simulation.sleep(2_000);
+    }
+    expect(await queue.retryFailed()).toBe(1);
+    await scene.simulation.sleep(2_000);
+    expect(await metricsOf(scene, /^millrace_group_waiting_seconds/)).toEqual([]);
+    await scene.run("dead drop prices-dead --yes");
+    expect(await metricsOf(scene, /^millrace_group_lag_records.* [1-9]\d*$/)).toEqual([]);
+  }));
