@@ -56,7 +56,8 @@ export function waitReporter(
         topicId,
         partition,
         reason,
-        forMs: Math.round(nowMs - sinceMs),
+        // A run reads the clock after `nowMs`.
+        forMs: Math.max(0, Math.round(nowMs - sinceMs)),
         offset,
         attempts,
       });
