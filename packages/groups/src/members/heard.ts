@@ -2,10 +2,14 @@
 
 import type { Effects, Moment } from "@millrace/coordinator";
 import type { CommandOf, GroupCommand, GroupDecision, MemberName } from "../command.js";
+import { countOf } from "../partitions.js";
 import type { StateRecord } from "../state/apply.js";
 import type { ClientInfo, GroupState, Session } from "../state/group-state.js";
 import { sessionTimer } from "../timers.js";
 import { connectionProblem, membershipOf, sessionTimeoutMs } from "./membership.js";
+
+/** A running handler, a failed record, and an overdue commit. */
+const WAITS_PER_PARTITION = 3;
 
 export function heard(
   state: GroupState,
@@ -19,7 +23,14 @@ export function heard(
   const endMs = at.submittedMs + sessionTimeoutMs(membership.member, state.config);
   const atMs = at.monotonicMs;
   const firstAtMs = membership.group.sessions.get(memberId)?.stated?.firstAtMs ?? atMs;
-  const report = { groupId, memberId, held, isPaused, stated: waits && { waits, atMs, firstAtMs } };
+  // The limit on the groups' memory does not count reports, so the member's partitions bound them.
+  const ownedCount = countOf(membership.holding.partitions) + countOf(membership.holding.releasing);
+  const stated = waits && {
+    waits: waits.slice(0, WAITS_PER_PARTITION * ownedCount),
+    atMs,
+    firstAtMs,
+  };
+  const report = { groupId, memberId, held: held?.slice(0, ownedCount), isPaused, stated };
   return { answer: undefined, ...renewSession(state, report, client, endMs) };
 }
 
