@@ -340,9 +340,9 @@ export class GroupCoordinator {
   }
 
   /** @internal Returns what the group's members have said in their last heartbeats. */
-  reportsOf(groupId: string, monotonicMs: number): ReturnType<typeof reportsOf> {
+  reportsOf(groupId: string, at: Parameters<typeof reportsOf>[1]): ReturnType<typeof reportsOf> {
     const group = this.#groups.state.groups.get(groupId);
-    return group === undefined ? [] : reportsOf(group, monotonicMs);
+    return group === undefined ? [] : reportsOf(group, at);
   }
 
   /** @internal Counts a queue's workers. */

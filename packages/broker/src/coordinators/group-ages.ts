@@ -106,7 +106,10 @@ export class GroupAges {
         })),
         waits: waitsOf(
           places,
-          coordinator.reportsOf(overview.groupId, runtime.clock.monotonicMs()),
+          coordinator.reportsOf(overview.groupId, {
+            nowMs,
+            monotonicMs: runtime.clock.monotonicMs(),
+          }),
         ),
       });
     }

@@ -153,17 +153,13 @@ function waitsOfPartition(
     waits.push(...guessPartitionWaits(row, report, group.busyMembers));
   }
   // The commit speaks for earlier members too. A present one may count its first attempt beforehand.
-  const { failedOffset = -1, isList } = commit?.standstill ?? {};
-  if (row.attempts > (report.stated ? 1 : 0) && !row.isPaused) {
-    const culprit = isList === undefined ? {} : { offset: isList ? -1 : failedOffset };
-    const isStated = waits.some(
-      ({ forMs, reason }) => reason === "retrying" && forMs >= STUCK_AFTER_MS,
-    );
-    waits.push(
-      ...(isStated
-        ? []
-        : [{ reason: "retrying" as const, forMs: waitedMs, attempts: row.attempts, ...culprit }]),
-    );
+  const isStated = waits.some(
+    ({ forMs, reason }) => reason === "retrying" && forMs >= STUCK_AFTER_MS,
+  );
+  if (row.attempts > (report.stated ? 1 : 0) && !row.isPaused && !isStated) {
+    const isKnown = commit?.standstill?.isList !== undefined;
+    const culprit = isKnown && { offset: row.failedOffset ?? -1 };
+    waits.push({ reason: "retrying", forMs: waitedMs, attempts: row.attempts, ...culprit });
   }
   return waits;
 }

@@ -83,6 +83,10 @@ const texts: Record<WaitReason, string | Line> = {
     `${name} has paused ${place}, whose records have waited for ${time}.`,
     "Make its consumer call resume(), or restart it.",
   ],
+  restarting: ({ name, place, time }) => [
+    `${name} has been stuck in ${place} for ${time}: its consumers keep ending before they commit there.`,
+    "Look for the error in their logs. Skip no record, because the first one may be sound.",
+  ],
   rebalancing: ({ name, place, time }) => [
     `${name} has been handing over ${place} for ${time}.`,
     "Check whether onAssigned or onRevoked of its consumer hangs.",

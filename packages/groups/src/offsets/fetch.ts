@@ -4,6 +4,7 @@ import type { Moment } from "@millrace/coordinator";
 import { decodeOffsetProgress, errorCode, type ResponseOf } from "@millrace/protocol";
 import { withoutFailurePages } from "@millrace/protocol/internal";
 import type { CommandOf, GroupDecision } from "../command.js";
+import { restartWaits } from "../members/departures.js";
 import { pagesOf } from "../queues/queue-pages.js";
 import type { CommittedOffset, Group, GroupState } from "../state/group-state.js";
 import { pendingIn } from "./pending.js";
@@ -67,7 +68,7 @@ export function fetchOffsets(
         group &&
         !group.share && {
           standstills: standstillsOf(group, partitions),
-          reports: reportsOf(group, at.monotonicMs),
+          reports: reportsOf(group, at),
         }),
     },
   };
@@ -88,14 +89,17 @@ const standstillsOf = ({ offsets }: Group, partitions: readonly PartitionRespons
 
 type Reports = NonNullable<ResponseOf<"offsetFetch">["reports"]>;
 
-export const reportsOf = ({ sessions }: Group, monotonicMs: number): Reports =>
-  [...sessions].flatMap(([memberId, { held, stated }]) => {
-    const since = (atMs: number): number => Math.max(0, Math.round(monotonicMs - atMs));
-    const times = stated && { ageMs: since(stated.atMs), memberForMs: since(stated.firstAtMs) };
-    return held === undefined && stated === undefined
-      ? []
-      : { memberId, held: held ?? [], ...(times && { stated: { waits: stated.waits, ...times } }) };
+export function reportsOf(group: Group, at: Pick<Moment, "monotonicMs" | "nowMs">): Reports {
+  const since = (atMs: number): number => Math.max(0, Math.round(at.monotonicMs - atMs));
+  return [...group.sessions].flatMap(([memberId, { held, stated }]): Reports => {
+    if (stated === undefined) {
+      return held === undefined ? [] : [{ memberId, held }];
+    }
+    const waits = [...stated.waits, ...restartWaits(group, memberId, at.nowMs)];
+    const times = { ageMs: since(stated.atMs), memberForMs: since(stated.firstAtMs) };
+    return [{ memberId, held: held ?? [], stated: { waits, ...times } }];
   });
+}
 
 const NO_FAILURE = { failedOffset: -1, attempts: 0 };
 

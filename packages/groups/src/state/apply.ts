@@ -3,6 +3,7 @@
 
 import type { Place } from "@millrace/coordinator";
 import type { GroupRecord, ProducerEpoch, ProducerId } from "@millrace/protocol";
+import { isSubscribed, withDeparture } from "../members/departures.js";
 import { classicRoundOf, setClassicMember, setClassicMembers } from "./apply-classic.js";
 import {
   type ClassicMember,
@@ -119,12 +120,19 @@ const appliers: Appliers = {
     setClassicMembers(state, groupId, body.classic);
   },
 
-  member(state, { groupId, memberId, body }) {
+  member(state, { groupId, memberId, body }, { timestampMs }) {
     const group = body === null ? state.groups.get(groupId) : groupOf(state, groupId);
     if (group === undefined) {
       return;
     }
-    fill(state, -sizeOf(group.members.get(memberId), sizeOfMember));
+    const before = group.members.get(memberId);
+    const partitions = group.holdings.get(memberId)?.partitions ?? [];
+    // A consumer that closes ends its subscription first, and leaves without partitions.
+    if (isSubscribed(before) && !isSubscribed(body) && partitions.length > 0 && !group.share) {
+      const departures = withDeparture(group.departures, { atMs: timestampMs, partitions });
+      state.groups.set(groupId, { ...group, departures });
+    }
+    fill(state, -sizeOf(before, sizeOfMember));
     if (body === null) {
       group.members.delete(memberId);
       group.sessions.delete(memberId);

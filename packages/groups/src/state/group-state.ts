@@ -114,6 +114,12 @@ interface StatedWaits {
 
 export type HeldPartitions = RequestOf<"consumerGroupHeartbeat">["held"];
 
+/** A member has ended its subscription, left, or been removed, while it had these partitions. */
+export interface Departure {
+  readonly atMs: TimestampMs;
+  readonly partitions: readonly TopicPartitions[];
+}
+
 export interface Group {
   /** Grows with every change of members and holdings. */
   readonly epoch: number;
@@ -128,6 +134,8 @@ export interface Group {
   /** The partitions that each member owns now. They follow the targets step by step. */
   readonly holdings: StoreMap<string, Holding>;
   readonly sessions: StoreMap<string, Session>;
+  /** The last few, for health. A failover loses those whose records have been compacted. */
+  readonly departures: readonly Departure[];
   readonly offsets: StoreMap<TopicId, StoreMap<number, CommittedOffset>>;
   /** Undefined: the members speak Millrace's own protocol. `epoch` is the generation. */
   readonly classic: ClassicRound | undefined;
@@ -221,6 +229,7 @@ export function createGroup(store: Store, groupId: string): Group {
     targets: store.map(`targets/${groupId}`),
     holdings: store.map(`holdings/${groupId}`),
     sessions: store.map(`sessions/${groupId}`),
+    departures: [],
     offsets: store.map(`offsets/${groupId}`),
     classic: undefined,
     classicMembers: store.map(`classic/${groupId}`),

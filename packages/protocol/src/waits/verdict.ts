@@ -21,6 +21,8 @@ const rules = {
   /** A member's handler, or its loop's body, is at work on one record or list. */
   handling: ["stalled", STUCK_AFTER_MS],
   "consumer-paused": ["stalled", STUCK_AFTER_MS],
+  /** The partition's owners keep ending before they commit. The coordinator states this. */
+  restarting: ["stalled", STUCK_AFTER_MS],
   /** The member is still taking the partition over, or giving it up. */
   rebalancing: ["stalled", STUCK_AFTER_MS],
   /** The member's program asks for no records. */

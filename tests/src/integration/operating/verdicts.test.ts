@@ -64,6 +64,27 @@ it("names no record of a failed list, also after its consumer has ended", () =>
     }
   }));
 
+it("names a loop that keeps crashing in one partition, while it catches up in another", () =>
+  withCluster(1, async ({ client, run, simulation }) => {
+    await run("topics create rows --partitions 2");
+    const rows = [...range(100).map(() => 0), 1].map((partition) => ({ partition, value: "x" }));
+    await client.producer().send(rows.map((row) => ({ topic: "rows", ...row })));
+    const starts = [0, 1].map((partition) => ({ topic: "rows", partition, offset: 0 }));
+    await client.admin().alterGroupOffsets("store", starts);
+    const live = async (offset: number) => {
+      const consumer = client.consumer({ group: "store", topics: "rows", autoCommit: false });
+      await consumer.poll({ maxRecords: 1, timeoutMs: 10_000 });
+      await consumer.commit([{ topic: "rows", partition: 0, offset }]);
+      await simulation.sleep(12_000);
+      return consumer;
+    };
+    for (const life of range(7)) {
+      await (await live(life)).close();
+    }
+    await live(7);
+    expect(await run("cluster health")).toMatch(/stuck in rows-1 .* consumers keep ending/);
+  }));
+
 it("shows in the list of groups, and for one job, why jobs wait", () =>
   withCluster(3, async (scene) => {
     const queue = await queueOf(scene, "exports", 2, { maxRunning: 1 });

@@ -42,8 +42,7 @@ function draw({ pick }: Scene) {
     commitsByHand,
     commitIntervalMs: commitsByHand ? 5_000 : pick(5_000, 5_000, 5_000, trouble ? 5_000 : 100_000),
     members: pick(1, 1, 2),
-    // A loop commits no attempts, so its crashes hide behind a backlog in its other partitions.
-    partitions: !isRun && trouble === "crashes" ? 1 : pick(1, 2, 6),
+    partitions: pick(1, 2, 6),
     /** The time of one call or body. */
     workMs: pick(0, 300, 5_000, trouble ? 1_000 : 40_000),
     concurrency: pick(1, 1, 4),
