@@ -212,6 +212,7 @@ export const disksSuite: Suite = {
   plantedSeedsMax: 300,
   rareBugs: {
     "truncates-for-a-shorter-leader": 24,
+    "hides-the-evidence-of-damage": 1012,
     "trusts-an-epoch-that-was-used-twice": 35,
     "keeps-quiet-about-a-loss": 32,
   },
