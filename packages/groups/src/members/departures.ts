@@ -4,25 +4,10 @@
 import type { RequestOf, TimestampMs } from "@millrace/protocol";
 import { STUCK_AFTER_MS, type WaitReason } from "@millrace/protocol/internal";
 import { common, PartitionMap } from "../partitions.js";
-import type { Departure, Group, Member } from "../state/group-state.js";
+import type { Group } from "../state/group-state.js";
+import { KEPT_MS } from "../state/kept-departures.js";
 
 type MemberWait = NonNullable<RequestOf<"consumerGroupHeartbeat">["waits"]>[number];
-
-const KEPT_MAX = 8;
-const KEPT_MS = 300_000;
-/** Closer departures are thinned out, so that the kept ones span more than a minute. */
-const SPACING_MS = 15_000;
-
-export const isSubscribed = (member: Member | null | undefined): boolean =>
-  Boolean(member?.settings.topics.length || member?.settings.pattern || member?.regex);
-
-/** Returns the departures to keep, the oldest first. */
-export function withDeparture(earlier: readonly Departure[], next: Departure): Departure[] {
-  const recent = earlier.filter(({ atMs }) => next.atMs - atMs < KEPT_MS);
-  const [previous, last] = recent.slice(-2);
-  const isDense = previous && last && last.atMs - previous.atMs < SPACING_MS;
-  return [...(isDense ? recent.slice(0, -1) : recent), next].slice(-KEPT_MAX);
-}
 
 /** A series is over once the present owner has clearly outlived the earlier ones. */
 function isSeries(times: readonly TimestampMs[], nowMs: TimestampMs): boolean {

@@ -3,7 +3,6 @@
 
 import type { Place } from "@millrace/coordinator";
 import type { GroupRecord, ProducerEpoch, ProducerId } from "@millrace/protocol";
-import { isSubscribed, withDeparture } from "../members/departures.js";
 import { classicRoundOf, setClassicMember, setClassicMembers } from "./apply-classic.js";
 import {
   type ClassicMember,
@@ -18,6 +17,7 @@ import {
   type Session,
   type WallClock,
 } from "./group-state.js";
+import { isSubscribed, withDeparture } from "./kept-departures.js";
 import {
   fill,
   GROUP_BYTES,

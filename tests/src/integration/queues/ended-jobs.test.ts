@@ -26,7 +26,9 @@ it.each([
     for (const name of ["first", "second"]) {
       const machine = world.simulation.node(name);
       const doomed = new Millrace({ bootstrap: world.prod.host.urls, runtime: machine.runtime() });
-      await new Promise((resolve) => doomed.queue(mails).work(() => new Promise(() => resolve())));
+      await new Promise((resolve) => {
+        void doomed.queue(mails).work(() => new Promise(() => resolve()));
+      });
       await sleep(2_000);
       machine.crash();
     }
