@@ -22,9 +22,9 @@ it("learns the age of a tiered record whose prefetch never begins, without waiti
       wholeLog: { needsDownload: () => true, read },
     };
     const group = { groupId: "g", offsets: new Map([["id", new Map([[0, { offset: 0 }]])]]) };
-    const groups = { all: () => [{ overview: () => [group] }] };
+    const groups = { all: () => [{ overview: () => [group], reportsOf: () => [] }] };
     const broker = { groups, partitions: { hosted: () => partition }, runtime };
-    const ages = new GroupAges();
+    const ages = new GroupAges(runtime.clock);
     const ageMs = async () => (await ages.figures(broker))[0].topics[0].ageMs;
     expect([await ageMs(), await ageMs()]).toEqual([undefined, undefined]);
     await simulation.sleep(5_000);

@@ -104,8 +104,6 @@ it("only the requests on the path of a record bypass cbor-x", () => {
     "produce response",
     "fetch request",
     "fetch response",
-    "replicaProgress request",
-    "replicaProgress response",
     "queueFetch request",
     "queueFetch response",
     "queueAcknowledge request",
@@ -118,6 +116,8 @@ it("only the requests on the path of a record bypass cbor-x", () => {
     "appendKeys response",
     "fetchKeys request",
     "fetchKeys response",
+    "replicaProgress request",
+    "replicaProgress response",
   ]);
 });
 
