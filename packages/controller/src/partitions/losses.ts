@@ -70,7 +70,7 @@ export function* lossProblems(image: MetadataImage): Iterable<Problem> {
   }
   // The operator has allowed this, and scripts go on after it if health ends with 0.
   if (unclean !== undefined) {
-    const message = `Acknowledged records may be lost in ${unclean.where}, because an unclean election let ${unclean.who} lead without being in sync. Send again what is missing, and then end this notice: ${list} --clear`;
+    const message = `Acknowledged records may be lost in ${unclean.where}, because an unclean election let ${unclean.who} lead without being in sync. Send again what is missing, and then end this notice (${list} --clear).`;
     yield { code: "unclean-election", severity: "notice", message };
   }
   if (unconfirmed !== undefined) {

@@ -146,6 +146,11 @@ const steps = [
   ],
   ["queues pause mail", async () => (await admin.queues.settings("mail")).paused, true],
   ["queues resume mail", async () => (await admin.queues.settings("mail")).paused, false],
+  [
+    "queues keep-unfinished mail",
+    async () => (await admin.queues.settings("mail")).keepUnfinished,
+    true,
+  ],
   ["queues prioritize mail", async () => (await admin.queues.settings("mail")).prioritized, true],
   [
     "queues retry exports later",
