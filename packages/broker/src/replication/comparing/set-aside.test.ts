@@ -109,6 +109,7 @@ it("erases a copy with a damaged note after a week", () =>
     const [lost] = table.values();
     disk.flipBit(lost.file.replace(/[^/]+$/, "note.json"), 0);
     await start().tend(6 * DAY_MS);
+    expect([...table.values()]).toEqual([lost]);
     expect(await read(lost)).toContain("one");
     await start().tend(8 * DAY_MS);
     await expect(read(lost)).rejects.toMatchObject({ code: "NOT_FOUND" });

@@ -4,7 +4,7 @@
 import type { ClusterMetadata } from "@millrace/controller";
 import { type Loss, losses, lossKey } from "@millrace/controller/internal";
 import { isMillraceError, type NodeId, type Offset } from "@millrace/protocol";
-import type { Logger, ServerRuntime } from "@millrace/runtime";
+import { FileError, type Logger, type ServerRuntime } from "@millrace/runtime";
 import { Mutex, SharedRun } from "@millrace/runtime/internal";
 import type { Log, LogManager } from "@millrace/storage";
 import { type Copy, folderOf, type Note, SetAsideFiles } from "./set-aside-files.js";
@@ -158,16 +158,27 @@ export class SetAside {
     }
   }
 
+  /** A folder that the disk fails to read is tried again by the next call. */
   async #load(): Promise<void> {
+    let isWhole = true;
     for (const folder of this.#isLoaded ? [] : await this.#files.folders()) {
-      await this.#loadNote(folder).catch(async (error: unknown) => {
-        const erasesAtMs = (await this.#files.modifiedMs(folder)) + KEPT_MS.lost;
-        this.#unreadable.set(folder, erasesAtMs);
-        const message = "the note about removed records is unreadable: their copy stays for 7 days";
-        this.#logger.warn({ folder, error }, message);
-      });
+      try {
+        await this.#loadNote(folder).catch((error: unknown) => this.#noteDamage(folder, error));
+      } catch (error) {
+        isWhole = false;
+        this.#logger.warn({ folder, error }, "a note about removed records could not be read");
+      }
     }
-    this.#isLoaded = true;
+    this.#isLoaded = isWhole;
+  }
+
+  async #noteDamage(folder: string, error: unknown): Promise<void> {
+    if (error instanceof FileError) {
+      throw error;
+    }
+    this.#unreadable.set(folder, (await this.#files.modifiedMs(folder)) + KEPT_MS.lost);
+    const message = "the note about removed records is damaged: their copy stays for 7 days";
+    this.#logger.warn({ folder, error }, message);
   }
 
   /** A folder without a note is a copy that a crash interrupted, before anything was removed. */
@@ -186,9 +197,11 @@ export class SetAside {
     const notes = [...this.#notes];
     const unreported = notes.filter(([, note]) => !note.isReported);
     const kept = new Set(notes.map(([, note]) => note.file));
+    const isKept = (file: string): boolean =>
+      kept.has(file) || [...this.#unreadable.keys()].some((it) => file.includes(`/${it}/`));
     // A notice without a copy ends when the copy would have been erased.
     const isErased = ({ erasesAtMs, file, kind }: Loss): boolean =>
-      file === null ? kind === "unconfirmed" && this.#reachedMs >= erasesAtMs : !kept.has(file);
+      file === null ? kind === "unconfirmed" && this.#reachedMs >= erasesAtMs : !isKept(file);
     const erased = [...losses.all(image).values()].filter(
       (loss) => this.#isLoaded && loss.nodeId === nodeId && isErased(loss),
     );
