@@ -170,12 +170,16 @@ async function waitsOfQueue(
   rows: readonly PartitionLag[],
   signal: AbortSignalLike,
 ): Promise<readonly (readonly Wait[])[]> {
-  if (rows.every(({ lag }) => lag === 0)) {
+  // A queue whose jobs all fail at their only attempt has workers, and may have no lag.
+  if (memberCount === 0 && rows.every(({ lag }) => lag === 0)) {
     return [];
   }
   const facts = await brokers.queue(groupId, signal);
   if ([...facts.values()].some(({ waits }) => waits)) {
     return rows.map((row) => facts.get(nameOf(row))?.waits ?? []);
+  }
+  if (rows.every(({ lag }) => lag === 0)) {
+    return [];
   }
   const settings = await admin.queues.settings(groupId, { signal }).catch(() => ({}));
   return guessQueueWaits(rows, facts, settings, memberCount);

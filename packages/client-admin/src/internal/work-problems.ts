@@ -48,7 +48,7 @@ function memberlessMessage(group: GroupHealth): string {
 
 function extentText({ isQueue, lag, stuck, unmoved }: GroupHealth): string {
   if (isQueue) {
-    return ` ${counted(lag ?? 0, "job")} ${lag === 1 ? "is" : "are"} unfinished.`;
+    return lag ? ` ${counted(lag, "job")} ${lag === 1 ? "is" : "are"} unfinished.` : "";
   }
   const others = ((stuck ?? unmoved)?.length ?? 1) - 1;
   const rest = others === 0 ? "" : `, and stuck in ${counted(others, "other partition")}`;

@@ -123,6 +123,25 @@ async function metricsOf({ machines, simulation }, pattern: RegExp) {
     .filter((line) => pattern.test(line));
 }
 
+it("names an empty queue whose jobs keep failing, and forgets failures that have ended", () =>
+  withCluster(1, async (scene) => {
+    const definition = { keepFailed: false, retry: { attempts: 1 } };
+    const queue = await queueOf(scene, "mails", 0, definition);
+    void queue.work(fail);
+    const failAndWait = async (ms: number) => {
+      await queue.add(1);
+      await scene.simulation.sleep(ms);
+      return await scene.run("cluster health --strict");
+    };
+    await failAndWait(40_000);
+    expect(await failAndWait(40_000)).not.toContain("mails");
+    expect(await failAndWait(5_000)).toContain(
+      "Queue mails has had no successful job for 1 min, and its attempts fail. Its workers have logged the errors.",
+    );
+    expect(await failAndWait(185_000)).not.toContain("mails");
+    expect(await failAndWait(5_000)).not.toContain("mails");
+  }));
+
 it("never blames the workers of a queue that waits for its rate limit", () =>
   withCluster(1, async (scene) => {
     const { simulation } = scene;

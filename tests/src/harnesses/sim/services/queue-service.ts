@@ -7,6 +7,7 @@ const lines = {
   "all jobs fail": { kind: "failing-queue", text: /no successful job/ },
   "all jobs time out": { kind: "failing-queue", text: /no successful job/ },
   "all jobs fail finally": { kind: "failing-queue", text: /no successful job/ },
+  "all jobs fail and leave nothing": { kind: "failing-queue", text: /no successful job/ },
   "all jobs hang": { kind: "long-jobs", text: /has been running/ },
   "workers leave": { kind: "stalled-group", text: /has no workers/ },
   "workers leave their retries": { kind: "failing-queue", text: /has no workers/ },
@@ -117,11 +118,13 @@ export class QueueService implements Service {
 
   #queueOf(client: Millrace) {
     const { backoffMs, isPrioritized, limit, partitions, trouble } = this.plan;
-    const attempts = trouble === "all jobs fail finally" ? 1 : 1_000;
+    const leavesNothing = trouble === "all jobs fail and leave nothing";
+    const attempts = leavesNothing || trouble === "all jobs fail finally" ? 1 : 1_000;
     return client.queue(
       defineQueue<string>(NAME, {
         partitions,
         retry: { attempts, backoffMs, backoffMaxMs: backoffMs },
+        ...(leavesNothing && { keepFailed: false }),
         ...(isPrioritized && { prioritized: true }),
         ...(limit === "maxRunning" && { maxRunning: 1 }),
         ...(limit === "maxRunningPerKey" && { maxRunningPerKey: 1 }),
@@ -175,6 +178,10 @@ export class QueueService implements Service {
           (isStruck && fails) ||
           (habit === "some fail" && number % 4 === 1 && job.attempt === 1)
         ) {
+          if (trouble === "all jobs fail and leave nothing") {
+            // Its definition gives the job up, and no remedy has lost it.
+            this.#handled.add(job.data);
+          }
           throw new Error("503 Service Unavailable");
         }
         this.#handled.add(job.data);

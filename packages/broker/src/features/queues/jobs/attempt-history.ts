@@ -6,6 +6,8 @@ import type { Partition } from "../../../partitions/partition.js";
 
 const MINUTE_MS = 60_000;
 const MINUTES_KEPT = 60;
+/** In a queue without jobs, a series of failures ends after this time without another. */
+const SERIES_GAP_MS = 3 * MINUTE_MS;
 
 /** The attempts that ended within one minute. */
 export interface MinuteCounts {
@@ -21,8 +23,10 @@ export class AttemptHistory {
   /** Oldest first. A minute without attempts has no entry. */
   #minutes: MinuteCounts[] = [];
   #succeededAtMs: number | undefined;
-  /** The first failure since the last success, or since the queue was empty. */
+  /** The first failure since the last success, or since the last series has ended. */
   #failingSinceMs: number | undefined;
+  /** The last failure has left no unfinished job. */
+  #isEmptied = false;
   #failedAtMs: number | undefined;
   readonly #createdAtMs: number;
 
@@ -39,17 +43,23 @@ export class AttemptHistory {
 
   failed(count: number): void {
     this.#currentMinute().failed += count;
-    this.#failedAtMs = this.#clock.monotonicMs();
-    this.#failingSinceMs ??= this.#failedAtMs;
+    const nowMs = this.#clock.monotonicMs();
+    this.#failingSinceMs = this.#seriesStartMs ?? nowMs;
+    this.#failedAtMs = nowMs;
+    this.#isEmptied = false;
   }
 
-  /** The last unfinished job has failed finally, so the next failure begins a new series. */
+  /** The last unfinished job has failed finally. */
   emptied(): void {
-    this.#failingSinceMs = undefined;
+    this.#isEmptied = true;
   }
 
   get isFailing(): boolean {
-    return this.#failingSinceMs !== undefined;
+    return this.#seriesStartMs !== undefined;
+  }
+
+  get #seriesStartMs(): number | undefined {
+    return this.#isEmptied && !this.isRecent ? undefined : this.#failingSinceMs;
   }
 
   /** Null if no job has succeeded here. */
@@ -59,13 +69,18 @@ export class AttemptHistory {
 
   /** For how long a job that now waits for a retry has seen no success, as far as this leader knows. */
   get unsuccessfulMs(): number {
-    return this.#msSince(this.#failingSinceMs ?? this.#succeededAtMs ?? this.#createdAtMs);
+    return this.#msSince(this.#seriesStartMs ?? this.#succeededAtMs ?? this.#createdAtMs);
   }
 
   /** The time from the first to the last of the failures since the last success. */
   get failuresSpanMs(): number {
     const lastMs = this.#failedAtMs ?? 0;
-    return Math.round(lastMs - (this.#failingSinceMs ?? lastMs));
+    return Math.round(lastMs - (this.#seriesStartMs ?? lastMs));
+  }
+
+  /** Whether an attempt has ended so lately that a queue without jobs still counts as failing. */
+  get isRecent(): boolean {
+    return this.quietMs < SERIES_GAP_MS;
   }
 
   /** The time since an attempt has ended; Infinity if none has. */

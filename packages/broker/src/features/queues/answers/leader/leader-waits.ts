@@ -68,7 +68,7 @@ function failingMsOf(history: AttemptHistory, { counts, window }: LedQueue, nowM
   if (isBackingOff) {
     return history.unsuccessfulMs;
   }
-  return counts.waiting + counts.running > 0 ? history.failuresSpanMs : 0;
+  return counts.waiting + counts.running > 0 || history.isRecent ? history.failuresSpanMs : 0;
 }
 
 /** A new job has waited since its arrival, and any other since it became due. */
