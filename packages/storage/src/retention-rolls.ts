@@ -13,7 +13,7 @@ export type RetentionRolls = Pick<LogConfig, "rollBytes" | "rollMs">;
 
 /**
  * Returns the limits that follow from a log's retention, where they are below its segments' own.
- * @param entries the settings that somebody has chosen; a chosen limit of segments stays as it is
+ * @param entries the explicit settings; a chosen limit of segments stays as it is
  */
 export function retentionRolls(
   config: LogConfig,

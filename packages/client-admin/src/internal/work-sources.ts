@@ -23,7 +23,7 @@ export type RecordTimes = (
   signal: AbortSignalLike,
 ) => Promise<ReadonlyMap<string, number | null>>;
 
-/** What a member has said of one of its partitions. */
+/** A member's report about one of its partitions. */
 export interface PartitionReport {
   /** As SDK 0.9.0 reports it. `offset` is -1 for a list, or for none. */
   readonly held?:

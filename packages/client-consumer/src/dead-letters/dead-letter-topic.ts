@@ -301,7 +301,7 @@ export class DeadLetterTopic {
     this.#source.marks.check(this.#spansOf(letters));
   }
 
-  /** @internal As `checkFinish`, and proves that the caller may finish letters for good. */
+  /** @internal As `checkFinish`, and proves that the caller may finish letters permanently. */
   async demandFinish(letters: readonly FailedRecord[]): Promise<void> {
     if (letters.length > 0) {
       await demandOwnTopic(this.#source.place);

@@ -1,4 +1,4 @@
-// A member states in its heartbeats why its pending records do not finish. An offset that stands still
+// A member states in its heartbeats why its pending records do not finish. An unmoving offset
 // does not show whether its partition is paused, waits for its turn, or has a handler that hangs.
 
 import type { Offset, RequestOf } from "@millrace/protocol";

@@ -31,7 +31,7 @@ const rules = {
   uncommitted: ["stalled", STUCK_AFTER_MS],
   /** A worker is idle, and still takes no job of the partition. */
   unserved: ["stalled", STUCK_AFTER_MS],
-  /** The offset stands still, and its owner states no reason. */
+  /** The offset does not move, and its owner states no reason. */
   unexplained: ["stalled", STUCK_AFTER_MS],
   /** All jobs wait for a retry, and the queue has no worker to run it. */
   "no-worker-for-retry": ["failing", 0],

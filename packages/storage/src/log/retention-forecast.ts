@@ -1,4 +1,4 @@
-// What a retention would free of a log now, for the plan of a change. Pure.
+// Computes how much of a log a retention would free now, for the plan of a change. Pure.
 
 import type { Segment } from "../segment/segment.js";
 import { planRetention, type RetentionRules } from "./retention-plan.js";

@@ -38,7 +38,7 @@ export const createPartitions: NativeOperation<"createPartitions", Services> = {
       .filter(({ errorCode, name }) => errorCode === 0 && queues.has(name))
       .map(({ name }) => ({
         name,
-        message: `a second partition ends the unique jobs and unique schedules of queue ${name} for good: each later add or schedule with unique is refused`,
+        message: `a second partition permanently ends the unique jobs and unique schedules of queue ${name}: each later add or schedule with unique is refused`,
       }));
     // Kafka's protocol has no place for a warning.
     for (const { message, name } of request.validateOnly ? [] : warnings) {

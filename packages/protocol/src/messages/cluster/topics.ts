@@ -256,7 +256,7 @@ const topicWarning = tuple({ name: topicName, message: text() });
 export const createPartitionsResponse = withOptional<"warnings">()(
   map({
     topics: array(topicResult),
-    /** What the change ends, also with `validateOnly`. */
+    /** The features that the change ends, also with `validateOnly`. */
     warnings: sparse<readonly Infer<typeof topicWarning>[] | undefined>(
       array(topicWarning),
       undefined,

@@ -1,4 +1,4 @@
-// What a seed of the suite `disks` does: which brokers stop and how, the fault of one disk, and
+// The plan of a seed of the suite `disks`: which brokers stop and how, the fault of one disk, and
 // when each broker returns.
 
 import type { Random } from "@millrace/runtime";

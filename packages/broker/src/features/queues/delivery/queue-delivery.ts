@@ -85,7 +85,7 @@ export class QueueDelivery {
     return this.#offer() !== undefined;
   }
 
-  /** What keeps the waiting jobs from starting, while the queue is not paused. */
+  /** The reason why the waiting jobs do not start, while the queue is not paused. */
   get obstacle(): "awaiting-worker" | "blocked" | "limited" {
     const { awaitsClaims, gate } = this.#queue;
     if (this.hasWork) {
