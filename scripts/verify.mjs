@@ -28,6 +28,7 @@ const harnesses = new Map([
   ["alerts", ["alerts/main.js", "tests each shipped alert in Prometheus"]],
   ["kubernetes", ["containers/kubernetes.js", "operates the pods of the Helm chart under load"]],
   ["memory", ["containers/memory.js", "loads a broker that has a memory limit"]],
+  ["limits", ["limits/main.js", "fills brokers to the limits of the manual"]],
   ["balance", ["balance/main.js", "grows, shrinks and repairs a loaded cluster"]],
   ["chaos", ["chaos/main.js", "injects random faults into a real cluster"]],
   ["linearizable", ["linearizable/main.js", "lets Porcupine judge the calls of keys under faults"]],

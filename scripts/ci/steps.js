@@ -106,6 +106,7 @@ export const fullSteps = [
   verify("disks", "disks"),
   verify("alerts", "alerts", "prometheus"),
   verify("memory", "memory"),
+  { ...verify("limits", "limits --percents 1,10"), runsAlone: true },
   verify("year", "year"),
   npm("previous-tests", "test:previous", "gcc", "helm", "nginx", "python", "strace"),
   npm("previous-behaviour", "test:behaviour"),
