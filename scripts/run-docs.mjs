@@ -51,6 +51,7 @@ const readers = [
   ["docs/install.md#On a machine", "docs/operate/backups.md", "docs/operate/tiered-storage.md"],
   ["docs/operate/deployment.md"],
   ["docs/tutorial.md"],
+  ["docs/install.md#From a git URL", "docs/guides/development.md"],
 ];
 
 const { positionals: wanted, values: flags } = parseArgs({

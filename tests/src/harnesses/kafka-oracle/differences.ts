@@ -1,5 +1,5 @@
 // The one table of differences from Apache Kafka that the comparison allows. A row that no response
-// needs fails the comparison. docs/guides/kafka-differences.md shows the table:
+// needs fails the comparison. docs/reference/kafka-protocol.md shows the table:
 // run `npm run verify -- kafka --docs`.
 
 import type { ApiName } from "@millrace/kafka-protocol";

@@ -1,9 +1,9 @@
-// Writes the table of allowed differences into docs/guides/kafka-differences.md.
+// Writes the table of allowed differences into docs/reference/kafka-protocol.md.
 
 import { allowedDifferences } from "./differences.js";
 
 export const documentationFile = new URL(
-  "../../../../docs/guides/kafka-differences.md",
+  "../../../../docs/reference/kafka-protocol.md",
   import.meta.url,
 );
 
@@ -13,7 +13,7 @@ const section = /(?<=<!-- npm run verify -- kafka --docs -->\n).*?(?=<!-- end --
 export function withDifferences(page: string): string {
   if (!section.test(page)) {
     throw new Error(
-      "docs/guides/kafka-differences.md lacks the markers around the table of differences",
+      "docs/reference/kafka-protocol.md lacks the markers around the table of differences",
     );
   }
   const rows = allowedDifferences.map(

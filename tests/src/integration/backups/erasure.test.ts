@@ -95,6 +95,18 @@ it.each([
   ),
 );
 
+it("a deleted topic leaves the backups", () =>
+  World.run(
+    async (world) => {
+      await world.prod.admin.createTopic("profiles");
+      await world.prod.write("profiles", customers);
+      await backUp(world);
+      await world.prod.admin.deleteTopic("profiles");
+      await expectGoneFromStore(world);
+    },
+    { broker },
+  ));
+
 it("a replay for one group outlasts an older tombstone, and leaves by another", () =>
   World.run(
     async (world) => {
