@@ -21,6 +21,9 @@ export const versions = readdirSync(releases)
   .filter((name) => existsSync(new URL(`${name}/tests.json`, releases)))
   .sort((one, other) => one.localeCompare(other, "en", { numeric: true }));
 
+/** The first three releases have no plan. Their records have the names of their commits. */
+export const firstReleases = ["8c4215c", "ee159dc7", "675763c3"];
+
 /**
  * @param {string} version
  * @returns {Plan}
@@ -47,11 +50,11 @@ export function extract(commit) {
 
 /**
  * Returns a temporary checkout of a release, with all of its packages built.
- * @param {string} version
+ * @param {string} version one of `versions` or of `firstReleases`
  * @returns {string}
  */
 export function buildRelease(version) {
-  const cwd = extract(planOf(version).commit);
+  const cwd = extract(firstReleases.includes(version) ? version : planOf(version).commit);
   const env = { ...process.env, TURBO_TELEMETRY_DISABLED: "1" };
   for (const parameters of [
     ["ci", "--ignore-scripts", "--prefer-offline", "--no-audit"],

@@ -111,6 +111,7 @@ export const fullSteps = [
   npm("previous-tests", "test:previous", "gcc", "helm", "nginx", "python", "strace"),
   npm("previous-behaviour", "test:behaviour"),
   npm("mixed-releases", "test:mixed"),
+  npm("older-clients", "test:mixed -- --older"),
   npm("previous-manual", "docs:run -- --previous", "helm", "python"),
   ...Object.entries(seedCounts).flatMap(([suite, count]) => [
     verify(`sim-${suite}`, `sim --suite ${suite} --seeds ${count} --from 101`),
