@@ -273,6 +273,7 @@ it("a replica keeps its records beside two damaged ones, and wins an unclean ele
     await operator.close();
     await simulation.sleep(10_000);
     expect(await append(client)).toMatchObject({ leader: intactId, errorCode: 0, baseOffset: 2 });
+    expect(warningsOf("unclean leader election")).toMatchObject([{ topic: "t", partition: 0 }]);
   });
 });
 

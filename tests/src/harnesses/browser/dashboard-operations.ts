@@ -24,6 +24,16 @@ export async function operate(page: Page, client: Millrace, options: Options): P
   await page.getByText("3 of 3 read").waitFor();
   report.check("transaction markers do not count as records", true);
 
+  await admin.createTopic("receipts");
+  for (const value of ["a", "a", "a", "b"]) {
+    await client.producer().send({ topic: "receipts", value, recordId: "receipt-17" });
+  }
+  await page.goto(`${base}/#/topics/receipts`);
+  await page
+    .getByText("1 dropped for a used id, with another value; 2 dropped as repeats")
+    .waitFor();
+  report.check("a topic's page sums up the records that were dropped", true);
+
   const app = new Streams({ client, name: "sorting" });
   app
     .stream("sales")

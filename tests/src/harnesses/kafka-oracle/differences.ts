@@ -202,7 +202,7 @@ export const allowedDifferences: readonly AllowedDifference[] = [
   {
     topic: "keys of brokers and groups",
     behaviour:
-      "Only [cluster settings](../operate/cluster-settings.md#kafkas-tools) and the `share.*` keys of [queues](kafka.md#share-groups) can change. Deleting another key of a broker succeeds.",
+      "Only [cluster settings](../operate/cluster-settings.md#kafkas-tools) and the `share.*` keys of [queues](../guides/kafka.md#share-groups) can change. Deleting another key of a broker succeeds.",
     reason: "A broker reads the other keys at its start.",
     covers: at(/^describeConfigs: some keys: \/results\/group\/.*\/readOnly$/, millraceHas(true)),
   },

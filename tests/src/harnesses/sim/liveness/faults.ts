@@ -121,7 +121,7 @@ export interface LastingFault {
 }
 
 /** The faults of a whole disk or port, and each cut: from one broker or all, in one direction or both. */
-const machineFaults: readonly LastingFault[] = [
+export const machineFaults: readonly LastingFault[] = [
   { name: "hanging disk", inflict: hangingDisk },
   { name: "slow disk", inflict: slowDisk },
   { name: "closed port", inflict: closedPort },
