@@ -1,5 +1,6 @@
 // Runs one piece of work for each selected partition that this node leads. The work belongs to one
-// leader epoch: a new epoch stops it and starts another, even if this node still leads.
+// leader epoch: a new epoch stops it and starts another, even if this node still leads. Work for
+// replicas in any role lasts until the replica is removed.
 
 import type { NodeId } from "@millrace/protocol";
 import type { Partition } from "./partition.js";
@@ -12,12 +13,13 @@ export interface LeaderWork {
 export interface LeadershipsOptions<Work> {
   readonly nodeId: NodeId;
   readonly hosted: Iterable<Partition>;
+  readonly isForAnyRole: boolean;
   readonly filter: (partition: Partition) => boolean;
   readonly start: (partition: Partition) => Work;
   readonly onDetached: () => void;
 }
 
-/** The result of `PartitionSet.whileLeading`. */
+/** The result of `PartitionSet.whileLeading` and `whileHosting`. */
 export class Leaderships<Work extends LeaderWork> {
   readonly #options: LeadershipsOptions<Work>;
   readonly #running = new Map<Partition, { readonly epoch: number; readonly work: Work }>();
@@ -47,9 +49,11 @@ export class Leaderships<Work extends LeaderWork> {
     if (this.#isDetached) {
       return;
     }
-    const { filter, nodeId, start } = this.#options;
-    const { isLeading, isRemoved, leaderEpoch: epoch, leaderId } = partition;
-    const isWanted = isLeading && !isRemoved && leaderId === nodeId && filter(partition);
+    const { filter, isForAnyRole, nodeId, start } = this.#options;
+    const { isLeading, isRemoved, leaderEpoch, leaderId } = partition;
+    const epoch = isForAnyRole ? 0 : leaderEpoch;
+    const hasRole = isForAnyRole || (isLeading && leaderId === nodeId);
+    const isWanted = hasRole && !isRemoved && filter(partition);
     const running = this.#running.get(partition);
     if (running !== undefined && (!isWanted || running.epoch !== epoch)) {
       this.#running.delete(partition);

@@ -40,7 +40,7 @@ import { ExpiredBatches } from "./appending/expired-batches.js";
 import type { SubjectLookup } from "./appending/schema-check.js";
 import { CoordinatorLoads } from "./coordinator-loads.js";
 import { inParallel } from "./in-parallel.js";
-import { Leaderships, type LeaderWork } from "./leaderships.js";
+import { Leaderships, type LeadershipsOptions, type LeaderWork } from "./leaderships.js";
 import { ConfirmedLogs } from "./log-life/confirmed-logs.js";
 import { type LogProblem, LogRemovals, logProblem } from "./log-life/log-removals.js";
 import { hasStrayLogs, removeStrayLogs } from "./log-life/stray-logs.js";
@@ -352,11 +352,24 @@ export class PartitionSet {
     filter: (partition: Partition) => boolean,
     start: (partition: Partition) => Work,
   ): Leaderships<Work> {
+    return this.#runWork({ filter, start, isForAnyRole: false });
+  }
+
+  /** As `whileLeading`, for the replicas in any role. Work that was registered earlier starts first. */
+  whileHosting<Work extends LeaderWork>(
+    filter: (partition: Partition) => boolean,
+    start: (partition: Partition) => Work,
+  ): Leaderships<Work> {
+    return this.#runWork({ filter, start, isForAnyRole: true });
+  }
+
+  #runWork<Work extends LeaderWork>(
+    work: Pick<LeadershipsOptions<Work>, "filter" | "isForAnyRole" | "start">,
+  ): Leaderships<Work> {
     const leaderships: Leaderships<Work> = new Leaderships({
       nodeId: this.#options.controller.nodeId,
       hosted: this,
-      filter,
-      start,
+      ...work,
       onDetached: () => this.#leaderships.delete(leaderships),
     });
     this.#leaderships.add(leaderships);

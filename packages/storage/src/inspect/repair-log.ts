@@ -21,6 +21,7 @@ import { removeQuarantine } from "../files/quarantine-marker.js";
 import {
   LOG_SUFFIX,
   OFFSET_INDEX_SUFFIX,
+  SCHEDULE_INDEX_SUFFIX,
   segmentFileName,
   TEMPORARY_SUFFIX,
   TIME_INDEX_SUFFIX,
@@ -166,7 +167,7 @@ async function beginAgain(options: RepairOptions, recoveryPoint: number): Promis
 async function removeNameIndex({ runtime }: RepairOptions, directory: string): Promise<void> {
   const { fileSystem } = runtime;
   for (const { name } of await fileSystem.readDirectory(directory)) {
-    if (isRunFileName(name)) {
+    if (isRunFileName(name) || name.endsWith(SCHEDULE_INDEX_SUFFIX)) {
       await fileSystem.removeFile(`${directory}/${name}`);
     }
   }

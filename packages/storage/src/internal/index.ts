@@ -7,16 +7,24 @@ export { placeholderBatches } from "@millrace/protocol/internal";
 export type { OtherReplicas } from "../compaction/coordinated-log.js";
 export { clearDataDirectory, findFalsePartition } from "../directory/clear-directory.js";
 export { START_EMPTY } from "../directory/remedies.js";
-export { readTextIfPresent, removeIfPresent, replaceFile, writeFully } from "../files/files.js";
+export {
+  readIfPresent,
+  readTextIfPresent,
+  removeIfPresent,
+  replaceFile,
+  writeFully,
+} from "../files/files.js";
 export {
   CHECKED_RESTARTS_FILE,
   METADATA_LOG,
   parsePartitionDirectory,
+  SCHEDULE_INDEX_SUFFIX,
   SET_ASIDE_DIRECTORY,
   segmentFileName,
   TRIAL_DIRECTORY,
 } from "../files/segment-name.js";
 export { canonicalTopicConfigValue, deduplicationSlackMs } from "../log-config.js";
+export { batchCrcAt, hasBatch } from "../names/derived-files.js";
 export { hashAsKind, kindOf, NameHash } from "../names/entries.js";
 export { type NameIndex, PendingNames } from "../names/name-index.js";
 export type { NameIndexes } from "../names/name-indexes.js";

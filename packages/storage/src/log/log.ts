@@ -28,7 +28,7 @@ import { LogReader } from "../read/log-reader.js";
 import { findReachedOffset } from "../read/timestamp-search.js";
 import type { EpochEnd, LeaderEpochs } from "../segment/leader-epochs.js";
 import { SegmentDamage } from "../segment/segment-damage.js";
-import type { LogDependent, LogState } from "../state/log-state.js";
+import { bothDependents, type LogDependent, type LogState } from "../state/log-state.js";
 import type { ProducerEntries } from "../state/producer-state.js";
 import { CommittedMark } from "./committed-mark.js";
 import { expiredEnd, startAgainAt, trimBack, trimByRetention, trimFront } from "./log-trimming.js";
@@ -575,7 +575,8 @@ export class Log {
 
   /** @internal The dependent hears of truncations, and is closed with the log. */
   attach(dependent: LogDependent): void {
-    this.#parts.dependent = dependent;
+    const earlier = this.#parts.dependent;
+    this.#parts.dependent = earlier === undefined ? dependent : bothDependents(earlier, dependent);
     if (this.#parts.isOffline) {
       void dependent.close({ keepsFiles: false });
     }

@@ -75,7 +75,7 @@ it("fails a look-up while both its memory and the disk are full", () =>
     await named.append(numbered(5));
     await named.append(numbered(5));
     disk.setCapacity(disk.usedBytes);
-    await expect(named.find(["name-3"])).rejects.toThrow("too full for the name index");
+    await expect(named.find(["name-3"])).rejects.toThrow("too full for the index");
     disk.setCapacity(2 ** 30);
     expect(await named.find(["name-3"])).toEqual([[3, 8]]);
   }));

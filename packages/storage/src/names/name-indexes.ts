@@ -5,6 +5,7 @@ import { uuidToBytes } from "@millrace/protocol";
 import { Mutex } from "@millrace/runtime/internal";
 import type { Log } from "../log/log.js";
 import type { StorageRuntime } from "../storage-config.js";
+import { demandRoom } from "./derived-files.js";
 import { NameHash } from "./entries.js";
 import type { IndexContext, IndexLimits } from "./index-context.js";
 import { NameIndex } from "./name-index.js";
@@ -52,6 +53,11 @@ export class NameIndexes {
   cacheFiltersOf(names: number): void {
     const { filterCache } = this.#context;
     filterCache.bytesMax = Math.max(filterCache.bytesMax, names * CACHED_BYTES_PER_NAME);
+  }
+
+  /** For another file that is derived from the log. @throws MillraceError `STORAGE_FULL` */
+  demandRoom(log: Log, bytes: number): Promise<void> {
+    return demandRoom(this.#context, log, bytes);
   }
 
   /** Returns the log's index. It reads nothing before its first use. */

@@ -2,10 +2,10 @@
 // that it was made from, and a start keeps those that still fit the log. So no order of writes and
 // removals can go wrong in a crash, and a release that ignores the files does no harm.
 
-import { MillraceError, readBatchHeader } from "@millrace/protocol";
 import { removeIfPresent } from "../files/files.js";
 import { TEMPORARY_SUFFIX } from "../files/segment-name.js";
 import type { Log } from "../log/log.js";
+import { batchCrcAt, demandRoom, hasBatch } from "./derived-files.js";
 import type { SortedEntries } from "./entries.js";
 import { type IndexContext, randomWord } from "./index-context.js";
 import { NameRun } from "./name-run.js";
@@ -19,9 +19,6 @@ import {
   runFileName,
 } from "./run-format.js";
 import { type RunPlan, RunWriter } from "./run-writer.js";
-
-/** A run is written only if the disk has room for this many of its size. */
-const ROOM_FACTOR = 4;
 
 export interface NewRun extends Pick<RunPlan, "count" | "from" | "maxSecond" | "minSecond" | "to"> {
   readonly entries: SortedEntries | Iterable<Float64Array>;
@@ -70,7 +67,9 @@ export class RunDirectory {
         continue;
       }
       // A log changes only from its end, so a run that fits vouches for the one before it.
-      isConfirmed = (isConfirmed && header.to === next?.from) || (await this.#fitsBatch(header));
+      isConfirmed =
+        (isConfirmed && header.to === next?.from) ||
+        (await hasBatch(this.#log, header.to, header.lastBatchCrc));
       if (isConfirmed) {
         kept.unshift(header);
       }
@@ -85,7 +84,7 @@ export class RunDirectory {
   /** Resolves to undefined if the run is no longer wanted. The file is closed before it is renamed. */
   async write(run: NewRun): Promise<NameRun | undefined> {
     const { compute, fileSystem } = this.#context.runtime;
-    await this.#demandRoom(run.count);
+    await demandRoom(this.#context, this.#log, run.count * ENTRY_BYTES + 4 * PAGE_BYTES);
     const plan = await this.#planOf(run);
     const path = this.#pathOf(plan);
     const temporary = path + TEMPORARY_SUFFIX;
@@ -147,14 +146,6 @@ export class RunDirectory {
     return `${this.#log.directory}/${runFileName(run)}`;
   }
 
-  async #demandRoom(count: number): Promise<void> {
-    const available = await this.#context.runtime.fileSystem.availableBytes(this.#log.directory);
-    const wanted = ROOM_FACTOR * (count * ENTRY_BYTES + 4 * PAGE_BYTES);
-    if (available < wanted || !this.#context.hasDiskRoom()) {
-      throw new MillraceError("STORAGE_FULL", "the disk is too full for the name index");
-    }
-  }
-
   async #planOf({ count, from, maxSecond, minSecond, to }: NewRun): Promise<RunPlan> {
     const source = this.#source;
     const { partition, topicId } = this.#log;
@@ -169,7 +160,7 @@ export class RunDirectory {
       to,
       firstEpoch: source.epochAt(from),
       lastEpoch: source.epochAt(to - 1),
-      lastBatchCrc: await this.#batchCrcAt(to - 1),
+      lastBatchCrc: await batchCrcAt(this.#log, to - 1),
       count,
       minSecond,
       maxSecond,
@@ -194,27 +185,5 @@ export class RunDirectory {
       source.epochAt(to - 1) === lastEpoch &&
       (from < start || source.epochAt(from) === firstEpoch)
     );
-  }
-
-  /** A log that has lost its end can get other records in the same epoch. Compaction changes CRCs. */
-  async #fitsBatch({ lastBatchCrc, to }: RunHeader): Promise<boolean> {
-    const { cleanedTo, logStartOffset } = this.#log;
-    return (
-      to <= Math.max(cleanedTo, logStartOffset) ||
-      (await this.#batchCrcAt(to - 1).catch(() => undefined)) === lastBatchCrc
-    );
-  }
-
-  async #batchCrcAt(offset: number): Promise<number> {
-    const log = this.#log;
-    if (offset < log.logStartOffset) {
-      return 0;
-    }
-    const endOffset = log.logEndOffset;
-    const slice = await log.read({ offset, endOffset, maxBytes: 1, minOneBatch: true });
-    const [chunk] = slice.chunks;
-    const crc = chunk === undefined ? 0 : readBatchHeader(chunk).crc;
-    slice.release?.();
-    return crc;
   }
 }

@@ -77,6 +77,14 @@ export interface LogDependent {
   close(options: { readonly keepsFiles: boolean }): Promise<void>;
 }
 
+export const bothDependents = (one: LogDependent, other: LogDependent): LogDependent => ({
+  cutTo(end) {
+    one.cutTo(end);
+    other.cutTo(end);
+  },
+  close: async (options) => void (await Promise.all([one.close(options), other.close(options)])),
+});
+
 export interface LogState {
   readonly id: LogId;
   readonly directory: string;

@@ -105,6 +105,16 @@ export async function measure(row: Row, count: number, brokers: number): Promise
   await Promise.all(indexes.map((index) => gauges.add(cluster.broker(index))));
 
   const emptyBytes = await gauges.heldBytes();
+  const write = await row.store?.(rig, count);
+  if (write !== undefined) {
+    for (const index of indexes) {
+      gauges.remove(cluster.broker(index).pid);
+    }
+    await Promise.all(indexes.map((index) => cluster.broker(index).kill("SIGTERM")));
+    await write(indexes.map((index) => cluster.processOptions(index).dataDirectory));
+    await Promise.all(indexes.map((index) => cluster.start(index, environment)));
+    await Promise.all(indexes.map((index) => gauges.add(cluster.broker(index))));
+  }
   const filling = row.fill(rig, count);
   const fillMs = await gauges.costOf("fill", () => filling);
   const { list, works = list } = await filling;

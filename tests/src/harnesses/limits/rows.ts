@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { defineQueue, type JobHandler, json, type Millrace, type QueueOptions } from "millrace";
 import { until } from "../../support/process/until.js";
 import type { Rig } from "../rig/rig.js";
+import { delayedRows } from "./delayed-rows.js";
 
 export interface Filled {
   /** Lists or counts the items as a user would, and rejects if some are missing. */
@@ -16,6 +17,8 @@ export interface Row {
   readonly limit: number;
   /** Further arguments of the brokers. */
   readonly flags?: readonly string[];
+  /** Runs before `fill`. The returned function writes items into the data directories of the stopped brokers. */
+  store?(rig: Rig, count: number): Promise<(directories: readonly string[]) => Promise<void>>;
   /** Brings new brokers to `count` items. The rig closes its clients afterwards. */
   fill(rig: Rig, count: number): Promise<Filled>;
 }
@@ -361,4 +364,5 @@ export const rows: Readonly<Record<string, Row>> = {
       return { list: async () => expectCount("tokens", (await tokens.list()).length, count) };
     },
   },
+  ...delayedRows,
 };

@@ -1,4 +1,4 @@
-// A new leader of the schedule loads from the last checkpoint, and still knows all that matters.
+// Without a saved index, a broker loads the schedule from the last checkpoint, and still knows all that matters.
 
 import type { BrokerOptions } from "@millrace/broker";
 import { MillraceError, RecordWalker } from "@millrace/protocol";
@@ -21,9 +21,11 @@ const planted = {
 
 afterEach(() => vi.restoreAllMocks());
 
+const budgets = { "delay.checkpoint.records": 1, "delay.save.records": 1e9 };
+
 const withEarlyCheckpoints = (body) =>
   withBudgets(
-    ({ defaultLimit, name }) => (name === "delay.checkpoint.records" ? 1 : defaultLimit),
+    ({ defaultLimit, name }) => budgets[name] ?? defaultLimit,
     () => simulated(body, { planted }),
   );
 

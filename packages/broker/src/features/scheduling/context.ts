@@ -3,6 +3,7 @@
 import type { Offset, TopicId } from "@millrace/protocol";
 import type { ScheduleCounts, SchedulerServices, Spool } from "./delivery/spool.js";
 import type { ScheduleLog } from "./log/schedule-log.js";
+import type { ScheduleIndex } from "./replica/schedule-index.js";
 import type { Loser } from "./waiting/conflicts.js";
 import type { Section } from "./waiting/section.js";
 import type { WaitingRecords } from "./waiting/waiting-records.js";
@@ -10,6 +11,8 @@ import type { WaitingRecords } from "./waiting/waiting-records.js";
 export interface SchedulerContext {
   readonly services: SchedulerServices;
   readonly log: ScheduleLog;
+  readonly index: ScheduleIndex;
+  /** Those of the index. */
   readonly waiting: WaitingRecords;
   readonly counts: ScheduleCounts;
   /** Counts a record that will not be delivered. */

@@ -74,7 +74,9 @@ export const listScheduled: NativeOperation<"listScheduled", SchedulingBroker> =
       const { after: from, limit } = request;
       const after = from === null ? undefined : { dueAtMs: from.deliverAt, offset: from.offset };
       const records = await scheduler.list(spools, { limit, after });
-      const stranded = request.countsStranded ? [...scheduler.copies.countStranded(spools)] : [];
+      const stranded = request.countsStranded
+        ? [...(await scheduler.copies.countStranded(spools))]
+        : [];
       return {
         body: {
           topics: Array.from(counts, ([topic, records]) => ({ topic, records })),

@@ -18,7 +18,7 @@ import {
   tokenOf,
 } from "@millrace/protocol/internal";
 import type { ServerRuntime } from "@millrace/runtime";
-import { Mutex } from "@millrace/runtime/internal";
+import { Mutex, yieldToEventLoop } from "@millrace/runtime/internal";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import { partitionCountOf } from "../../../partitions/record-ids/other-partitions.js";
 import type { SchedulerContext } from "../context.js";
@@ -34,9 +34,13 @@ import {
   headOf,
   isCancellationNote,
   isUniqueJob,
+  nameOf,
   openEnvelope,
   ownNameOf,
 } from "../waiting/entry.js";
+import type { SectionTally } from "../waiting/section.js";
+import { selectRecords } from "../waiting/select-records.js";
+import { marks, type WaitingRecord } from "../waiting/waiting-block.js";
 import { type ScheduleEnd, visitAtCut, type WaitingCopy } from "./schedule-changes.js";
 
 type Request = RequestOf<"followSchedule">;
@@ -44,6 +48,7 @@ type Response = ResponseOf<"followSchedule">;
 
 interface Copy extends CopyOrigin {
   readonly offset: Offset;
+  readonly token: string;
 }
 
 const NOTHING: Response = { tokens: [], digests: [] };
@@ -71,7 +76,6 @@ const isUniqueSchedule = ({ headers, label }: WaitingCopy): boolean =>
 export class ScheduleCopies {
   readonly #context: SchedulerContext;
   readonly #names: Names;
-  readonly #byToken = new Map<string, Copy>();
   /** Requests run one after the other, so that each sees the records of the last. */
   readonly #mutex = new Mutex();
 
@@ -80,37 +84,50 @@ export class ScheduleCopies {
     this.#names = names;
   }
 
-  scheduled(offset: Offset, key: Uint8Array): void {
-    const origin = copyOriginOf(key);
-    if (origin !== undefined) {
-      this.#byToken.set(tokenOf(key), { ...origin, offset });
-    }
-  }
-
-  finished(offset: Offset, key: Uint8Array): void {
-    if (copyOriginOf(key) !== undefined && this.#byToken.get(tokenOf(key))?.offset === offset) {
-      this.#byToken.delete(tokenOf(key));
-    }
-  }
-
   /** Returns the offset of the copy that waits under a token. */
   offsetOf(token: string): Offset | undefined {
-    const offset = this.#byToken.get(token)?.offset;
-    return offset === undefined ? undefined : this.#context.waiting.get(offset)?.offset;
+    return this.#copyOf(token)?.offset;
   }
 
-  /** As the old source: returns the number of records that the promoted mirror never saw, by topic. */
-  countStranded(spools: readonly Spool[]): Map<string, number> {
-    const counts = new Map<string, number>();
-    for (const { topicId, waitingCount } of spools.filter(({ isDormant }) => isDormant)) {
-      counts.set(topicId, (counts.get(topicId) ?? 0) + waitingCount);
-    }
-    const isDormant = this.#dormantIn([...counts.keys()]);
-    for (const copy of this.#byToken.values()) {
-      const section = this.#context.sectionAt(copy.offset);
-      if (section?.content === "records" && isDormant(copy)) {
-        counts.set(section.topicId, (counts.get(section.topicId) ?? 0) - 1);
+  /** Of several copies with the token, the newest counts. */
+  #copyOf(token: string): Copy | undefined {
+    return this.#names
+      .candidatesFor(nameOf.copy(token))
+      .toSorted((a, b) => b - a)
+      .map((offset) => this.#copyAt(offset))
+      .find((copy) => copy?.token === token);
+  }
+
+  #copyAt(offset: Offset): Copy | undefined {
+    const key = this.#context.waiting.copyKeyOf(offset);
+    return key && { ...(copyOriginOf(key) as CopyOrigin), offset, token: tokenOf(key) };
+  }
+
+  #select(isWanted: (copy: Copy) => boolean): Promise<Copy[]> {
+    const pick = ({ offset }: Pick<Copy, "offset">): Copy | undefined => {
+      const copy = this.#copyAt(offset) as Copy;
+      return isWanted(copy) ? copy : undefined;
+    };
+    return selectRecords(this.#context, pick, marks.copy);
+  }
+
+  /** As the old source: resolves to the number of records that the promoted mirror never saw, by topic. */
+  async countStranded(spools: readonly Spool[]): Promise<Map<string, number>> {
+    const topicIds = spools.filter(({ isDormant }) => isDormant).map(({ topicId }) => topicId);
+    const counts = new Map(topicIds.map((topicId) => [topicId, 0]));
+    const isDormant = this.#dormantIn(topicIds);
+    const { index, waiting } = this.#context;
+    const count = ({ offset, section }: WaitingRecord): undefined => {
+      const { key, topicId } = index.sections[section - 1] as SectionTally;
+      const earlier = typeof key === "number" ? counts.get(topicId) : undefined;
+      const copyKey = earlier === undefined ? undefined : waiting.copyKeyOf(offset);
+      const origin = copyKey && copyOriginOf(copyKey);
+      if (earlier !== undefined && !(origin && isDormant({ ...origin, offset }))) {
+        counts.set(topicId, earlier + 1);
       }
+    };
+    if (counts.size > 0) {
+      await selectRecords(this.#context, count);
     }
     return counts;
   }
@@ -162,7 +179,7 @@ export class ScheduleCopies {
       .filter((record) => record.isOwn !== false || !unseen.has(idNameOf(record) ?? ""));
     // A restored topic's records have the tokens of the deleted topic's, whose copies may still wait.
     const orphans = fresh.flatMap(({ token }) => {
-      const [copy, topicId] = [this.#byToken.get(token), topicOf(token)];
+      const [copy, topicId] = [this.#copyOf(token), topicOf(token)];
       const isOrphan = copy && topicId !== undefined && !image.topicsById.has(topicId);
       return isOrphan ? [tombstone(copy.offset, copyKey(token, copy))] : [];
     });
@@ -221,14 +238,13 @@ export class ScheduleCopies {
 
   async #remove({ cutNumber, tokens, topicIds }: Request): Promise<void> {
     const isDormant = this.#dormantIn(topicIds);
-    const later =
-      cutNumber === null ? [] : [...this.#byToken].filter(([, it]) => it.cutNumber > cutNumber);
-    const tombstones = [...new Set([...tokens, ...later.map(([token]) => token)])].flatMap(
-      (token) => {
-        const copy = this.#byToken.get(token);
-        return copy && isDormant(copy) ? [tombstone(copy.offset, copyKey(token, copy))] : [];
-      },
-    );
+    const later = cutNumber === null ? [] : await this.#select((it) => it.cutNumber > cutNumber);
+    const named = [...new Set(tokens)]
+      .flatMap((token) => this.#copyOf(token) ?? [])
+      .filter((it) => cutNumber === null || it.cutNumber <= cutNumber);
+    const tombstones = [...named, ...later]
+      .filter(isDormant)
+      .map((copy) => tombstone(copy.offset, copyKey(copy.token, copy)));
     await this.#context.log.writeAll(tombstones);
   }
 
@@ -237,9 +253,9 @@ export class ScheduleCopies {
     const { sectionAt, log } = this.#context;
     const isDormant = this.#dormantIn(topicIds);
     const lastRuns = new Map(runs.map((run) => [`${run.topicId} ${run.id}`, run.dueAt]));
-    const copies = [...this.#byToken.values()].filter(
-      (it) => runs.length > 0 && isDormant(it) && sectionAt(it.offset)?.content === "schedules",
-    );
+    const isWanted = (copy: Copy): boolean =>
+      isDormant(copy) && sectionAt(copy.offset)?.content === "schedules";
+    const copies = runs.length > 0 ? await this.#select(isWanted) : [];
     const entries = await log.read(
       copies.map(({ offset }) => offset),
       openEnvelope,
@@ -260,8 +276,8 @@ export class ScheduleCopies {
     const { sectionAt, log, services, waiting } = this.#context;
     const isDormant = this.#dormantIn(topicIds);
     const dueAt = ({ offset }: Copy): number => waiting.get(offset)?.dueAtMs ?? 0;
-    const due = [...this.#byToken.values()].filter(
-      (it) => isDormant(it) && sectionAt(it.offset)?.content === "records" && dueAt(it) <= untilMs,
+    const due = await this.#select(
+      (it) => dueAt(it) <= untilMs && isDormant(it) && sectionAt(it.offset)?.content === "records",
     );
     // Of equal records, the source has delivered the earliest.
     const offsets = due.sort((one, other) => dueAt(one) - dueAt(other)).map((it) => it.offset);
@@ -288,21 +304,24 @@ export class ScheduleCopies {
     // A schedule may have run just before its topic became read-only.
     await this.#context.whenRead();
     const wanted = new Set(topicIds);
-    const copied = [...waiting.offsetsBefore(end.stableOffset)];
+    const copied = new Set<Offset>();
     for (let from = end.stableOffset; from < end.endOffset; ) {
       const range = { compute: runtime.compute, end, from };
-      from = await visitAtCut(log.partition, range, ({ offset }) => void copied.push(offset));
+      from = await visitAtCut(log.partition, range, ({ offset }) => void copied.add(offset));
     }
-    const atCut = new Set(copied);
-    const offsets = [...waiting.offsetsBefore(Number.POSITIVE_INFINITY)].filter(
-      (offset) =>
-        wanted.has(sectionAt(offset)?.topicId ?? "") &&
-        (atCut.has(offset) || waiting.get(offset)?.isLabelled),
-    );
-    const entries = [...(await log.read(offsets, headOf)).values()];
-    const handed = entries.filter((it) => atCut.has(it.offset) || isSuperseded(it, end));
-    await log.writeAll(handed.map(tombstoneOf));
-    const later = handed.filter((it) => it.label?.kind === "schedule" && !atCut.has(it.offset));
+    const isAtCut = (offset: Offset): boolean => offset < end.stableOffset || copied.has(offset);
+    const later: EntryHead[] = [];
+    for (const page of waiting.pages(0, this.#context.readEnd())) {
+      const offsets = page
+        .filter(({ isLabelled, offset }) => isAtCut(offset) || isLabelled)
+        .map(({ offset }) => offset)
+        .filter((offset) => wanted.has(sectionAt(offset)?.topicId ?? ""));
+      const entries = [...(await log.read(offsets, headOf)).values()];
+      const handed = entries.filter((it) => isAtCut(it.offset) || isSuperseded(it, end));
+      await log.writeAll(handed.map(tombstoneOf));
+      await yieldToEventLoop(runtime.clock);
+      later.push(...handed.filter((it) => it.label?.kind === "schedule" && !isAtCut(it.offset)));
+    }
     if (later.length > 0) {
       const fields = { schedules: later.map(({ label }) => label?.name) };
       runtime.logger.warn(
@@ -313,7 +332,7 @@ export class ScheduleCopies {
   }
 
   /** A copy from before an earlier promotion of its topic is this cluster's own record. */
-  #dormantIn(topicIds: readonly string[]): (copy: Copy) => boolean {
+  #dormantIn(topicIds: readonly string[]): (copy: Omit<Copy, "token">) => boolean {
     const entries = mirroredTopics(this.#context.services.controller.image);
     const wanted = new Set(topicIds);
     return ({ generation, offset }) => {

@@ -30,7 +30,7 @@ import {
   openEnvelope,
   receiptOf,
 } from "../waiting/entry.js";
-import { Section, type SectionContext } from "../waiting/section.js";
+import { Section, type SectionContext, type SectionTally } from "../waiting/section.js";
 import { deliveredAt, ownHeaders } from "./delivered-form.js";
 import { DueRecords } from "./due-records.js";
 import { placeAgain } from "./place-again.js";
@@ -57,8 +57,6 @@ export interface SpoolContext extends SectionContext {
   readonly counts: ScheduleCounts;
   /** Starts the spools whose refused records are due again. */
   wake(): void;
-  /** A labelled record has reached its topic, and its tombstone follows. */
-  onDelivered(offset: Offset): void;
   /** Returns the note that a delivered replacement leaves for a mirror's old source, if any. */
   notesOn(entry: Entry): NewRecord[];
   isUniqueRun(offset: Offset): boolean;
@@ -100,8 +98,8 @@ export class Spool extends Section implements PartitionName {
   readonly #isWaiting = (offset: Offset): boolean =>
     this.#context.waiting.get(offset) !== undefined;
 
-  constructor({ partition, topicId }: PartitionName, context: SpoolContext) {
-    super(topicId, "records", context);
+  constructor(tally: SectionTally, partition: number, context: SpoolContext) {
+    super(tally, context);
     this.partition = partition;
     this.refused = new RefusedRecords(context.services.runtime, context.wake);
     this.#context = context;
@@ -225,7 +223,7 @@ export class Spool extends Section implements PartitionName {
     topic: string | undefined,
     dropped?: Dropped,
   ): Promise<void> {
-    const { log, notesOn, onDelivered, services } = this.#context;
+    const { log, notesOn, services, waiting } = this.#context;
     const notes = entries.flatMap(notesOn);
     if (notes.length > 0) {
       await log.writeAll(notes);
@@ -241,7 +239,8 @@ export class Spool extends Section implements PartitionName {
       tombstones.push(isDuplicate ? tombstoneOfDuplicate(entry, receipt) : tombstoneOf(entry));
       if (receipt !== undefined) {
         receipts.push(enclose(receipt, newKey(random)));
-        onDelivered(entry.offset);
+        // The id must stay taken until the index has read the receipt.
+        waiting.keepNames(entry.offset);
       }
     }
     await log.write([...tombstones, ...receipts]);

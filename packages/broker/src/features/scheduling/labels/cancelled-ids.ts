@@ -3,17 +3,9 @@
 // carries back (ADR 34).
 
 import { mirroredTopics, mirrorsOf } from "@millrace/controller/internal";
-import type { Offset } from "@millrace/protocol";
 import { copyOriginOf, labelOf } from "@millrace/protocol/internal";
 import type { SchedulerContext } from "../context.js";
-import {
-  type EntryHead,
-  enclose,
-  isCancellationNote,
-  type NewRecord,
-  newKey,
-  originOf,
-} from "../waiting/entry.js";
+import { type EntryHead, enclose, type NewRecord, newKey, originOf } from "../waiting/entry.js";
 
 const NOTE_MS = 30 * 86_400_000;
 /** An application repeats its lost sends soon after the promotion, so the earliest notes stay. */
@@ -21,20 +13,9 @@ const NOTES_MAX = 100_000;
 
 export class CancelledIds {
   readonly #context: SchedulerContext;
-  readonly #notes = new Set<Offset>();
 
   constructor(context: SchedulerContext) {
     this.#context = context;
-  }
-
-  add(entry: Pick<EntryHead, "label" | "offset">): void {
-    if (isCancellationNote(entry)) {
-      this.#notes.add(entry.offset);
-    }
-  }
-
-  finished(offset: Offset): void {
-    this.#notes.delete(offset);
   }
 
   /** The topic drops any other late record as a duplicate, but not an older replacement. */
@@ -54,7 +35,7 @@ export class CancelledIds {
       topic.promotionKind !== "planned" &&
       mirror?.address.startsWith("kafka") === false;
     const hasId = label?.kind === "record" && label.name !== "";
-    if (!mayBeReversed || !hasId || this.#notes.size >= NOTES_MAX) {
+    if (!mayBeReversed || !hasId || this.#context.index.notes.size >= NOTES_MAX) {
       return [];
     }
     const note = {

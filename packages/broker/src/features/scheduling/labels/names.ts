@@ -1,8 +1,7 @@
 // The entries of one partition of the schedule by name. Producers append sends and cancellations
 // unconditionally, and `settle` gives them their effect once they are committed.
 
-import { textBytes } from "@millrace/client-core";
-import { murmur2, type Offset } from "@millrace/protocol";
+import type { Offset } from "@millrace/protocol";
 import { sameBytes } from "../../../util/same-bytes.js";
 import type { SchedulerContext } from "../context.js";
 import { tombstoneOfDuplicate } from "../log/dropped-duplicates.js";
@@ -20,7 +19,6 @@ import {
   enclose,
   headOf,
   moved,
-  type NamedEntry,
   namesOf,
   newKey,
   openEnvelope,
@@ -28,20 +26,12 @@ import {
   waitingSince,
 } from "../waiting/entry.js";
 import { CancelledIds } from "./cancelled-ids.js";
-import { EnvelopeHashTable } from "./envelope-hash-table.js";
 import type { ReceiptChecks } from "./receipt-checks.js";
-
-const hashOf = (name: string): number => murmur2(textBytes(name)) | 0;
 
 export class Names {
   readonly cancelled: CancelledIds;
   readonly #context: SchedulerContext;
   readonly #checks: ReceiptChecks;
-  /** The delivered records whose receipts the index has not read yet. */
-  readonly #delivered = new Set<Offset>();
-  readonly #index = new EnvelopeHashTable(
-    (offset) => this.#context.waiting.get(offset) !== undefined || this.#delivered.has(offset),
-  );
   /** Producers' entries from this offset on have no effect yet. */
   #settledEnd: Offset = 0;
 
@@ -55,27 +45,10 @@ export class Names {
     return this.#settledEnd;
   }
 
-  /** Returns whether the entry needs `settle`. */
-  add(entry: NamedEntry & Pick<EntryHead, "offset">): boolean {
-    this.cancelled.add(entry);
-    const shared = namesOf(entry).map((name) => this.#index.add(hashOf(name), entry.offset));
-    const kind = entry.label?.kind;
-    return kind === "cancellation" || (kind !== "run" && shared.includes(true));
-  }
-
-  /** Keeps a record's name until `finished`, although its spool removes it earlier. */
-  delivered(offset: Offset): void {
-    this.#delivered.add(offset);
-  }
-
-  finished(offset: Offset): void {
-    this.#delivered.delete(offset);
-    this.cancelled.finished(offset);
-  }
-
   /** Returns the offsets of the entries that may have a name, settled or not. */
   candidatesFor(name: string): readonly Offset[] {
-    return this.#index.offsetsOf(hashOf(name));
+    const { waiting } = this.#context;
+    return waiting.offsetsOf(waiting.hashOf(name));
   }
 
   /** Returns the entries of each name that has any, in the order of the log. */
@@ -111,7 +84,7 @@ export class Names {
   /**
    * Finishes the duplicates, the cancelled and replaced records, and the cancellations. Resolves to
    * the records that only their topic can judge.
-   * @param offsets all entries so far for which `add` has returned true
+   * @param offsets all entries so far that the index has reported as unsettled
    */
   async settle(offsets: readonly Offset[]): Promise<Doubt[]> {
     const { count, sectionAt, log, readEnd } = this.#context;

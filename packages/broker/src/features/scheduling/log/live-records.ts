@@ -10,17 +10,29 @@ const DENSE = { records: 64, offsets: 10_000 };
 export class LiveRecords {
   /** The listed records that are no waiting envelopes. */
   readonly others: ReadonlySet<Offset>;
-  readonly #offsets: readonly Offset[];
-  readonly #endOffset: Offset;
+  /** The list covers the offsets before this one. */
+  readonly endOffset: Offset;
+  readonly #offsets: Float64Array;
+  readonly #readsOn: boolean;
   #index = 0;
 
-  private constructor(pages: readonly CheckpointPage[], endOffset: Offset) {
-    const lists = pages.map(({ replay, waiting }) =>
-      waiting.concat(replay?.others ?? []).sort((a, b) => a - b),
-    );
-    this.others = new Set(pages.flatMap(({ replay }) => replay?.others ?? []));
-    this.#offsets = ([] as Offset[]).concat(...lists);
-    this.#endOffset = endOffset;
+  /** @param readsOn whether all records from `endOffset` on must be read, or none */
+  constructor(
+    lists: readonly ArrayLike<Offset>[],
+    endOffset: Offset,
+    { others = [], readsOn }: { readonly others?: readonly Offset[]; readonly readsOn: boolean },
+  ) {
+    const all = [...lists, others];
+    this.#offsets = new Float64Array(all.reduce((sum, { length }) => sum + length, 0));
+    let at = 0;
+    for (const list of all) {
+      this.#offsets.set(list, at);
+      at += list.length;
+    }
+    this.#offsets.sort();
+    this.others = new Set(others);
+    this.endOffset = endOffset;
+    this.#readsOn = readsOn;
   }
 
   /**
@@ -40,7 +52,9 @@ export class LiveRecords {
         }
       }
       if (covered === end) {
-        return new LiveRecords(chain, end);
+        const others = chain.flatMap(({ replay }) => replay?.others ?? []);
+        const lists = chain.map(({ waiting }) => waiting);
+        return new LiveRecords(lists, end, { others, readsOn: true });
       }
     }
     return undefined;
@@ -55,12 +69,13 @@ export class LiveRecords {
     while (this.#index < offsets.length && (offsets[this.#index] as Offset) < offset) {
       this.#index += 1;
     }
-    return offsets[this.#index] ?? Math.max(offset, this.#endOffset);
+    const behind = this.#readsOn ? Math.max(offset, this.endOffset) : Number.POSITIVE_INFINITY;
+    return offsets[this.#index] ?? behind;
   }
 
   /** Whether few of the records behind `offset` must be read. */
   isSparseAt(offset: Offset): boolean {
     const first = this.nextFrom(offset);
-    return (this.#offsets[this.#index + DENSE.records] ?? this.#endOffset) - first > DENSE.offsets;
+    return (this.#offsets[this.#index + DENSE.records] ?? this.endOffset) - first > DENSE.offsets;
   }
 }

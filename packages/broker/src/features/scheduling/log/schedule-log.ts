@@ -37,7 +37,7 @@ import {
   readRecordId,
 } from "@millrace/protocol/internal";
 import { type Compute, createTextDecoder, type ServerRuntime } from "@millrace/runtime";
-import { Budget, retry, stallReport } from "@millrace/runtime/internal";
+import { Budget, retry, stallReport, timeSlices } from "@millrace/runtime/internal";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import { BatchCursor } from "../../../partitions/batch-cursor.js";
 import { COMMITTED, type Partition } from "../../../partitions/partition.js";
@@ -45,7 +45,7 @@ import { InternalProducer } from "../../../partitions/producers/internal-produce
 import type { PartitionName } from "../../../util/partition-map.js";
 import type { EntryHead, NewRecord } from "../waiting/entry.js";
 import { type CheckpointPage, checkpointKind, pageIn, storedForm } from "./checkpoint.js";
-import { LiveRecords } from "./live-records.js";
+import type { LiveRecords } from "./live-records.js";
 
 /** A batch for a target. Repeating it under the same producer id and sequence stores it once. */
 const deliveryKind = {
@@ -80,20 +80,20 @@ export type RecordPlace = Pick<DecodedRecord, "offset" | "timestamp">;
 
 export interface ScheduleListener {
   scheduled?(target: PartitionName, record: ScheduledEnvelope): void;
-  /** `key` is a view of the batch. */
-  finished?(offset: Offset, key: Uint8Array, tombstoneOffset: Offset): void;
+  finished?(offset: Offset, tombstoneOffset: Offset): void;
   /** The call has cancelled or rescheduled an envelope. */
   changedBy?(callId: string, tombstone: RecordPlace): void;
   delivering?(target: PartitionName, delivery: Delivery, offset: Offset): void;
+  /** The target was deleted, and its last delivery has ended. */
+  forgotten?(target: PartitionName): void;
   checkpointed?(page: CheckpointPage): void;
 }
 
 const OFFSET_HEADER = "offset";
 const CALL_HEADER = "call";
-const REPLAY_BYTES = new Budget("delay.replay.bytes", 1024 * 1024);
 const WRITE_BYTES = new Budget("delay.write.bytes", 512 * 1024);
-const LOOKUP_BYTES = new Budget("delay.lookup.bytes", 16 * 1024);
-const FIRST_SEARCH = new Budget("delay.search.records", 256);
+export const LOOKUP_BYTES = new Budget("delay.lookup.bytes", 16 * 1024);
+const SLICE_MS = 5;
 
 const decoder = createTextDecoder();
 
@@ -148,69 +148,6 @@ export class ScheduleLog {
   }
 
   /**
-   * Searches the log from its end for the last whole checkpoint. That need not be committed, because
-   * it describes only records that were.
-   */
-  async findLiveRecords(): Promise<LiveRecords | undefined> {
-    const { log } = this.partition;
-    const pages: CheckpointPage[] = [];
-    let end = log.logEndOffset;
-    for (let span = FIRST_SEARCH.limit; this.isLed && end > log.logStartOffset; span *= 2) {
-      const start = Math.max(end - span, log.logStartOffset);
-      pages.push(...(await this.#pagesBetween(start, end)));
-      const live = LiveRecords.listedIn(pages);
-      // After a checkpoint of an earlier release, the search would only read the log twice.
-      if (live !== undefined || pages.some(({ replay }) => replay === undefined)) {
-        return live;
-      }
-      end = start;
-    }
-    return undefined;
-  }
-
-  async #pagesBetween(start: Offset, endOffset: Offset): Promise<CheckpointPage[]> {
-    const pages: CheckpointPage[] = [];
-    const listener: ScheduleListener = { checkpointed: (page) => void pages.push(page) };
-    const range = { endOffset, maxBytes: REPLAY_BYTES.limit, minOneBatch: true };
-    for (let offset = start; this.isLed && offset < endOffset; ) {
-      const { chunks, nextOffset, release } = await this.partition.log.read({ offset, ...range });
-      await replayBatches(chunks.flatMap(possiblePagesIn), listener, this.#runtime.compute);
-      release?.();
-      // The read omits a batch that crosses `endOffset`, which has several records and is no page.
-      offset = nextOffset > offset ? nextOffset : endOffset;
-    }
-    return pages;
-  }
-
-  /**
-   * Passes some committed records from `from` on to the listener. Returns where to go on.
-   * @param live the records to pass on; by default, all
-   * @throws MillraceError if the log cannot be read. The listener may have seen a part.
-   */
-  async replay(from: Offset, listener: ScheduleListener, live?: LiveRecords): Promise<Offset> {
-    const { partition } = this;
-    const start = Math.max(from, partition.logStartOffset);
-    const offset = live?.nextFrom(start) ?? start;
-    if (offset > start && offset >= partition.lastStableOffset) {
-      // A new leader's high watermark may still be behind the checkpoint.
-      return offset;
-    }
-    const maxBytes = (live?.isSparseAt(offset) ? LOOKUP_BYTES : REPLAY_BYTES).limit;
-    const slice = await partition.read({
-      offset,
-      maxBytes,
-      minOneBatch: true,
-      isolation: COMMITTED,
-    });
-    await replayBatches(slice.chunks, listener, this.#runtime.compute, live);
-    slice.release?.();
-    if (slice.nextOffset <= offset) {
-      throw new MillraceError("CORRUPT_MESSAGE", `the schedule cannot be read at offset ${offset}`);
-    }
-    return slice.nextOffset;
-  }
-
-  /**
    * Reads envelopes, and passes each to `use`. One is missing only if compaction has replaced it by
    * a copy that its producer sent twice.
    */
@@ -220,7 +157,12 @@ export class ScheduleLog {
   ): Promise<Map<Offset, T>> {
     const cursor = new BatchCursor(this.partition, this.#runtime.compute, LOOKUP_BYTES.limit);
     const found = new Map<Offset, T>();
+    const nextSlice = timeSlices(this.#runtime.clock, SLICE_MS);
     for (const offset of offsets.toSorted((a, b) => a - b)) {
+      const pause = nextSlice();
+      if (pause !== undefined) {
+        await pause;
+      }
       const record = (await cursor.get(offset, COMMITTED)).record(offset);
       if (record !== undefined) {
         found.set(offset, use(record));
@@ -247,20 +189,18 @@ export class ScheduleLog {
     );
   }
 
-  /** Stores any number of records, in as many batches as they need. */
-  writeAll(records: readonly NewRecord[]): Promise<void> {
-    return this.writeGroups(records.map((record) => [record]));
-  }
-
-  /** As `writeAll`. The records of one group share a batch, so a crash keeps all of them or none. */
-  async writeGroups(groups: readonly (readonly NewRecord[])[]): Promise<void> {
-    for (const batch of batchesOf(groups)) {
+  /** Stores any number of records, in as many batches as they need. A crash keeps a prefix of them. */
+  async writeAll(records: readonly NewRecord[]): Promise<void> {
+    for (const batch of batchesOf(records.map((record) => [record]))) {
       await this.write(batch);
     }
   }
 
-  /** As `writeGroups`, but all writes begin in this turn, while the caller's checks still hold. */
-  async writeGroupsAtOnce(groups: readonly (readonly NewRecord[])[]): Promise<void> {
+  /**
+   * As `writeAll`. The records of one group share a batch, so a crash keeps all of them or none. All
+   * writes begin in this turn, while the caller's checks still hold.
+   */
+  async writeGroups(groups: readonly (readonly NewRecord[])[]): Promise<void> {
     await Promise.all(Array.from(batchesOf(groups), (batch) => this.write(batch)));
   }
 
@@ -319,12 +259,6 @@ export const tombstoneOfCall = (entry: EntryHead, callId: string): NewRecord =>
 export const finishedOffsetOf = ({ headers }: Pick<DecodedRecord, "headers">): Offset =>
   Number(decoder.decode(headers[0]?.value ?? new Uint8Array(0)));
 
-/** Returns the batches that may be a checkpoint's page, which the leader writes alone. */
-const possiblePagesIn = (chunk: Uint8Array): Uint8Array[] =>
-  [...batchHeaders(chunk)]
-    .filter(({ header }) => header.lastOffsetDelta === 0 && header.producerId < 0)
-    .map(({ header, position }) => chunk.subarray(position, position + header.sizeBytes));
-
 /** Passes the records of whole batches to the listener. */
 export async function replayBatches(
   chunks: readonly Uint8Array[],
@@ -356,16 +290,14 @@ function replayRecord(record: RecordWalker, listener: ScheduleListener): void {
   if (keyLength !== ENVELOPE_KEY_BYTES) {
     if (value !== null) {
       replayOwnRecord(offset, key, value, listener);
+    } else if (keyLength > ENVELOPE_KEY_BYTES) {
+      listener.forgotten?.(checkedItem(key).as(deliveryKey, "target"));
     }
   } else if (value === null && hasOnlyOffsetHeader(record)) {
-    listener.finished?.(
-      decimalAt(bytes, valueStart + OFFSET_HEADER_START.length + 1, end),
-      key,
-      offset,
-    );
+    listener.finished?.(decimalAt(bytes, valueStart + OFFSET_HEADER_START.length + 1, end), offset);
   } else if (value === null) {
     const headers = readRecordHeaders({ bytes, start: valueStart, end, offset });
-    listener.finished?.(finishedOffsetOf({ headers }), key, offset);
+    listener.finished?.(finishedOffsetOf({ headers }), offset);
     const callId = headers.find((header) => header.key === CALL_HEADER)?.value;
     if (callId) {
       listener.changedBy?.(decoder.decode(callId), { offset, timestamp: record.timestamp });

@@ -7,10 +7,10 @@ import type { SchedulerContext } from "../context.js";
 import { Names } from "../labels/names.js";
 import { ReceiptChecks } from "../labels/receipt-checks.js";
 import { Rounds, type Upkeep } from "../labels/rounds.js";
-import { type ScheduledEnvelope, tombstoneOf } from "../log/schedule-log.js";
+import { tombstoneOf } from "../log/schedule-log.js";
 import { Schedules } from "../recurring/schedules.js";
 import { Backlog } from "../waiting/backlog.js";
-import { headOf, jobTokenIn } from "../waiting/entry.js";
+import { headOf } from "../waiting/entry.js";
 import type { Section, SectionContent } from "../waiting/section.js";
 
 const ROUND_ENTRIES = 10_000;
@@ -65,19 +65,15 @@ export class LabelledEntries implements Upkeep {
     );
   }
 
-  add(topicId: TopicId, envelope: ScheduledEnvelope): void {
-    const { key: envelopeKey, label, offset } = envelope;
-    const jobToken = jobTokenIn(envelope.jobToken);
-    if (this.names.add({ envelopeKey, jobToken, label, offset, topicId }) && label !== undefined) {
-      this.#unsettled.add(topicId, offset);
-    }
-    this.schedules.add(topicId, envelope);
+  addUnsettled(topicId: TopicId, offset: Offset): void {
+    this.#unsettled.add(topicId, offset);
   }
 
   addDue({ content, topicId }: Section, offset: Offset): void {
     (content === "schedules" ? this.#dueSchedules : this.#due).add(topicId, offset);
   }
 
+  /** The entry is about to leave the index. */
   remove(topicId: TopicId, offset: Offset): void {
     this.#unsettled.delete(topicId, offset);
     this.#due.delete(topicId, offset);

@@ -28,7 +28,6 @@ import {
 import { type FormerHolders, findFormerHolders } from "./former-holders.js";
 import { hurriedJob } from "./hurried-jobs.js";
 import type { LabelledEntries } from "./labelled-entries.js";
-import { RecentCalls } from "./recent-calls.js";
 import { RESPONSE_TIMEOUT_MS, takenIds, topicEndsOf } from "./topic-questions.js";
 
 /** The pause before another look at a record whose delivery or check has begun. */
@@ -60,16 +59,10 @@ interface Confirmation {
   readonly isUnchecked: boolean;
 }
 
-const REMEMBERED_CALLS_MIN = 25_000;
-
 export class RecordRequests {
-  /** The calls that have cancelled or rescheduled a record. A repeat must not change the id's next record too. */
-  readonly calls = new RecentCalls<true>(REMEMBERED_CALLS_MIN);
   readonly #context: SchedulerContext;
   readonly #labelled: LabelledEntries;
   readonly #copies: ScheduleCopies;
-  /** Whether a record may have left the place in its id, or have a job's id, which names no place. */
-  mayHaveMoved = false;
 
   constructor(context: SchedulerContext, labelled: LabelledEntries, copies: ScheduleCopies) {
     this.#context = context;
@@ -201,7 +194,7 @@ export class RecordRequests {
 
   /** Resolves to true when the record will never be delivered, and to false if no such record waits. */
   async cancel(id: BrokerId | RecordName, authorize: Authorize, callId = ""): Promise<boolean> {
-    const isRepeat = (): boolean => this.calls.has(callId);
+    const isRepeat = (): boolean => this.#context.index.changes.has(callId);
     const cancel = async (entry: Entry): Promise<boolean> => {
       authorize(entry);
       this.#demandOwn(entry);
@@ -215,7 +208,7 @@ export class RecordRequests {
     if (entry !== undefined && entry.label === undefined && (await cancel(entry))) {
       return true;
     }
-    const needsRound = entry?.label !== undefined || this.mayHaveMoved;
+    const needsRound = entry?.label !== undefined || this.#context.index.progress.mayHaveMoved;
     return (needsRound && (await this.#change(id, cancel))) || isRepeat();
   }
 
@@ -235,13 +228,13 @@ export class RecordRequests {
     callId = "",
   ): Promise<boolean> {
     const { log, services } = this.#context;
-    this.mayHaveMoved = true;
+    this.#context.index.progress.mayHaveMoved = true;
     const hurried =
       delayMs === 0 ? await hurriedJob(services, await this.get(id), dueAtMs) : undefined;
     const isChanged = await this.#change(id, async (stored) => {
       const entry = hurried?.offset === stored.offset ? hurried : stored;
       authorize(entry);
-      if (this.calls.has(callId)) {
+      if (this.#context.index.changes.has(callId)) {
         return true;
       }
       await (entry === hurried ? enableReplacements(services) : enableLabels(services));
@@ -255,7 +248,7 @@ export class RecordRequests {
       }
       return await this.#replace(entry, [successor], tombstone);
     });
-    return isChanged || this.calls.has(callId);
+    return isChanged || this.#context.index.changes.has(callId);
   }
 
   /** @throws MillraceError `POLICY_VIOLATION` if another cluster may deliver the record anyway */

@@ -6,11 +6,10 @@ import { MillraceError, type RequestOf, type ResponseOf, type TopicId } from "@m
 import { labelOf, tokenOf } from "@millrace/protocol/internal";
 import type { SchedulerContext } from "../context.js";
 import { holderOf } from "../log/dropped-duplicates.js";
-import type { ScheduledEnvelope } from "../log/schedule-log.js";
+import type { DelayedJob } from "../replica/schedule-index.js";
 import { demandWritable } from "../waiting/change-checks.js";
-import { type Entry, enclose, isUniqueJob, type NewRecord, nameOf } from "../waiting/entry.js";
+import { type Entry, enclose, type NewRecord, nameOf } from "../waiting/entry.js";
 import type { LabelledEntries } from "./labelled-entries.js";
-import { RecentCalls } from "./recent-calls.js";
 import type { RecordRequests } from "./record-requests.js";
 
 export interface SentJob {
@@ -23,9 +22,6 @@ export interface SentJob {
   readonly delayMs: number | undefined;
 }
 
-type DelayedJob = NonNullable<ResponseOf<"findDelayedJobs">["holders"][number]>;
-
-const REMEMBERED_MIN = 10_000;
 /** The pause before another look at a job that is being delivered, and the longest wait for it. */
 const DELIVERY_POLL_MS = 2;
 const DELIVERY_WAIT_MS = 2_000;
@@ -35,8 +31,6 @@ export class UniqueIds {
   readonly #labelled: LabelledEntries;
   readonly #records: RecordRequests;
   readonly #fences = new Map<TopicId, number>();
-  /** The latest unique jobs by token. A repeated request must not bring back one that was cancelled since. */
-  readonly calls = new RecentCalls<DelayedJob>(REMEMBERED_MIN);
 
   constructor(context: SchedulerContext, labelled: LabelledEntries, records: RecordRequests) {
     this.#context = context;
@@ -44,18 +38,9 @@ export class UniqueIds {
     this.#records = records;
   }
 
-  scheduled(envelope: ScheduledEnvelope): void {
-    const { dueAtMs: deliverAt, key: envelopeKey, label } = envelope;
-    if (label?.origin && isUniqueJob({ envelopeKey, label })) {
-      const { offset, token } = label.origin;
-      const place = { offset: envelope.offset, timestamp: envelope.appendedAtMs };
-      this.calls.add(token, place, { offset, token, deliverAt, checksum: null });
-    }
-  }
-
   async find(request: RequestOf<"findDelayedJobs">): Promise<ResponseOf<"findDelayedJobs">> {
     const { jobs, queueEpoch, scheduleEpoch, topicId } = request;
-    const { log, services } = this.#context;
+    const { index, log, services } = this.#context;
     const queue = services.controller.image.topicsById.get(topicId)?.partitions[0];
     if (queue?.leaderEpoch !== queueEpoch || log.partition.leaderEpoch !== scheduleEpoch) {
       throw new MillraceError("LEADER_NOT_AVAILABLE", "a leader has changed; try again");
@@ -64,7 +49,7 @@ export class UniqueIds {
     this.#fences.set(topicId, fence);
     const waiting = await this.#waiting(topicId, new Set(jobs.map(({ recordId }) => recordId)));
     const holders = jobs.map(
-      ({ recordId, token }) => this.calls.resultOf(token) ?? waiting.get(recordId) ?? null,
+      ({ recordId, token }) => index.uniqueJobs.resultOf(token) ?? waiting.get(recordId) ?? null,
     );
     return { holders, fence };
   }

@@ -12,12 +12,9 @@ import { type WaitingRecord, WaitingRecords } from "../waiting/waiting-records.j
 import { CLOCK_SLACK_MS } from "./run-times.js";
 import type { Schedules } from "./schedules.js";
 
-const READ_ENTRIES = 10_000;
-
 export class ClockCheck {
   readonly #context: SchedulerContext;
   readonly #schedules: Schedules;
-  #newestAppendMs = 0;
   /** The wall clock minus the monotonic clock, at the last check. */
   #differenceMs = Number.POSITIVE_INFINITY;
   /** The records from the future, with their due times by the monotonic clock. */
@@ -27,10 +24,6 @@ export class ClockCheck {
   constructor(context: SchedulerContext, schedules: Schedules) {
     this.#context = context;
     this.#schedules = schedules;
-  }
-
-  noteAppend(appendedAtMs: number): void {
-    this.#newestAppendMs = Math.max(this.#newestAppendMs, appendedAtMs);
   }
 
   /** Starts a check at the first call, and whenever the clock has jumped. */
@@ -63,14 +56,13 @@ export class ClockCheck {
   }
 
   async #check(): Promise<void> {
-    const { log, services, waiting } = this.#context;
+    const { index, log, services, waiting } = this.#context;
     const { clock } = services.runtime;
     const futureMs = clock.nowMs() + CLOCK_SLACK_MS;
     const startMs = jobClock(clock).monotonicMs();
     this.#early = new WaitingRecords();
     this.#schedules.endClockReports();
-    const offsets =
-      this.#newestAppendMs > futureMs ? [...waiting.offsetsBefore(Number.POSITIVE_INFINITY)] : [];
+    const end = index.progress.newestAppendMs > futureMs ? index.progress.position : 0;
     const schedules: Offset[] = [];
     const note = ({ offset, timestamp, value }: DecodedRecord): void => {
       const record = waiting.get(offset);
@@ -84,8 +76,11 @@ export class ClockCheck {
         this.#early.add({ ...record, dueAtMs: startMs + (isDelay ? timeMs : 0) });
       }
     };
-    for (let from = 0; from < offsets.length; from += READ_ENTRIES) {
-      await log.read(offsets.slice(from, from + READ_ENTRIES), note);
+    for (const page of waiting.pages(0, end)) {
+      await log.read(
+        page.map(({ offset }) => offset),
+        note,
+      );
     }
     await Promise.all(schedules.map((offset) => this.#schedules.rewind(offset)));
   }

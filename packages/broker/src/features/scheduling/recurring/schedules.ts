@@ -10,7 +10,6 @@ import {
   partitionForKey,
   type RequestOf,
   reasonOf,
-  type TopicId,
 } from "@millrace/protocol";
 import {
   formatIdMark,
@@ -27,7 +26,8 @@ import { sameBytes } from "../../../util/same-bytes.js";
 import type { SchedulerContext } from "../context.js";
 import type { Names } from "../labels/names.js";
 import type { Plan, Rounds } from "../labels/rounds.js";
-import { type ScheduledEnvelope, tombstoneOf } from "../log/schedule-log.js";
+import { tombstoneOf } from "../log/schedule-log.js";
+import type { ListedSchedule } from "../replica/schedule-index.js";
 import { isReadOnly } from "../waiting/backlog.js";
 import { type Authorize, demandWritable } from "../waiting/change-checks.js";
 import {
@@ -40,20 +40,10 @@ import {
   newKey,
   openEnvelope,
 } from "../waiting/entry.js";
-import { OrderedSchedules } from "./ordered-schedules.js";
 import { firstRunOf, refuseMisread } from "./recurrence.js";
 import { afterRun, firstTimes, isAhead, type RunTimes, rewound } from "./run-times.js";
 
 export type Definition = RequestOf<"upsertSchedule">;
-
-export interface ListedSchedule {
-  readonly offset: Offset;
-  readonly id: string;
-  readonly topicId: TopicId;
-  readonly recurrence: Recurrence;
-  readonly nextAt: number;
-  readonly isUnique: boolean;
-}
 
 /** A due schedule, and its times after this run; undefined if no run follows. */
 interface DueSchedule {
@@ -85,10 +75,8 @@ export class Schedules {
   readonly #context: SchedulerContext;
   readonly #names: Names;
   readonly #rounds: Rounds;
-  readonly #byOffset = new Map<Offset, ListedSchedule>();
-  readonly #byId = new OrderedSchedules<ListedSchedule>();
-  /** The offsets of the waiting runs of unique schedules. */
-  readonly #uniqueRuns = new Set<Offset>();
+  /** The ids of the schedules that health names, because their next run is unknown. */
+  readonly #blocked = new Set<string>();
   /** The ids of the schedules that health names, because they are ahead of the clock. */
   readonly #ahead = new Set<string>();
 
@@ -98,39 +86,32 @@ export class Schedules {
     this.#rounds = rounds;
   }
 
-  add(topicId: TopicId, { dueAtMs: nextAt, isUnique, label, offset }: ScheduledEnvelope): void {
-    if (label?.recurrence) {
-      const { name: id, recurrence } = label;
-      const schedule = { id, offset, topicId, recurrence, nextAt, isUnique };
-      this.#byOffset.set(offset, schedule);
-      this.#byId.add(schedule);
-    } else if (isUnique) {
-      this.#uniqueRuns.add(offset);
-    }
+  get #byOffset(): ReadonlyMap<Offset, ListedSchedule> {
+    return this.#context.index.schedules;
   }
 
-  isUniqueRun(offset: Offset): boolean {
-    return this.#uniqueRuns.has(offset);
-  }
-
+  /** The entry is about to leave the index. */
   remove(offset: Offset): void {
-    this.#uniqueRuns.delete(offset);
-    const schedule = this.#byOffset.get(offset);
-    if (schedule !== undefined) {
-      this.#byOffset.delete(offset);
-      this.#byId.delete(schedule);
-      this.#context.services.runtime.stalls?.resolved({ operation, subject: schedule.id });
-    }
-  }
-
-  stop(): void {
-    for (const { id: subject } of this.#byOffset.values()) {
+    const subject = this.#byOffset.get(offset)?.id;
+    if (subject !== undefined) {
+      this.#blocked.delete(subject);
       this.#context.services.runtime.stalls?.resolved({ operation, subject });
     }
   }
 
-  list(): Promise<ListedSchedule[]> {
-    return this.#rounds.read(() => [...this.#byOffset.values()]);
+  stop(): void {
+    for (const subject of [...this.#blocked, ...this.#ahead]) {
+      this.#context.services.runtime.stalls?.resolved({ operation, subject });
+    }
+  }
+
+  /** Resolves to those of the ids that a schedule of an existing topic has. */
+  async takenAmong(ids: readonly string[]): Promise<Set<string>> {
+    const found = await this.#rounds.read(() => this.#names.findAll(ids.map(nameOf.schedule)));
+    const { topicsById } = this.#context.services.controller.image;
+    const isTaken = (id: string): boolean =>
+      found.get(nameOf.schedule(id))?.some(({ topicId }) => topicsById.has(topicId)) === true;
+    return new Set(ids.filter(isTaken));
   }
 
   /** Resolves to a page in the order of the ids. */
@@ -139,7 +120,7 @@ export class Schedules {
     limit: number,
     isWanted: (schedule: ListedSchedule) => boolean,
   ): Promise<{ readonly items: ListedSchedule[]; readonly hasMore: boolean }> {
-    return this.#rounds.read(() => this.#byId.page(after, limit, isWanted));
+    return this.#rounds.read(() => this.#context.index.schedulesById.page(after, limit, isWanted));
   }
 
   /**
@@ -235,9 +216,7 @@ export class Schedules {
         next === undefined ? runs : [...runs, withTimes(entry, next)],
       );
     };
-    await log.writeGroupsAtOnce(
-      due.filter(({ entry }) => !staying.has(entry.offset)).map(changeOf),
-    );
+    await log.writeGroups(due.filter(({ entry }) => !staying.has(entry.offset)).map(changeOf));
     for (const outcome of outcomes) {
       counts.runs[outcome] += 1;
     }
@@ -262,6 +241,7 @@ export class Schedules {
         if (controller.image.topicsById.has(topicId)) {
           // The broker that accepted the schedule may know more time zones than this one.
           const remedy = "update this broker's Node.js, or change the schedule";
+          this.#blocked.add(id);
           runtime.stalls?.blocked({ operation, subject: id }, `${reasonOf(error)}: ${remedy}`);
         } else {
           due.push({ id, entry, next: undefined });

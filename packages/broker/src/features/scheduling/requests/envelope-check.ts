@@ -119,8 +119,8 @@ function checkLabel(
 
 /** @throws MillraceError `POLICY_VIOLATION` */
 export function demandRoom({ limits, schedulers }: SchedulingBroker, number: number): void {
-  const scheduler = schedulers.all().find(({ partition }) => partition.partition === number);
-  if (scheduler !== undefined && scheduler.size >= limits.delayedRecords) {
+  const replica = schedulers.replicas.find(({ partition }) => partition.partition === number);
+  if (replica !== undefined && replica.index.waiting.size >= limits.delayedRecords) {
     const message = `partition ${number} of the schedule holds its limit of ${limits.delayedRecords} delayed records: cancel some, or wait for their delivery`;
     throw new MillraceError("POLICY_VIOLATION", message);
   }

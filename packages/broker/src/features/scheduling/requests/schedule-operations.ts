@@ -12,12 +12,8 @@ import type { NativeOperation } from "../../../handlers/base/handler.js";
 import type { Access } from "../../../security/access.js";
 import { enableLabels, enableUniqueSchedules } from "../log/enable-labels.js";
 import { firstRunOf } from "../recurring/recurrence.js";
-import {
-  type Definition,
-  type ListedSchedule,
-  runHeaders,
-  uniqueHeaders,
-} from "../recurring/schedules.js";
+import { type Definition, runHeaders, uniqueHeaders } from "../recurring/schedules.js";
+import type { ListedSchedule } from "../replica/schedule-index.js";
 import { inTime, type SchedulingBroker } from "../services.js";
 import { asWriter, demandKey } from "../waiting/change-checks.js";
 import { checkName, targetTopic } from "./envelope-check.js";

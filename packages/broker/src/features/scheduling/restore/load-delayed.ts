@@ -90,16 +90,15 @@ function merged(stored: readonly EntryHead[], orphans: readonly EntryHead[]): En
 
 /** A schedule's id is unique, so a schedule returns only to its topic's name, and if its id is free. */
 async function withoutTakenSchedules(
-  { broker, restore }: TopicPart,
+  { restore }: TopicPart,
   scheduler: Scheduler,
   entries: readonly EntryHead[],
 ): Promise<readonly EntryHead[]> {
-  if (!entries.some(({ label }) => label?.kind === "schedule")) {
+  const ids = entries.flatMap(({ label }) => (label?.kind === "schedule" ? [label.name] : []));
+  if (ids.length === 0) {
     return entries;
   }
-  const running = await scheduler.labelled.schedules.list();
-  const { topicsById } = broker.controller.image;
-  const taken = new Set(running.filter((it) => topicsById.has(it.topicId)).map(({ id }) => id));
+  const taken = await scheduler.labelled.schedules.takenAmong(ids);
   const isRenamed = restore.name !== restore.source.name;
   return entries.filter(
     ({ label }) => label?.kind !== "schedule" || !(isRenamed || taken.has(label.name)),

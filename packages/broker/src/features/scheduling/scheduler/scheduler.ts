@@ -2,8 +2,8 @@
 //
 // That partition's log is the only durable state. A delayed record is stored there inside an *envelope*,
 // which names its target and its due time. When it has been delivered or cancelled, a tombstone for the
-// envelope follows. The scheduler reads the log, and keeps an *index* of the envelopes without a
-// tombstone, ordered by due time. A timer hands each due record to the *spool* of its target partition
+// envelope follows. Every replica keeps an *index* of the envelopes without a tombstone
+// (replica/), ordered by due time. A timer hands each due record to the *spool* of its target partition
 // (delivery/spool.ts), which appends it there. Spools fail separately, so one unavailable topic delays no
 // other. An entry is *labelled* if it has a name: a record with an id, or a recurring schedule.
 // Such an entry passes through `LabelledEntries` (records/) before it reaches its spool.
@@ -13,13 +13,12 @@
 // remember the ids of delivered records. The spools of a mirror's topic wait until it is promoted.
 //
 // Compaction removes tombstones after a day. A *checkpoint* therefore lists the envelopes that still
-// wait, so that a replica which has missed a tombstone does not deliver its record again. A new
-// leader reads only the records that the last checkpoint lists, and those that follow it.
+// wait, so that a replica which has missed a tombstone does not deliver its record again.
 //
 // A scheduler is created for one leadership, and has two stages:
 //
-//   loading  It reads what earlier leaders wrote, and delivers nothing.
-//   loaded   It has read up to the log's end at its start. It delivers, and reads on as records arrive.
+//   loading  The index reads the last records of earlier leaders. Nothing is delivered.
+//   loaded   The index has read up to the log's end at the start. It reads on as records arrive.
 //
 // Two invariants deliver each record once:
 //   1. The index changes only by what the log has, or by this leader's own durable write.
@@ -41,18 +40,18 @@ import {
   Spool,
   type SpoolContext,
 } from "../delivery/spool.js";
-import { type CheckpointPage, finishedBy } from "../log/checkpoint.js";
-import type { LiveRecords } from "../log/live-records.js";
-import { type ScheduleListener, ScheduleLog } from "../log/schedule-log.js";
+import { ScheduleLog } from "../log/schedule-log.js";
 import { LabelledEntries } from "../records/labelled-entries.js";
 import { Listing, type PageQuery } from "../records/listing.js";
 import { type Preview, previewOf } from "../records/preview.js";
 import { RecordRequests } from "../records/record-requests.js";
 import { UniqueIds } from "../records/unique-ids.js";
 import { ClockCheck } from "../recurring/clock-check.js";
+import type { ScheduleIndex } from "../replica/schedule-index.js";
+import type { ReplicaLeader, ScheduleReplica } from "../replica/schedule-replica.js";
 import { type EntryHead, headOf, openEnvelope } from "../waiting/entry.js";
-import { Section, type SectionKey, sectionKeyOf } from "../waiting/section.js";
-import { WaitingRecords } from "../waiting/waiting-records.js";
+import { Section, type SectionTally } from "../waiting/section.js";
+import { selectRecords } from "../waiting/select-records.js";
 import { CheckpointWriter } from "./checkpoint-writer.js";
 import { type DeliveryOrder, type OrderedScheduler, UNKNOWN_TIME } from "./delivery-order.js";
 
@@ -67,19 +66,7 @@ const TURN_POLL_MS = 20;
 /** A request waits this long for an open transaction in the schedule. */
 const READ_WAIT_MS = 4_000;
 
-type Stage =
-  | {
-      readonly name: "loading";
-      /** The log's end when this leadership began. */
-      readonly endOffset: Offset;
-      /** The newest page of each number that has been read. */
-      readonly pages: Map<number, CheckpointPage>;
-      /** Set when the search for the last checkpoint has ended. */
-      search?: { readonly live: LiveRecords | undefined };
-    }
-  | { readonly name: "loaded" };
-
-export class Scheduler implements OrderedScheduler {
+export class Scheduler implements OrderedScheduler, ReplicaLeader {
   readonly log: ScheduleLog;
   readonly copies: ScheduleCopies;
   readonly labelled: LabelledEntries;
@@ -89,13 +76,12 @@ export class Scheduler implements OrderedScheduler {
   readonly #context: SchedulerContext;
   readonly #clockCheck: ClockCheck;
   readonly #checkpoints: CheckpointWriter;
-  readonly #waiting = new WaitingRecords();
+  readonly #replica: ScheduleReplica;
+  /** The log's end when this leadership began. */
+  readonly #startEnd: Offset;
   readonly #listing: Listing<Preview>;
-  /** A section's number is its index plus one. */
+  /** Those of the index, as far as they have been needed. */
   readonly #sections: Section[] = [];
-  readonly #sectionNumbers = new Map<TopicId, Map<SectionKey, number>>();
-  /** The offset of each spool's last announcement, by its number. */
-  readonly #deliveryOffsets = new Map<number, Offset>();
   /** The spools that have work and wait for their turn. */
   readonly #ready = new Set<Spool>();
   /** The spools that are delivering, or pausing after a failure. */
@@ -107,21 +93,22 @@ export class Scheduler implements OrderedScheduler {
   readonly #dormant = new Set<Spool>();
   /** The callbacks of the requests that wait for the index to read on. */
   readonly #readers = new Set<() => void>();
-  readonly #unwatch: () => void;
-  #stage: Stage;
+  /** Set when loading ends. The replica may begin another index after this leadership. */
+  #loaded: ScheduleIndex | undefined;
   #runningCount = 0;
-  #position: Offset = 0;
-  #newestOffset: Offset = -1;
-  #following: Promise<void> | undefined;
   #timer: Timer | undefined;
   #turnTimer: Timer | undefined;
 
   constructor(
-    partition: Partition,
+    replica: ScheduleReplica,
     services: SchedulerServices,
     counts: ScheduleCounts,
     order: DeliveryOrder,
   ) {
+    const { partition } = replica;
+    const index = (): ScheduleIndex => this.#index;
+    this.#replica = replica;
+    this.#startEnd = partition.log.logEndOffset;
     this.#order = order;
     this.#services = services;
     this.log = new ScheduleLog(partition, services.runtime);
@@ -129,7 +116,12 @@ export class Scheduler implements OrderedScheduler {
       counts,
       services,
       log: this.log,
-      waiting: this.#waiting,
+      get index() {
+        return index();
+      },
+      get waiting() {
+        return index().waiting;
+      },
       count: (topicId, outcome) => {
         counts[outcome === "differing_duplicate" ? "duplicate" : outcome] += 1;
         services.partitions.undelivered.add(topicId, outcome);
@@ -137,7 +129,7 @@ export class Scheduler implements OrderedScheduler {
       sectionAt: (offset) => this.#sectionAt(offset),
       spoolAt: (offset) => this.#spoolAt(offset),
       whenRead: () => this.#whenRead(),
-      readEnd: () => this.#position,
+      readEnd: () => index().progress.position,
       release: (offsets) => this.#release(offsets),
     };
     this.#context = context;
@@ -146,21 +138,21 @@ export class Scheduler implements OrderedScheduler {
     this.records = new RecordRequests(context, this.labelled, this.copies);
     this.unique = new UniqueIds(context, this.labelled, this.records);
     this.#clockCheck = new ClockCheck(context, this.labelled.schedules);
-    this.#checkpoints = new CheckpointWriter(context, (nowMs) => [
-      ...this.#deliveryOffsets.values(),
-      ...this.records.calls.offsetsAt(nowMs),
-      ...this.unique.calls.offsetsAt(nowMs),
-    ]);
+    this.#checkpoints = new CheckpointWriter(context);
     this.#listing = new Listing({
       clock: services.runtime.clock,
       log: this.log,
-      waiting: this.#waiting,
+      get waiting() {
+        return index().waiting;
+      },
       previewOf: (envelope) => previewOf(services.controller.image, openEnvelope(envelope)),
     });
-    this.#stage = { name: "loading", endOffset: partition.log.logEndOffset, pages: new Map() };
-    this.#unwatch = partition.watch(() => this.#follow());
-    this.#follow();
-    void services.partitions.loads.during(partition, this.#following as Promise<void>);
+    replica.leader = this;
+    void services.partitions.loads.during(partition, replica.follow());
+  }
+
+  get #index(): ScheduleIndex {
+    return this.#loaded ?? this.#replica.index;
   }
 
   get isLed(): boolean {
@@ -173,20 +165,20 @@ export class Scheduler implements OrderedScheduler {
 
   /** Whether the index and the spools know all that earlier leaders have written. */
   get isLoaded(): boolean {
-    return this.#stage.name === "loaded";
+    return this.#loaded !== undefined;
   }
 
-  /** The number of entries in the index: delayed records, schedules and the receipts of ids. */
-  get size(): number {
-    return this.#waiting.size;
-  }
-
+  /** Empty while loading. */
   get sections(): readonly Section[] {
+    const tallies = this.#loaded?.sections ?? [];
+    while (this.#sections.length < tallies.length) {
+      this.#sections.push(this.#newSection(tallies[this.#sections.length] as SectionTally));
+    }
     return this.#sections;
   }
 
   get spools(): readonly Spool[] {
-    return this.#sections.filter((section) => section instanceof Spool);
+    return this.sections.filter((section) => section instanceof Spool);
   }
 
   /**
@@ -195,7 +187,7 @@ export class Scheduler implements OrderedScheduler {
    *   or for its followers
    */
   async whenCurrent(): Promise<void> {
-    await this.#following;
+    await this.#replica.following;
     if (!this.isLoaded || !this.isLed) {
       throw new MillraceError("OFFSET_NOT_AVAILABLE", "the schedule is still loading; try again");
     }
@@ -203,18 +195,15 @@ export class Scheduler implements OrderedScheduler {
 
   /** Returns a page of the records of some spools, in the order of delivery. */
   list(spools: readonly Spool[], page: Omit<PageQuery, "isWanted">): Promise<Preview[]> {
-    const wanted = new Set(spools.map((spool) => this.#numberOf(spool.topicId, spool.partition)));
+    const wanted = new Set(spools.map((it) => this.#index.findNumber(it.topicId, it.partition)));
     return this.#listing.page({ ...page, isWanted: (section) => wanted.has(section) });
   }
 
   /** Returns the entries of all kinds that wait for a topic. */
   async headsFor(topicId: TopicId): Promise<EntryHead[]> {
-    const offsets: Offset[] = [];
-    for (const offset of this.#waiting.offsetsBefore(Number.POSITIVE_INFINITY)) {
-      if (this.#sectionAt(offset)?.topicId === topicId) {
-        offsets.push(offset);
-      }
-    }
+    const offsets = await selectRecords(this.#context, ({ offset, section }) =>
+      this.sections[section - 1]?.topicId === topicId ? offset : undefined,
+    );
     return [...(await this.log.read(offsets, headOf)).values()];
   }
 
@@ -224,13 +213,13 @@ export class Scheduler implements OrderedScheduler {
   }
 
   spoolOf({ partition, topicId }: PartitionName): Spool | undefined {
-    const number = this.#sectionNumbers.get(topicId)?.get(partition);
-    return number === undefined ? undefined : (this.#sections[number - 1] as Spool);
+    const number = this.#loaded?.findNumber(topicId, partition);
+    return number === undefined ? undefined : (this.sections[number - 1] as Spool);
   }
 
   unreleasedSinceMs(topicId: TopicId): number {
     return this.isLoaded
-      ? Math.min(this.#waiting.nextDueAtMs, this.labelled.overdueSinceMsOf(topicId))
+      ? Math.min(this.#index.waiting.nextDueAtMs, this.labelled.overdueSinceMsOf(topicId))
       : UNKNOWN_TIME;
   }
 
@@ -260,7 +249,7 @@ export class Scheduler implements OrderedScheduler {
 
   stop(): void {
     this.log.close();
-    this.#unwatch();
+    this.#replica.resign(this);
     this.#tellReaders();
     this.labelled.schedules.stop();
     for (const { refused } of this.spools) {
@@ -273,8 +262,8 @@ export class Scheduler implements OrderedScheduler {
   }
 
   #sectionAt(offset: Offset): Section | undefined {
-    const entry = this.#waiting.get(offset);
-    return entry === undefined ? undefined : this.#sections[entry.section - 1];
+    const entry = this.#index.waiting.get(offset);
+    return entry === undefined ? undefined : this.sections[entry.section - 1];
   }
 
   #spoolAt(offset: Offset): Spool | undefined {
@@ -282,120 +271,49 @@ export class Scheduler implements OrderedScheduler {
     return section instanceof Spool ? section : undefined;
   }
 
-  /** Creates the section if it is missing. */
-  #numberOf(topicId: TopicId, key: SectionKey): number {
-    const numbers = this.#sectionNumbers.get(topicId) ?? new Map<SectionKey, number>();
-    const number = numbers.get(key) ?? this.#sections.push(this.#newSection(topicId, key));
-    this.#sectionNumbers.set(topicId, numbers.set(key, number));
-    return number;
-  }
-
-  #newSection(topicId: TopicId, key: SectionKey): Section {
+  #newSection(tally: SectionTally): Section {
     const context: SpoolContext = {
       ...this.#context,
       wake: () => this.wake(),
-      onDelivered: (offset) => this.labelled.names.delivered(offset),
       notesOn: (entry) => this.labelled.names.cancelled.notesOnDelivery(entry),
-      isUniqueRun: (offset) => this.labelled.schedules.isUniqueRun(offset),
-      onRemoved: (offset) => this.labelled.remove(topicId, offset),
+      isUniqueRun: (offset) => this.#index.uniqueRuns.has(offset),
+      remove: (offset) => this.#remove(tally.topicId, offset),
     };
-    return typeof key === "number"
-      ? new Spool({ topicId, partition: key }, context)
-      : new Section(topicId, key, context);
+    return typeof tally.key === "number"
+      ? new Spool(tally, tally.key, context)
+      : new Section(tally, context);
   }
 
-  readonly #listener: ScheduleListener = {
-    scheduled: (target, envelope) => {
-      const { dueAtMs, key, label, offset, sizeBytes } = envelope;
-      if (this.#isReadForItsCall(offset)) {
-        this.unique.scheduled(envelope);
-        return;
+  /** After the leadership, the index may serve the next scheduler, and learns of tombstones by reading. */
+  #remove(topicId: TopicId, offset: Offset): void {
+    if (this.isLed) {
+      if (this.#index.waiting.get(offset)?.isLabelled === true) {
+        this.labelled.remove(topicId, offset);
       }
-      // A read that failed half way is repeated.
-      if (offset > this.#newestOffset) {
-        const section = this.#numberOf(target.topicId, sectionKeyOf(target, label));
-        this.#newestOffset = offset;
-        this.#waiting.add({ offset, dueAtMs, sizeBytes, section, isLabelled: label !== undefined });
-        (this.#sections[section - 1] as Section).waitingCount += 1;
-        this.#clockCheck.noteAppend(envelope.appendedAtMs);
-        this.copies.scheduled(offset, key);
-        const isJob = envelope.jobToken !== undefined;
-        if (label !== undefined || isJob) {
-          this.labelled.add(target.topicId, envelope);
-          this.unique.scheduled(envelope);
-          this.records.mayHaveMoved ||= isJob || label?.origin !== null;
-        }
-      }
-    },
-    finished: (offset, key, tombstoneOffset) => {
-      this.copies.finished(offset, key);
-      this.labelled.names.finished(offset);
-      this.#sectionAt(offset)?.remove(offset);
-      if (!this.#isReadForItsCall(tombstoneOffset)) {
-        this.#checkpoints.noteTombstone();
-      }
-    },
-    changedBy: (callId, tombstone) => this.records.calls.add(callId, tombstone, true),
-    checkpointed: (page) => {
-      if (this.#stage.name === "loading") {
-        this.#stage.pages.set(page.number, page);
-      }
-    },
-    delivering: (target, delivery, offset) => {
-      const number = this.#numberOf(target.topicId, target.partition);
-      this.#deliveryOffsets.set(number, offset);
-      // Later ones are this leader's own.
-      if (!this.isLoaded) {
-        (this.#sections[number - 1] as Spool).last = delivery;
-      }
-    },
-  };
-
-  /** Whether the checkpoint lists this finished envelope or tombstone only because its call may be repeated. */
-  #isReadForItsCall(offset: Offset): boolean {
-    return this.#stage.name === "loading" && this.#stage.search?.live?.others.has(offset) === true;
-  }
-
-  #follow(): void {
-    this.#following ??= this.#readToEnd().then(() => {
-      this.#following = undefined;
-      if (this.isLed && this.#position < this.log.partition.lastStableOffset) {
-        this.#follow();
-      } else {
-        this.#finishLoading();
-      }
-    });
-  }
-
-  async #readToEnd(): Promise<void> {
-    const { partition } = this.log;
-    const end = partition.lastStableOffset;
-    this.#position = Math.max(this.#position, partition.logStartOffset);
-    while (this.isLed && this.#position < end) {
-      await this.log.retryWhileLed("reading the schedule", async () => {
-        const live =
-          this.#stage.name === "loading" ? await this.#liveRecords(this.#stage) : undefined;
-        this.#position = await this.log.replay(this.#position, this.#listener, live);
-        this.#tellReaders();
-        this.#deliverDue();
-      });
+      this.#replica.remove(offset);
     }
-    this.#finishLoading();
+  }
+
+  onRead(): void {
+    this.#tellReaders();
+    this.#deliverDue();
+  }
+
+  onCurrent(): void {
+    if (this.isLed && !this.isLoaded) {
+      this.#finishLoading();
+    }
     if (this.isLoaded) {
       this.#checkpoints.plan();
     }
-  }
-
-  async #liveRecords(stage: Stage & { name: "loading" }): Promise<LiveRecords | undefined> {
-    stage.search ??= { live: await this.log.findLiveRecords() };
-    return stage.search.live;
   }
 
   #whenRead(): Promise<void> {
     const { log } = this.partition;
     const { logEndOffset } = log;
     // A full disk rolls appends back.
-    const isRead = (): boolean => this.#position >= Math.min(logEndOffset, log.logEndOffset);
+    const isRead = (): boolean =>
+      this.#context.readEnd() >= Math.min(logEndOffset, log.logEndOffset);
     if (isRead()) {
       return Promise.resolve();
     }
@@ -423,19 +341,26 @@ export class Scheduler implements OrderedScheduler {
   }
 
   #finishLoading(): void {
-    if (this.#stage.name === "loaded") {
+    const { index, isOpened, partition } = this.#replica;
+    // The high watermark may be behind a saved index, and a full disk rolls appends back.
+    const readEnd = Math.min(index.progress.position, partition.lastStableOffset);
+    if (!isOpened || readEnd < Math.min(this.#startEnd, partition.log.logEndOffset)) {
       return;
     }
-    const { endOffset, pages } = this.#stage;
-    // A full disk rolls appends back.
-    if (this.#position < Math.min(endOffset, this.log.partition.log.logEndOffset)) {
-      return;
-    }
-    this.#stage = { name: "loaded" };
-    for (const page of pages.values()) {
-      for (const offset of finishedBy(page, this.#waiting)) {
-        this.#sectionAt(offset)?.remove(offset);
+    this.#loaded = index;
+    index.waiting.putBack();
+    index.observer = {
+      unsettled: (topicId, offset) => this.labelled.addUnsettled(topicId, offset),
+      finishing: (offset) => this.#sectionAt(offset)?.remove(offset),
+    };
+    for (const offset of [...index.shared.latecomers(), ...index.cancellations, ...index.notes]) {
+      const section = this.#sectionAt(offset);
+      if (section !== undefined) {
+        this.labelled.addUnsettled(section.topicId, offset);
       }
+    }
+    for (const [number, { delivery }] of index.deliveries) {
+      (this.sections[number - 1] as Spool).last = delivery;
     }
     const { topicsById } = this.#services.controller.image;
     for (const spool of this.spools) {
@@ -457,12 +382,12 @@ export class Scheduler implements OrderedScheduler {
     const due: Offset[] = [];
     this.#clockCheck.look();
     for (let count = 0; count < STEP_RECORDS.limit; count++) {
-      const record = this.#waiting.takeDue(nowMs) ?? this.#clockCheck.takeDue();
+      const record = this.#index.waiting.takeDue(nowMs) ?? this.#clockCheck.takeDue();
       if (record === undefined) {
         break;
       }
       if (record.isLabelled) {
-        this.labelled.addDue(this.#sections[record.section - 1] as Section, record.offset);
+        this.labelled.addDue(this.sections[record.section - 1] as Section, record.offset);
       } else {
         due.push(record.offset);
       }
@@ -470,7 +395,7 @@ export class Scheduler implements OrderedScheduler {
     this.#release(due);
     this.labelled.wake();
     this.#timer?.cancel();
-    const waitMs = Math.max(0, this.#waiting.nextDueAtMs - nowMs);
+    const waitMs = Math.max(0, this.#index.waiting.nextDueAtMs - nowMs);
     if (waitMs < Number.POSITIVE_INFINITY) {
       this.#timer = jobClock(clock).setTimer(Math.min(waitMs, LOOK_MS), () => this.#deliverDue());
     }

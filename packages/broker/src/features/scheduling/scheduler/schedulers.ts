@@ -1,5 +1,6 @@
-// Runs a scheduler on each partition of `__millrace_scheduled` that this node leads. Before the
-// first delayed record the topic does not exist, and nothing runs.
+// Keeps an index for each partition of `__millrace_scheduled` on this node, and runs a scheduler on
+// those that it leads. Before the first delayed record
+// the topic does not exist, and nothing runs.
 
 import { textBytes } from "@millrace/client-core";
 import {
@@ -11,8 +12,10 @@ import {
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import { createInternalTopic, takenByUser } from "../../../partitions/internal-topic.js";
 import type { Leaderships } from "../../../partitions/leaderships.js";
+import type { PartitionName } from "../../../util/partition-map.js";
 import type { ScheduleCounts, SchedulerServices } from "../delivery/spool.js";
 import { TOMBSTONE_RETENTION_MS } from "../log/schedule-log.js";
+import { ScheduleReplica } from "../replica/schedule-replica.js";
 import { DeliveryOrder } from "./delivery-order.js";
 import { Scheduler } from "./scheduler.js";
 
@@ -46,6 +49,7 @@ export class Schedulers {
     runs: { started: 0, merged: 0, skipped: 0 },
   };
   readonly #services: SchedulerServices;
+  readonly #hosted: Leaderships<ScheduleReplica>;
   readonly #led: Leaderships<Scheduler>;
   readonly #unsubscribe: () => void;
 
@@ -53,10 +57,15 @@ export class Schedulers {
     const { controller, partitions } = services;
     this.#services = services;
     const order = new DeliveryOrder(services.runtime.clock, () => this.#ofLedPartitions());
-    this.#led = partitions.whileLeading(
-      ({ topicId }) => topicId === this.topicId,
-      (partition) => new Scheduler(partition, services, this.counts, order),
+    const isSchedule = ({ topicId }: PartitionName): boolean => topicId === this.topicId;
+    this.#hosted = partitions.whileHosting(
+      isSchedule,
+      (partition) => new ScheduleReplica(partition, services.runtime, partitions.names.indexes),
     );
+    this.#led = partitions.whileLeading(isSchedule, (partition) => {
+      const replica = this.#hosted.get(partition) as ScheduleReplica;
+      return new Scheduler(replica, services, this.counts, order);
+    });
     // A spool may wait for a change of the metadata, such as a mirror's promotion.
     this.#unsubscribe = controller.subscribe(() => {
       for (const scheduler of this.all()) {
@@ -69,6 +78,11 @@ export class Schedulers {
   get topicId(): TopicId | undefined {
     const topic = this.#services.controller.image.topicsByName.get(SCHEDULED_TOPIC);
     return topic?.isInternal === true ? topic.topicId : undefined;
+  }
+
+  /** Those of all partitions that this node leads or follows. */
+  get replicas(): readonly ScheduleReplica[] {
+    return this.#hosted.all();
   }
 
   /** Returns the schedulers that run here. */
@@ -123,5 +137,6 @@ export class Schedulers {
   close(): void {
     this.#unsubscribe();
     this.#led.close();
+    this.#hosted.close();
   }
 }

@@ -141,6 +141,7 @@ export const nameOf = {
   /** A rescheduled record still answers to the broker's id that its sender got. */
   token: (token: string): string => `token ${token}`,
   place: (offset: Offset): string => `place ${offset}`,
+  copy: (token: string): string => `copy ${token}`,
 };
 
 /** Returns the name that an entry has by the user's id; undefined without one. */

@@ -8,7 +8,6 @@ import type { MetadataImage } from "@millrace/controller";
 import { mirroredTopics } from "@millrace/controller/internal";
 import type { Offset, TopicId } from "@millrace/protocol";
 import type { EnvelopeLabel } from "@millrace/protocol/internal";
-import { assertInvariant } from "@millrace/runtime/internal";
 import type { PartitionName } from "../../../util/partition-map.js";
 import { isDeliverable } from "./entry.js";
 import type { WaitingRecords } from "./waiting-records.js";
@@ -31,22 +30,34 @@ export function sectionKeyOf(
 export interface SectionContext {
   readonly services: { readonly controller: { readonly image: MetadataImage } };
   readonly waiting: WaitingRecords;
-  /** A labelled entry has left the index. */
-  onRemoved(offset: Offset): void;
+  /** Takes an entry out of the index. */
+  remove(offset: Offset): void;
+}
+
+/** A section, as the index of every replica has it. */
+export interface SectionTally {
+  readonly topicId: TopicId;
+  readonly key: SectionKey;
+  waitingCount: number;
 }
 
 export class Section {
   readonly topicId: TopicId;
   readonly content: SectionContent;
-  /** The number of its entries in the index. */
-  waitingCount = 0;
+  readonly #tally: SectionTally;
   readonly #context: SectionContext;
   readonly #reserved = new Set<Offset>();
 
-  constructor(topicId: TopicId, content: SectionContent, context: SectionContext) {
-    this.topicId = topicId;
-    this.content = content;
+  constructor(tally: SectionTally, context: SectionContext) {
+    this.topicId = tally.topicId;
+    this.content = typeof tally.key === "number" ? "records" : tally.key;
+    this.#tally = tally;
     this.#context = context;
+  }
+
+  /** The number of its entries in the index. */
+  get waitingCount(): number {
+    return this.#tally.waitingCount;
   }
 
   /** Whether its topic is a mirror's copy, whose source delivers the records until a promotion. */
@@ -77,14 +88,6 @@ export class Section {
   /** Takes an entry out of the index. */
   remove(offset: Offset): void {
     this.#reserved.delete(offset);
-    const entry = this.#context.waiting.remove(offset);
-    if (entry === undefined) {
-      return;
-    }
-    assertInvariant(this.waitingCount > 0, "a section counts each of its entries", { offset });
-    this.waitingCount -= 1;
-    if (entry.isLabelled) {
-      this.#context.onRemoved(offset);
-    }
+    this.#context.remove(offset);
   }
 }

@@ -1,9 +1,20 @@
-// A block of the index of delayed records: 29 bytes each, in typed arrays. The entries are in the
-// order of their offsets, and a heap orders those that are not due yet.
+// A block of the index of delayed records: 20 bytes each, in typed arrays, plus their names. The
+// entries are in the order of their offsets, and one column lists them in the order of delivery.
+//
+// A removal only sets a bit, so a full block is written to its file once. When half of its entries
+// are gone, a new block takes over the others.
 
-import type { Offset, TimestampMs } from "@millrace/protocol";
+import { bytes, type Infer, integer, map, type Offset, type TimestampMs } from "@millrace/protocol";
+import { ENVELOPE_KEY_BYTES } from "@millrace/protocol/internal";
 import { firstIndexWhere } from "@millrace/runtime/internal";
-import type { DuePosition, FirstRecords } from "./first-records.js";
+import { BlockNames, NAMES_MAX } from "./block-names.js";
+import { bytesOf, Columns, hasBit, joinColumns, resized, setBit } from "./columns.js";
+
+export interface DuePosition {
+  readonly dueAtMs: TimestampMs;
+  /** The offset of its envelope. */
+  readonly offset: Offset;
+}
 
 export interface WaitingRecord extends DuePosition {
   /** The number of its section, from 1. */
@@ -13,255 +24,384 @@ export interface WaitingRecord extends DuePosition {
   readonly isLabelled: boolean;
 }
 
-type Contents = Readonly<
-  Record<"dueTimes" | "isInHeap" | "labelled" | "offsets" | "sections" | "sizes", ArrayLike<number>>
->;
+export interface Extras {
+  /** The hashes of its names. */
+  readonly hashes?: readonly number[];
+  /** The key of an envelope that a mirror has copied. */
+  readonly copyKey?: Uint8Array | undefined;
+  /** Whether the index keeps more of it than a block holds, and must read that again at a start. */
+  readonly hasDetails?: boolean;
+}
 
-const REMOVED = 0;
+/** All that a block has beside its columns. */
+export const blockState = map({
+  startOffset: integer(0),
+  length: integer(0),
+  nameCount: integer(0),
+  keyCount: integer(0),
+  sections: bytes(2 ** 18),
+  removed: bytes(),
+});
+export type BlockState = Infer<typeof blockState>;
+
+/** An entry's marks share a word with its size, which is at most that of a decompressed batch. */
+const MARK_BITS = 3;
+const LABELLED = 1;
+export const marks = { details: 2, copy: 4 } as const;
+export type Mark = (typeof marks)[keyof typeof marks];
+
 const CAPACITY_MIN = 64;
-const GROWTH = 1.5;
-/** The share of entries that a page may scan, because they came after the last sort. */
-const UNSORTED_SHARE = 1 / 16;
+const SPAN_MAX = 2 ** 32;
+const ENTRY_NAMES_MAX = 5;
 
 export class WaitingBlock {
   /** No entry has a lower offset. */
   readonly startOffset: Offset;
-  readonly #lengthMax: number;
-  /** The sections that have had an entry since the last rebuild. */
-  readonly #knownSections = new Set<number>();
-  #offsets = new Float64Array(0);
-  #dueTimes = new Float64Array(0);
-  #sections = new Uint32Array(0);
-  #sizes = new Uint32Array(0);
-  #labelled = new Uint8Array(0);
-  /** Indexes of entries, with the earliest at the root. */
-  #heap = new Uint32Array(0);
-  #heapLength = 0;
-  /** Indexes of the first entries in the order of delivery. */
-  #sorted = new Uint16Array(0);
-  /** Counts removed entries too, until they are the majority. */
-  #length = 0;
-  #size = 0;
+  /** The earliest time of the entries that `takeNext` has not passed; infinite for none. */
+  nextDueAtMs: TimestampMs = Number.POSITIVE_INFINITY;
+  /** Counts removed entries too. */
+  length = 0;
+  /** The number of removed entries that a new block may leave out. */
+  goneCount = 0;
+  readonly #bucketCount: number;
+  /** The numbers of the sections that have had an entry here. */
+  #sections: number[] = [];
+  #sectionPlaces: Map<number, number> | undefined;
+  #dueTimes: Float64Array = new Float64Array(0);
+  /** They count from `startOffset`. */
+  #offsets: Uint32Array = new Uint32Array(0);
+  #sizesAndMarks: Uint32Array = new Uint32Array(0);
+  /** Places in `#sections`. */
+  #places: Uint16Array = new Uint16Array(0);
+  /** The indexes of the entries in the order of delivery. */
+  #order: Uint16Array = new Uint16Array(0);
+  #removed: Uint8Array = new Uint8Array(0);
+  #taken: Uint8Array = new Uint8Array(0);
+  /** All entries before this place in `#order` are taken or removed. */
+  #next = 0;
+  #keys: Uint8Array | undefined;
+  #names: BlockNames | undefined;
 
-  /** @param lengthMax at most 65,536 */
-  constructor(startOffset: Offset, lengthMax: number) {
+  constructor(startOffset: Offset, bucketCount: number) {
     this.startOffset = startOffset;
-    this.#lengthMax = lengthMax;
+    this.#bucketCount = bucketCount;
   }
 
-  get isFull(): boolean {
-    return this.#length >= this.#lengthMax;
+  /** Returns one block with the entries of neighbours, except the removed ones that are not kept. */
+  static of(sources: readonly WaitingBlock[], kept: ReadonlySet<Offset>): WaitingBlock {
+    const [first] = sources as [WaitingBlock];
+    const block = new WaitingBlock(first.startOffset, first.#bucketCount);
+    block.#resize(sources.reduce((sum, { goneCount, length }) => sum + length - goneCount, 0));
+    for (const source of sources) {
+      block.#takeOver(source, kept);
+    }
+    block.trim();
+    block.#moveOn();
+    return block;
   }
 
-  get needsSort(): boolean {
-    return this.#length - this.#sorted.length > this.#length * UNSORTED_SHARE;
+  /** @param renumber returns the present number of a section */
+  static restore(
+    { keyCount, length, nameCount, removed, sections, startOffset }: BlockState,
+    content: Uint8Array,
+    bucketCount: number,
+    renumber: (section: number) => number,
+  ): WaitingBlock {
+    const block = new WaitingBlock(startOffset, bucketCount);
+    const columns = new Columns(content);
+    block.length = length;
+    block.#dueTimes = columns.next(Float64Array, length);
+    block.#offsets = columns.next(Uint32Array, length);
+    block.#sizesAndMarks = columns.next(Uint32Array, length);
+    block.#places = columns.next(Uint16Array, length);
+    block.#order = columns.next(Uint16Array, length);
+    block.#keys = keyCount > 0 ? columns.next(Uint8Array, length * ENVELOPE_KEY_BYTES) : undefined;
+    block.#names = nameCount > 0 ? BlockNames.from(columns, nameCount, bucketCount) : undefined;
+    block.#sections = Array.from(new Uint32Array(new Uint8Array(sections).buffer), renumber);
+    block.#removed = new Uint8Array(removed);
+    block.#taken = new Uint8Array(removed.length);
+    for (let byte of removed) {
+      for (; byte !== 0; byte &= byte - 1) {
+        block.goneCount += 1;
+      }
+    }
+    block.#moveOn();
+    return block;
   }
 
-  get size(): number {
-    return this.#size;
+  get state(): BlockState {
+    const { length, nameCount, startOffset } = this;
+    const keyCount = this.#keys === undefined ? 0 : length;
+    const sections = bytesOf(Uint32Array.from(this.#sections));
+    const removed = this.#removed.slice(0, Math.ceil(length / 8));
+    return { startOffset, length, nameCount, keyCount, sections, removed };
   }
 
-  /** The earliest time of the records that `takeNext` has not returned; infinite for none. */
-  get nextDueAtMs(): TimestampMs {
-    return this.#heapLength === 0
-      ? Number.POSITIVE_INFINITY
-      : (this.#dueTimes[this.#heap[0] as number] as number);
+  /** A copy of its columns. It fits every later `state` with the same length. */
+  get content(): Uint8Array {
+    const { length } = this;
+    return joinColumns([
+      ...this.#columns.map((column) => column.subarray(0, length)),
+      ...(this.#keys === undefined ? [] : [this.#keys.subarray(0, length * ENVELOPE_KEY_BYTES)]),
+      ...(this.#names !== undefined && this.#names.count > 0 ? this.#names.columns : []),
+    ]);
+  }
+
+  get nameCount(): number {
+    return this.#names?.count ?? 0;
+  }
+
+  /** The memory that it takes. */
+  get sizeBytes(): number {
+    const columns = [...this.#columns, this.#removed, this.#taken, this.#keys];
+    const others = (this.#names?.sizeBytes ?? 0) + 8 * this.#sections.length;
+    return columns.reduce((sum, column) => sum + (column?.byteLength ?? 0), others);
+  }
+
+  get #columns(): (Float64Array | Uint16Array | Uint32Array)[] {
+    return [this.#dueTimes, this.#offsets, this.#sizesAndMarks, this.#places, this.#order];
+  }
+
+  /** Whether its columns can hold an entry at this offset, and this many more names. */
+  canReach(offset: Offset, nameCount: number = ENTRY_NAMES_MAX): boolean {
+    return offset - this.startOffset < SPAN_MAX && this.nameCount + nameCount <= NAMES_MAX;
   }
 
   /** Adds a record whose offset is higher than all before. */
-  add({ dueAtMs, isLabelled, section, offset, sizeBytes }: WaitingRecord): void {
-    if (this.#length === this.#offsets.length) {
-      this.#rebuild();
+  add(record: WaitingRecord, { copyKey, hasDetails, hashes = [] }: Extras): void {
+    const { dueAtMs, isLabelled, offset, section, sizeBytes } = record;
+    const ownMarks =
+      (isLabelled ? LABELLED : 0) | (hasDetails ? marks.details : 0) | (copyKey ? marks.copy : 0);
+    const index = this.#append(offset, dueAtMs, (sizeBytes << MARK_BITS) | ownMarks, section);
+    if (copyKey !== undefined) {
+      this.#setKey(index, copyKey);
     }
-    const index = this.#length++;
-    this.#offsets[index] = offset;
-    this.#dueTimes[index] = dueAtMs;
-    this.#sections[index] = section;
-    this.#sizes[index] = sizeBytes;
-    this.#labelled[index] = Number(isLabelled);
-    this.#knownSections.add(section);
-    this.#size += 1;
-    this.#push(index);
-  }
-
-  get(offset: Offset): WaitingRecord | undefined {
-    const index = this.#indexOf(offset);
-    return index === undefined ? undefined : this.#at(index);
-  }
-
-  /** Returns the record, or undefined if there was none. */
-  remove(offset: Offset): WaitingRecord | undefined {
-    const index = this.#indexOf(offset);
-    if (index === undefined) {
-      return undefined;
+    for (const hash of hashes) {
+      this.#ownNames().add(hash, index);
     }
-    const record = this.#at(index);
-    this.#sections[index] = REMOVED;
-    this.#size -= 1;
-    if (this.#length > CAPACITY_MIN && this.#size < this.#length / 2) {
-      this.#rebuild();
-    }
-    return record;
-  }
-
-  /** Takes the earliest entry out of the heap. Returns undefined if it has been removed. */
-  takeNext(): WaitingRecord | undefined {
-    const index = this.#pop();
-    return this.#sections[index] === REMOVED ? undefined : this.#at(index);
-  }
-
-  mayHave(isWanted: (section: number) => boolean): boolean {
-    return [...this.#knownSections].some(isWanted);
-  }
-
-  sort(): void {
-    this.#sorted = new Uint16Array(this.#length)
-      .map((_, index) => index)
-      .sort((a, b) => (this.#isEarlier(a, b) ? -1 : 1));
-  }
-
-  /** Adds the records of some sections that may belong to a page. */
-  offerTo(page: FirstRecords<WaitingRecord>, isWanted: (section: number) => boolean): void {
-    const [dueTimes, offsets, sorted] = [this.#dueTimes, this.#offsets, this.#sorted];
-    const isBefore = (index: number): boolean =>
-      page.isBefore(dueTimes[index] as number, offsets[index] as number);
-    const isBeyond = (index: number): boolean =>
-      page.isBeyond(dueTimes[index] as number, offsets[index] as number);
-    const offer = (index: number): void => {
-      const section = this.#sections[index] as number;
-      if (section !== REMOVED && isWanted(section)) {
-        page.add(this.#at(index));
-      }
-    };
-    let at = firstIndexWhere(sorted.length, (each) => !isBefore(sorted[each] as number));
-    for (; at < sorted.length && !isBeyond(sorted[at] as number); at++) {
-      offer(sorted[at] as number);
-    }
-    for (let index = sorted.length; index < this.#length; index++) {
-      if (!isBeyond(index) && !isBefore(index)) {
-        offer(index);
-      }
+    const place = this.#placeAfter(dueAtMs, offset, index);
+    this.#order.copyWithin(place + 1, place, index);
+    this.#order[place] = index;
+    if (place <= this.#next) {
+      this.#next = place;
+      this.nextDueAtMs = dueAtMs;
     }
   }
 
-  /** Takes over the entries of the following block. */
-  join(next: WaitingBlock): void {
-    this.#rebuild(next);
+  /** Frees the room for further entries. */
+  trim(): void {
+    this.#resize(this.length);
+    this.#names?.trim();
+    this.#sectionPlaces = undefined;
   }
 
-  /** Iterates over the offsets of the records before `end`, in ascending order. */
-  *offsetsBefore(end: Offset, from: Offset = 0): Generator<Offset> {
-    const first = firstIndexWhere(this.#length, (at) => (this.#offsets[at] as number) >= from);
-    for (
-      let index = first;
-      index < this.#length && (this.#offsets[index] as number) < end;
-      index++
-    ) {
-      if (this.#sections[index] !== REMOVED) {
-        yield this.#offsets[index] as number;
-      }
-    }
+  /** Returns -1 if no entry has the offset, whether removed or not. */
+  indexOf(offset: Offset): number {
+    const index = this.#firstFrom(offset);
+    return index < this.length && this.offsetAt(index) === offset ? index : -1;
   }
 
-  #at(index: number): WaitingRecord {
+  isWaiting(index: number): boolean {
+    return index >= 0 && !hasBit(this.#removed, index);
+  }
+
+  offsetAt(index: number): Offset {
+    return this.startOffset + (this.#offsets[index] as number);
+  }
+
+  at(index: number): WaitingRecord {
+    const word = this.#sizesAndMarks[index] as number;
     return {
-      offset: this.#offsets[index] as number,
+      offset: this.offsetAt(index),
       dueAtMs: this.#dueTimes[index] as number,
-      section: this.#sections[index] as number,
-      sizeBytes: this.#sizes[index] as number,
-      isLabelled: this.#labelled[index] === 1,
+      section: this.#sections[this.#places[index] as number] as number,
+      sizeBytes: word >>> MARK_BITS,
+      isLabelled: (word & LABELLED) !== 0,
     };
   }
 
-  #indexOf(offset: Offset): number | undefined {
-    const offsets = this.#offsets;
-    const index = firstIndexWhere(this.#length, (at) => (offsets[at] as number) >= offset);
-    const isThere = index < this.#length && offsets[index] === offset;
-    return isThere && this.#sections[index] !== REMOVED ? index : undefined;
+  /** Returns a view; undefined unless a mirror has copied the entry. */
+  copyKeyAt(index: number): Uint8Array | undefined {
+    return ((this.#sizesAndMarks[index] as number) & marks.copy) === 0
+      ? undefined
+      : this.#keys?.subarray(index * ENVELOPE_KEY_BYTES, (index + 1) * ENVELOPE_KEY_BYTES);
   }
 
-  /** Moves the entries that are not removed into arrays of a fitting size. */
-  #rebuild(next?: WaitingBlock): void {
-    const sources = (next === undefined ? [this] : [this, next]).map((block) => block.#contents());
-    this.#size += next?.size ?? 0;
-    const wanted = Math.max(CAPACITY_MIN, Math.ceil(this.#size * GROWTH));
-    const capacity = Math.min(wanted, this.#lengthMax);
-    this.#offsets = new Float64Array(capacity);
-    this.#dueTimes = new Float64Array(capacity);
-    this.#sections = new Uint32Array(capacity);
-    this.#sizes = new Uint32Array(capacity);
-    this.#labelled = new Uint8Array(capacity);
-    this.#heap = new Uint32Array(capacity);
-    this.#heapLength = 0;
-    this.#sorted = new Uint16Array(0);
-    this.#knownSections.clear();
-    this.#length = 0;
-    for (const { dueTimes, isInHeap, labelled, offsets, sections, sizes } of sources) {
-      for (let from = 0; from < isInHeap.length; from++) {
-        if (sections[from] !== REMOVED) {
-          const to = this.#length++;
-          this.#offsets[to] = offsets[from] as number;
-          this.#dueTimes[to] = dueTimes[from] as number;
-          this.#sections[to] = sections[from] as number;
-          this.#sizes[to] = sizes[from] as number;
-          this.#labelled[to] = labelled[from] as number;
-          this.#knownSections.add(sections[from] as number);
-          if (isInHeap[from] === 1) {
-            this.#push(to);
-          }
+  remove(index: number): void {
+    setBit(this.#removed, index);
+  }
+
+  /** Adds the offsets with a hash to `found`: those that wait, and the removed ones that are kept. */
+  find(hash: number, kept: ReadonlySet<Offset>, found: Offset[]): void {
+    this.#names?.find(hash, (index) => {
+      const offset = this.offsetAt(index);
+      return (this.isWaiting(index) || kept.has(offset)) && found.push(offset) > 0;
+    });
+  }
+
+  /** Takes the entry that `nextDueAtMs` stands for. Returns undefined if it has been removed. */
+  takeNext(): WaitingRecord | undefined {
+    const index = this.#order[this.#next] as number;
+    setBit(this.#taken, index);
+    this.#moveOn();
+    return this.isWaiting(index) ? this.at(index) : undefined;
+  }
+
+  /** Lets `takeNext` return all entries again. */
+  putBack(): void {
+    this.#taken.fill(0);
+    this.#next = 0;
+    this.#moveOn();
+  }
+
+  /**
+   * Returns a function that gives the next waiting record of some sections, in the order of delivery.
+   * It holds until the block changes.
+   */
+  reader(
+    isWanted: (section: number) => boolean,
+    after: DuePosition | undefined,
+  ): () => WaitingRecord | undefined {
+    const wanted = Uint8Array.from(this.#sections, (section) => Number(isWanted(section)));
+    const [order, places] = [this.#order, this.#places];
+    const end = wanted.includes(1) ? this.length : 0;
+    let place = after === undefined ? 0 : this.#placeAfter(after.dueAtMs, after.offset, end);
+    return () => {
+      while (place < end) {
+        const index = order[place++] as number;
+        if (wanted[places[index] as number] === 1 && this.isWaiting(index)) {
+          return this.at(index);
         }
       }
-    }
-  }
-
-  #contents(): Contents {
-    const isInHeap = new Uint8Array(this.#length);
-    for (const index of this.#heap.subarray(0, this.#heapLength)) {
-      isInHeap[index] = 1;
-    }
-    return {
-      offsets: this.#offsets,
-      dueTimes: this.#dueTimes,
-      sections: this.#sections,
-      sizes: this.#sizes,
-      labelled: this.#labelled,
-      isInHeap,
+      return undefined;
     };
   }
 
-  /** Compares two entries; of equal times the lower offset is earlier. */
-  #isEarlier(a: number, b: number): boolean {
-    const difference = (this.#dueTimes[a] as number) - (this.#dueTimes[b] as number);
-    return difference < 0 || (difference === 0 && a < b);
+  /** Returns the indexes of the waiting entries from `from` up to `end`, in ascending order. */
+  indexesBetween(from: Offset, end: Offset, mark?: Mark): number[] {
+    const indexes: number[] = [];
+    const words = this.#sizesAndMarks;
+    const last = mark === marks.copy && this.#keys === undefined ? 0 : this.#firstFrom(end);
+    for (let index = this.#firstFrom(from); index < last; index++) {
+      if (
+        (mark === undefined || ((words[index] as number) & mark) !== 0) &&
+        this.isWaiting(index)
+      ) {
+        indexes.push(index);
+      }
+    }
+    return indexes;
   }
 
-  #push(index: number): void {
-    const heap = this.#heap;
-    let at = this.#heapLength++;
-    while (at > 0 && this.#isEarlier(index, heap[(at - 1) >> 1] as number)) {
-      heap[at] = heap[(at - 1) >> 1] as number;
-      at = (at - 1) >> 1;
-    }
-    heap[at] = index;
+  #firstFrom(offset: Offset): number {
+    const [offsets, wanted] = [this.#offsets, offset - this.startOffset];
+    return firstIndexWhere(this.length, (index) => (offsets[index] as number) >= wanted);
   }
 
-  #pop(): number {
-    const heap = this.#heap;
-    const root = heap[0] as number;
-    const length = --this.#heapLength;
-    const moved = heap[length] as number;
-    let at = 0;
-    for (let child = 1; child < length; child = 2 * at + 1) {
-      if (child + 1 < length && this.#isEarlier(heap[child + 1] as number, heap[child] as number)) {
-        child += 1;
+  /** Returns the first of `count` places in `#order` whose entry follows a position. */
+  #placeAfter(dueAtMs: TimestampMs, offset: Offset, count: number): number {
+    const [dueTimes, order] = [this.#dueTimes, this.#order];
+    return firstIndexWhere(count, (place) => {
+      const index = order[place] as number;
+      const ownMs = dueTimes[index] as number;
+      return ownMs > dueAtMs || (ownMs === dueAtMs && this.offsetAt(index) > offset);
+    });
+  }
+
+  #moveOn(): void {
+    for (; this.#next < this.length; this.#next++) {
+      const index = this.#order[this.#next] as number;
+      if (this.isWaiting(index) && !hasBit(this.#taken, index)) {
+        this.nextDueAtMs = this.#dueTimes[index] as number;
+        return;
       }
-      if (!this.#isEarlier(heap[child] as number, moved)) {
-        break;
-      }
-      heap[at] = heap[child] as number;
-      at = child;
     }
-    heap[at] = moved;
-    return root;
+    this.nextDueAtMs = Number.POSITIVE_INFINITY;
+  }
+
+  /** Returns the index of the new entry, which `#order` still lacks. */
+  #append(offset: Offset, dueAtMs: TimestampMs, sizeAndMarks: number, section: number): number {
+    if (this.length === this.#offsets.length) {
+      this.#resize(Math.max(CAPACITY_MIN, 2 ** Math.ceil(Math.log2(this.length + 1))));
+    }
+    this.#sectionPlaces ??= new Map(this.#sections.map((each, at) => [each, at]));
+    let place = this.#sectionPlaces.get(section);
+    if (place === undefined) {
+      place = this.#sections.push(section) - 1;
+      this.#sectionPlaces.set(section, place);
+    }
+    const index = this.length++;
+    this.#offsets[index] = offset - this.startOffset;
+    this.#dueTimes[index] = dueAtMs;
+    this.#sizesAndMarks[index] = sizeAndMarks;
+    this.#places[index] = place;
+    return index;
+  }
+
+  #setKey(index: number, key: Uint8Array): void {
+    this.#keys ??= new Uint8Array(this.#offsets.length * ENVELOPE_KEY_BYTES);
+    this.#keys.set(key, index * ENVELOPE_KEY_BYTES);
+  }
+
+  #ownNames(): BlockNames {
+    this.#names ??= new BlockNames(new Uint16Array(this.#bucketCount));
+    return this.#names;
+  }
+
+  #resize(capacity: number): void {
+    this.#dueTimes = resized(this.#dueTimes, capacity);
+    this.#offsets = resized(this.#offsets, capacity);
+    this.#sizesAndMarks = resized(this.#sizesAndMarks, capacity);
+    this.#places = resized(this.#places, capacity);
+    this.#order = resized(this.#order, capacity);
+    this.#removed = resized(this.#removed, Math.ceil(capacity / 8));
+    this.#taken = resized(this.#taken, Math.ceil(capacity / 8));
+    this.#keys &&= resized(this.#keys, capacity * ENVELOPE_KEY_BYTES);
+  }
+
+  #takeOver(source: WaitingBlock, kept: ReadonlySet<Offset>): void {
+    const earlierCount = this.length;
+    const indexes = new Int32Array(source.length).fill(-1);
+    for (let from = 0; from < source.length; from++) {
+      if (source.isWaiting(from) || (kept.size > 0 && kept.has(source.offsetAt(from)))) {
+        indexes[from] = this.#copy(source, from);
+      }
+    }
+    if (source.#names !== undefined) {
+      this.#ownNames().takeOver(source.#names, indexes);
+    }
+    // Merges the two orders from their ends. Of equal times, the source's entries have the higher offsets.
+    const [dueTimes, order] = [this.#dueTimes, this.#order];
+    let [own, to] = [earlierCount, this.length];
+    for (let place = source.length - 1; place >= 0; place--) {
+      const index = indexes[source.#order[place] as number] as number;
+      if (index >= 0) {
+        const dueAtMs = dueTimes[index] as number;
+        while (own > 0 && (dueTimes[order[own - 1] as number] as number) > dueAtMs) {
+          order[--to] = order[--own] as number;
+        }
+        order[--to] = index;
+      }
+    }
+  }
+
+  #copy(source: WaitingBlock, from: number): number {
+    const index = this.#append(
+      source.offsetAt(from),
+      source.#dueTimes[from] as number,
+      source.#sizesAndMarks[from] as number,
+      source.#sections[source.#places[from] as number] as number,
+    );
+    const key = source.copyKeyAt(from);
+    if (key !== undefined) {
+      this.#setKey(index, key);
+    }
+    if (hasBit(source.#taken, from)) {
+      setBit(this.#taken, index);
+    }
+    if (!source.isWaiting(from)) {
+      this.remove(index);
+    }
+    return index;
   }
 }

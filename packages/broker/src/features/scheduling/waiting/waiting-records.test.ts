@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { WaitingBlock } from "./waiting-block.js";
 import { WaitingRecords } from "./waiting-records.js";
 
 const recordAt = (offset: number) => ({
@@ -81,6 +82,59 @@ it.each([1, 7, 100])("behaves as one sorted list with blocks of %i records", (bl
     );
     expect(index.size).toBe(model.size);
   }
+});
+
+it.each([2, 16, 512])("finds names, and comes back from its files, with blocks of %i", (size) => {
+  let index = new WaitingRecords(size);
+  const live = new Set<number>();
+  const namesOf = (offset) => [`id ${(offset * offset) % 401}`, `token ${offset}`];
+  const keyOf = (offset) => (offset % 3 === 0 ? new Uint8Array(16).fill(offset) : undefined);
+  const found = (name) => index.offsetsOf(index.hashOf(name)).sort((a, b) => a - b);
+  for (let offset = 0; offset < 3_000; offset++) {
+    const hashes = namesOf(offset).map((name) => index.hashOf(name));
+    index.add(recordAt(offset), { hashes, copyKey: keyOf(offset) });
+    live.add(offset);
+    for (const gone of [(offset * 7_919) % (offset + 13), offset - (offset % 7)]) {
+      expect(index.remove(gone) !== undefined).toBe(live.delete(gone));
+    }
+    const [name] = namesOf(offset + 1);
+    expect(found(name)).toEqual([...live].filter((it) => namesOf(it)[0] === name));
+    if (offset % 700 === 0) {
+      const { blocks } = index;
+      index = new WaitingRecords(size);
+      index.restore(blocks.map((it) => WaitingBlock.restore(it.state, it.content, size, Number)));
+    }
+  }
+  const records = [...live].map(recordAt);
+  expect(index.list(() => true, 3_000)).toEqual(records.sort((a, b) => a.dueAtMs - b.dueAtMs));
+  for (const offset of live) {
+    expect([found(`token ${offset}`), index.copyKeyOf(offset)]).toEqual([[offset], keyOf(offset)]);
+  }
+});
+
+it("keeps the names of a removed record until they are dropped", () => {
+  const index = new WaitingRecords(8);
+  const hash = index.hashOf("kept");
+  for (let offset = 0; offset < 32; offset++) {
+    index.add(recordAt(offset), { hashes: offset === 3 ? [hash] : [] });
+  }
+  index.keepNames(3);
+  for (let offset = 0; offset < 32; offset++) {
+    index.remove(offset);
+  }
+  expect([index.size, index.get(3), index.offsetsOf(hash)]).toEqual([0, undefined, [3]]);
+  index.dropNames(3);
+  expect(index.offsetsOf(hash)).toEqual([]);
+});
+
+it("holds offsets that are further apart than a block can count", () => {
+  const index = new WaitingRecords(8);
+  const offsets = [1, 2, 2 ** 32 + 1, 2 ** 32 + 2, 2 ** 40];
+  for (const offset of offsets) {
+    index.add(recordAt(offset));
+  }
+  index.remove(2);
+  expect([...index.offsetsBefore(Infinity)]).toEqual(offsets.filter((it) => it !== 2));
 });
 
 it("passes over the blocks that lack the wanted section", () => {
