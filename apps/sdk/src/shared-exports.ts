@@ -102,6 +102,8 @@ export {
   type ScheduledRecord,
   type ScheduledRecords,
   type ScheduleListing,
+  type ScheduleListingPage,
+  type SchedulePageOptions,
   type StopSafety,
   type StoredResult,
   type TokenAdmin,

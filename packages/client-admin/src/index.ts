@@ -85,7 +85,13 @@ export type {
   ScheduledRecords,
 } from "./features/scheduled.js";
 export type { DeliveryTime, ScheduledName } from "./features/scheduled-changes.js";
-export type { NewSchedule, ScheduleAdmin, ScheduleListing } from "./features/schedules.js";
+export type {
+  NewSchedule,
+  ScheduleAdmin,
+  ScheduleListing,
+  ScheduleListingPage,
+  SchedulePageOptions,
+} from "./features/schedules.js";
 // Consumer groups
 export type {
   GroupLag,

@@ -78,6 +78,23 @@ export interface ScheduleListing {
   readonly unique?: boolean;
 }
 
+/** The options of `schedules.page()`. */
+export interface SchedulePageOptions<Time = number> extends CallOptions<Time> {
+  /** Only this topic's schedules. Default: those of all topics that the user may read. */
+  readonly topic?: string | undefined;
+  /** The `next` of the previous page. */
+  readonly after?: string | undefined;
+  /** The most schedules, from 1 to 1,000. Default 100. */
+  readonly limit?: number | undefined;
+}
+
+/** A page of schedules, ordered by id. */
+export interface ScheduleListingPage {
+  readonly schedules: readonly ScheduleListing[];
+  /** The `after` of the next page; undefined on the last one. */
+  readonly next: string | undefined;
+}
+
 /** The key under which a queue gives `upsert` the options that only queues have. */
 export const RUN_RULES: unique symbol = Symbol("run rules");
 
@@ -110,6 +127,13 @@ const scheduleFields = {
   value: content,
   headers: withDefault(listOf(header), []),
 } satisfies OptionTable<NewSchedule<Duration>>;
+
+const pageOptions = {
+  ...callOptions,
+  topic: optional(textOf("a topic's name")),
+  after: optional(ownId),
+  limit: withDefault(integerFrom(1, LISTED_SCHEDULED_MAX), 100),
+} satisfies OptionTable<SchedulePageOptions<Duration>>;
 
 const hints = {
   pattern: "write cron",
@@ -190,24 +214,30 @@ async function readSchedules(
   return (await Promise.all(asked)).flat().sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
+interface FirstSchedules extends Record<"after" | "prefix", string> {
+  /** Undefined: all topics. */
+  readonly topic: string | undefined;
+  readonly limit: number;
+}
+
 /** Resolves to the first schedules of a topic whose ids begin with `prefix` and follow `after`. */
 export async function listQueueSchedules(
   context: AdminContext,
-  {
-    after,
-    limit,
-    prefix,
-    topic,
-  }: Record<"after" | "prefix" | "topic", string> & { readonly limit: number },
+  { after, limit, prefix, topic }: FirstSchedules,
   options: CallOptions<Duration>,
 ): Promise<ScheduleListing[]> {
   // Brokers up to 0.9.0 list the schedules of all topics.
-  const isOwn = (it: Listed): boolean => it.topic === topic && it.id.startsWith(prefix);
+  const isOwn = (it: Listed): boolean =>
+    it.topic === (topic ?? it.topic) && it.id.startsWith(prefix);
   const hasEnough = (found: readonly Listed[]): boolean =>
     found.at(-1)?.id.startsWith(prefix) === false || found.filter(isOwn).length >= limit;
   return await call(context, readCallOptions(context, options, callOptions), async (attempt) => {
-    const { topicId } = await currentTopic(context, topic, attempt);
-    const query = { after, topicId, limit: Math.min(limit, LISTED_SCHEDULED_MAX) };
+    const ofTopic = topic === undefined ? undefined : await currentTopic(context, topic, attempt);
+    const query = {
+      after,
+      topicId: ofTopic?.topicId,
+      limit: Math.min(limit, LISTED_SCHEDULED_MAX),
+    };
     const found = await readSchedules(context, query, attempt, hasEnough);
     return found.filter(isOwn).slice(0, limit).map(listingOf);
   });
@@ -268,7 +298,24 @@ export class ScheduleAdmin {
     });
   }
 
-  /** Lists the schedules of the topics that the user may read, ordered by id. */
+  /**
+   * Resolves to one page of schedules. Its cost does not grow with the number of further pages.
+   * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`, `TOPIC_AUTHORIZATION_FAILED` for `topic`
+   */
+  async page(options: SchedulePageOptions<Duration> = {}): Promise<ScheduleListingPage> {
+    const {
+      after = "",
+      limit,
+      topic,
+      ...given
+    } = readOptions(options, pageOptions, {}, refuseUnknown);
+    const query = { after, topic, prefix: "", limit: limit + 1 };
+    const found = await listQueueSchedules(this.#context(), query, given);
+    const schedules = found.slice(0, limit);
+    return { schedules, next: found.length > limit ? schedules.at(-1)?.id : undefined };
+  }
+
+  /** Lists all schedules of the topics that the user may read, ordered by id. For many, use `page`. */
   async list(options: CallOptions<Duration> = {}): Promise<ScheduleListing[]> {
     const context = this.#context();
     const given = readCallOptions(context, options, callOptions);

@@ -8,6 +8,7 @@ import {
   throwIfAborted,
 } from "@millrace/client-core";
 import { reasonOf } from "@millrace/protocol";
+import { LISTED_SCHEDULED_MAX } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { counted } from "@millrace/runtime/internal";
 import { Admin } from "../admin.js";
@@ -62,6 +63,22 @@ export type Removal =
 const LOOK_UP_MS = 3_000;
 const PLAN_TIMEOUT_MS = 10_000;
 
+/** Counts up to a page for each topic. In most clusters, the first page has the schedules of all topics. */
+async function countSchedules(
+  { admin, options }: Planner,
+  topics: readonly { readonly name: string }[],
+): Promise<Map<string, { readonly count: number; readonly hasMore: boolean }>> {
+  const query = { ...options, limit: LISTED_SCHEDULED_MAX };
+  const first = await admin.schedules.page(query);
+  const counts = topics.map(async ({ name }) => {
+    const page =
+      first.next === undefined ? first : await admin.schedules.page({ ...query, topic: name });
+    const { length: count } = page.schedules.filter(({ topic }) => topic === name);
+    return [name, { count, hasMore: page.next !== undefined }] as const;
+  });
+  return new Map(await Promise.all(counts));
+}
+
 async function planDeletion(planner: Planner, names: readonly string[]): Promise<RemovalPlan> {
   const { admin, options } = planner;
   const topics = await visibleTopics(planner, names);
@@ -71,16 +88,17 @@ async function planDeletion(planner: Planner, names: readonly string[]): Promise
       topics.map((topic) => ({ ...lossOf(topic), isDeleted: true })),
     ),
     admin.scheduled.list({ limit: 0, ...options }).catch(() => undefined),
-    admin.schedules.list(options).catch(() => []),
+    countSchedules(planner, topics).catch(() => undefined),
   ]);
   const pending = topics.flatMap(({ name }) => {
     const records = delayed?.counts.get(name) ?? 0;
-    const { length } = schedules.filter(({ topic }) => topic === name);
+    const { count = 0, hasMore = false } = schedules?.get(name) ?? {};
+    const lost = `${hasMore ? "more than " : ""}${counted(count, "schedule")}`;
     return [
       ...(records > 0
         ? [`${counted(records, "delayed record")} for ${name} will not be delivered.`]
         : []),
-      ...(length > 0 ? [`This deletes ${counted(length, "schedule")} for ${name}.`] : []),
+      ...(count > 0 ? [`This deletes ${lost} for ${name}.`] : []),
     ];
   });
   return {

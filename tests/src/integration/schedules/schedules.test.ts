@@ -78,6 +78,30 @@ it.each([{}, { everyMs: undefined, cron: "*/10 * * * * *" }])(
     }),
 );
 
+it("lists schedules in pages, of all topics or of one", () =>
+  withOrders(async ({ prod: { admin } }) => {
+    const { schedules } = admin;
+    expect(await schedules.page()).toEqual({ schedules: [], next: undefined });
+    await admin.createTopic("other");
+    const ids = Array.from({ length: 12 }, (_, index) => `s-${10 + index}`);
+    for (const [index, id] of ids.entries()) {
+      await schedules.upsert({ ...tick, id, topic: index % 3 === 0 ? "other" : "orders" });
+    }
+    const pagesOf = async (options) => {
+      const { next, schedules: page } = await schedules.page(options);
+      const later = next === undefined ? [] : await pagesOf({ ...options, after: next });
+      return [page.map(({ id }) => id), ...later];
+    };
+    expect(await pagesOf({ limit: 4 })).toEqual([ids.slice(0, 4), ids.slice(4, 8), ids.slice(8)]);
+    expect(await pagesOf({ limit: 3, topic: "other" })).toEqual([
+      ["s-10", "s-13", "s-16"],
+      ["s-19"],
+    ]);
+    await expect(schedules.page({ limit: 1_001 })).rejects.toMatchObject({
+      code: "INVALID_CONFIG_VALUE",
+    });
+  }));
+
 it("makes one run of those that its topic refused", () =>
   withOrders(async (world) => {
     const { prod, simulation } = world;

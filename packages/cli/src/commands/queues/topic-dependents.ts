@@ -42,15 +42,25 @@ export async function dependentsOf(
     const reads = await Promise.all(others.map(readsTopic));
     return others.filter((_, index) => reads[index]).map(({ groupId }) => groupId);
   };
+  const findSchedules = async (): Promise<string[]> => {
+    const ids: string[] = [];
+    let after: string | undefined;
+    do {
+      const page = await admin.schedules.page({ topic: name, after, limit: 1_000, ...options });
+      ids.push(...page.schedules.map(({ id }) => id));
+      after = page.next;
+    } while (after !== undefined);
+    return ids;
+  };
   const [delayed, schedules, otherGroups] = await Promise.all([
     admin.scheduled.list({ topic: name, limit: 0, ...options }).catch(() => null),
-    admin.schedules.list(options).catch(() => null),
+    findSchedules().catch(() => null),
     findGroups().catch(() => null),
   ]);
   signal.throwIfAborted();
   return {
     delayedJobs: delayed === null ? null : (delayed.counts.get(name) ?? 0),
-    schedules: schedules === null ? null : schedules.filter(isOfTopic).map(({ id }) => id),
+    schedules,
     otherGroups,
   };
 }

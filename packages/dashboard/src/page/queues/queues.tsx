@@ -97,14 +97,47 @@ export function QueuesView({
   );
 }
 
+interface PagesProps {
+  readonly of: string;
+  /** From 0. */
+  readonly page: number;
+  readonly hasNext: boolean;
+  readonly onPage: (page: number) => void;
+}
+
+function Pages({ hasNext, of, onPage, page }: PagesProps): JSX.Element | null {
+  return page === 0 && !hasNext ? null : (
+    <nav class="actions" aria-label={`Pages of ${of}`}>
+      <Button disabled={page === 0} onClick={() => onPage(page - 1)}>
+        Previous
+      </Button>
+      <Button disabled={!hasNext} onClick={() => onPage(page + 1)}>
+        Next
+      </Button>
+      <span class="quiet">Page {page + 1}</span>
+    </nav>
+  );
+}
+
 function Schedules(): JSX.Element {
-  const { data = [], error } = usePolling(() => admin.schedules.list(), 5_000);
-  return data.length === 0 ? (
+  // The last id of each page before this one.
+  const [ends, setEnds] = useState<readonly string[]>([]);
+  const after = ends.at(-1);
+  const { data, error } = usePolling(() => admin.schedules.page({ after }), 5_000, after);
+  const { next, schedules = [] } = data ?? {};
+  return schedules.length === 0 && after === undefined ? (
     <Problem error={error} />
   ) : (
     <>
       <h2>Schedules</h2>
-      <Table label="Schedules" columns={scheduleColumns} rows={data} keyOf={({ id }) => id} />
+      <Problem error={error} />
+      <Table label="Schedules" columns={scheduleColumns} rows={schedules} keyOf={({ id }) => id} />
+      <Pages
+        of="schedules"
+        page={ends.length}
+        hasNext={next !== undefined}
+        onPage={(page) => setEnds([...ends, next ?? ""].slice(0, page))}
+      />
     </>
   );
 }
@@ -145,17 +178,7 @@ function AllQueues(): JSX.Element {
           keyOf={({ groupId }) => groupId}
         />
       )}
-      {(page > 0 || hasNext) && (
-        <nav class="actions" aria-label="Pages of queues">
-          <Button disabled={page === 0} onClick={() => setPage(page - 1)}>
-            Previous
-          </Button>
-          <Button disabled={!hasNext} onClick={() => setPage(page + 1)}>
-            Next
-          </Button>
-          <span class="quiet">Page {page + 1}</span>
-        </nav>
-      )}
+      <Pages of="queues" page={page} hasNext={hasNext} onPage={setPage} />
       <Schedules />
       <h2>Delayed records</h2>
       <p class="quiet">{plural(total, "record")} waiting.</p>
