@@ -12,7 +12,9 @@ import {
 import {
   clusterTopicDefaults,
   copiedPartition,
+  groupConfigs,
   isTopicDefaultRecord,
+  queueObjects,
   readOnlyReason,
   segmentsFollowRetention,
 } from "@millrace/controller/internal";
@@ -434,6 +436,12 @@ export class PartitionSet {
       this.#reconfigure(name);
     }
     this.#announceChanges();
+    // The listeners' work grows with the metadata, and there may be very many groups and queues.
+    if (!records.every((record) => groupConfigs.owns(record) || queueObjects.owns(record))) {
+      for (const listener of this.#configListeners) {
+        listener();
+      }
+    }
   }
 
   /** Runs after a whole batch of records, so that new work sees all of them applied. */
@@ -441,9 +449,6 @@ export class PartitionSet {
     for (const partition of this.#changed) {
       this.#changed.delete(partition);
       this.#followLeadership(partition);
-    }
-    for (const listener of this.#configListeners) {
-      listener();
     }
   }
 

@@ -78,6 +78,7 @@ export {
   partitionNeedOf,
   queueSettingOf,
   resetDurationMs,
+  groupConfigs,
 } from "../image/group-config.js";
 export { configResourceKey, emptyImage, storedSettings } from "../image/metadata-image.js";
 export { MIRROR_CUTS_TOPIC, SCHEMAS_TOPIC } from "../image/metadata-topic.js";

@@ -23,7 +23,7 @@ import {
   type Offset,
 } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
-import { jobClock } from "@millrace/runtime/internal";
+import { Budget, jobClock } from "@millrace/runtime/internal";
 import type { Partition } from "../../../partitions/partition.js";
 import type { AttemptHistory } from "../jobs/attempt-history.js";
 import type { QueueNotes } from "../jobs/job-notes.js";
@@ -76,6 +76,9 @@ type State =
 
 /** An idle queue checks this often whether it was reset. */
 const CONFIRMED_MS = 10_000;
+/** With more pages of removals, a queue without workers stays open for a moment, so that the next removal need not load them. */
+const RELOADED_PAGES_MAX = new Budget("queue.reloaded.pages", 2);
+const LINGER_MS = 2_000;
 const PAGES_LOST =
   "the queue's parked jobs were not stored whole, so all jobs from this offset on are delivered again";
 
@@ -97,6 +100,7 @@ export class QueuePartition implements HeldQueue {
   readonly #opened: Promise<void>;
   #state: State = { name: "loading" };
   #claimPeriod: ClaimPeriod | undefined;
+  #lingering: Timer | undefined;
   #timer: { readonly timer: Timer; readonly atMs: number } | undefined;
 
   constructor(options: QueuePartitionOptions) {
@@ -215,9 +219,7 @@ export class QueuePartition implements HeldQueue {
 
   /** Wakes the fetches after a user's changes, and tells the workers of removed running jobs. */
   announceChanges(): void {
-    const window = this.window;
-    const isRunning = (offset: Offset): boolean => window?.find(offset)?.holder !== undefined;
-    for (const end of window?.pendingRemovals().some(isRunning) ? [...this.heldRenewals] : []) {
+    for (const end of this.window?.hasRemovedRunning === true ? [...this.heldRenewals] : []) {
       end();
     }
     this.wake();
@@ -294,6 +296,7 @@ export class QueuePartition implements HeldQueue {
     this.#unwatch();
     this.#timer?.timer.cancel();
     this.#claimPeriod?.cancel();
+    this.#lingering?.cancel();
     this.invitations.close();
     this.#options.store.close(reason);
     this.#options.onClosed();
@@ -436,8 +439,16 @@ export class QueuePartition implements HeldQueue {
     } catch {
       // The failure has closed the queue.
     }
-    if (this.#holders.size === 0 && !this.awaitsClaims) {
-      this.close(new MillraceError("FENCED_STATE_EPOCH"));
+    const closeIfUnused = (): void => {
+      if (this.#holders.size === 0 && !this.awaitsClaims) {
+        this.close(new MillraceError("FENCED_STATE_EPOCH"));
+      }
+    };
+    this.#lingering?.cancel();
+    if ((this.window?.removed.pageCount ?? 0) > RELOADED_PAGES_MAX.limit) {
+      this.#lingering = this.#options.runtime.clock.setTimer(LINGER_MS, closeIfUnused);
+    } else {
+      closeIfUnused();
     }
   }
 

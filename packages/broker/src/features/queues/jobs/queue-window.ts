@@ -276,6 +276,18 @@ export class QueueWindow<Holder> {
     return [...this.removed.pending.keys()];
   }
 
+  /** Whether a running job has a pending removal. It looks only at the running jobs, which are few. */
+  get hasRemovedRunning(): boolean {
+    for (const { first, holder, last } of this.#ranges) {
+      for (let offset = first; holder !== undefined && offset <= last; offset++) {
+        if (this.removed.pending.has(offset)) {
+          return true;
+        }
+      }
+    }
+    return false;
+  }
+
   /**
    * Gives the span a new state, or finishes it if `state` is undefined. The span lies within one
    * range, or begins at `next`. Only transitions.ts calls this and `replaceAll`.

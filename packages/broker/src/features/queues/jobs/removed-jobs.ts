@@ -132,6 +132,10 @@ export class RemovedJobs extends ChangedPages {
     return this.#pages.size === 0;
   }
 
+  get pageCount(): number {
+    return this.#pages.size;
+  }
+
   get checksum(): number {
     return this.#checksum;
   }

@@ -28,6 +28,9 @@ type Response = ResponseOf<"awaitJobs">;
 
 const TICK_MS = 400;
 const CHECKS_AT_ONCE = new Budget("results.checks", 64);
+const CHECKS_IN_ROW = new Budget("results.checks.in.row", 64);
+/** A tick asks the leaders about this many waits, so more waits take turns. */
+const WATCHED_PER_TICK = 2_000;
 /** A tick checks this many of the waits that no leader can watch. */
 const CHECKS_PER_TICK = 200;
 /** The pauses between the checks after the note of a failure, which precedes the job's rejection. */
@@ -63,6 +66,9 @@ export class WaitSession implements FeedListener {
   readonly #ended: Response["ended"][number][] = [];
   #endedBytes = 0;
   #checkCount = 0;
+  #checksInRow = 0;
+  /** The waits about which the next ticks ask, last one first. */
+  #toWatch: Wait[] = [];
   #timer: Timer | undefined;
   #takenOverAtMs: number | undefined;
 
@@ -221,12 +227,25 @@ export class WaitSession implements FeedListener {
 
   #startChecks(): void {
     for (const wait of this.#due) {
-      if (this.#checkCount === CHECKS_AT_ONCE.limit || this.#endedBytes >= RESPONSE_BYTES.limit) {
+      const isBusy =
+        this.#checkCount === CHECKS_AT_ONCE.limit || this.#checksInRow === CHECKS_IN_ROW.limit;
+      if (isBusy || this.#endedBytes >= RESPONSE_BYTES.limit) {
         return;
       }
       if (!wait.isChecking) {
+        this.#countInRow();
         void this.#check(wait);
       }
+    }
+  }
+
+  /** Checks that find everything in memory never wait, so they must leave the event loop to others. */
+  #countInRow(): void {
+    if (++this.#checksInRow === CHECKS_IN_ROW.limit) {
+      this.reader.broker.runtime.clock.defer(() => {
+        this.#checksInRow = 0;
+        this.#startChecks();
+      });
     }
   }
 
@@ -284,7 +303,10 @@ export class WaitSession implements FeedListener {
     for (const wait of [...this.#unwatched].slice(0, CHECKS_PER_TICK)) {
       this.#checkSoon(wait);
     }
-    const placed = [...this.#waits.values()].filter(({ record }) => record !== null);
+    this.#toWatch = this.#toWatch.length > 0 ? this.#toWatch : [...this.#waits.values()];
+    const placed = this.#toWatch
+      .splice(-WATCHED_PER_TICK)
+      .filter((wait) => wait.record !== null && this.#has(wait));
     for (const [partition, waits] of groupBy(placed, ({ record }) => record?.partition ?? 0)) {
       if (!this.#asked.has(partition)) {
         void this.#watch(partition, waits);
