@@ -58,7 +58,7 @@ const longTests = [
   "tests/src/integration/cli/demo.test.ts",
   "tests/src/integration/cluster/{rolling-upgrade,secret-rotation}.test.ts",
   "tests/src/integration/durability/{corruption,kills}.test.ts",
-  "tests/src/integration/operating/remedies.test.ts",
+  "tests/src/integration/operating/{capacity,remedies}.test.ts",
   "tests/src/integration/properties/**/*.test.ts",
   "tests/src/integration/queues/{many-callers,one-service}.test.ts",
   "tests/src/integration/releases/commands.test.ts",

@@ -12,8 +12,10 @@ import {
   type ProcessFigures,
 } from "@millrace/broker";
 import {
+  cachedFilesMax,
   DiskWatch,
   effectiveBrokerConfig,
+  type ProcessLimits,
   remoteStorageUrl,
   startUpValues,
   withClusterClock,
@@ -41,6 +43,8 @@ export interface StartNodeOptions {
   readonly signal?: AbortSignalLike | undefined;
   /** Reads the platform's metrics of this process. Default: nothing is known. */
   readonly readProcess?: (() => ProcessFigures) | undefined;
+  /** @internal The limits of this process. Default: none are known. */
+  readonly processLimits?: ProcessLimits | undefined;
   /** Checks tokens of an identity provider. Default: none are taken. */
   readonly identityProvider?: BrokerOptions["identityProvider"];
   /** Answers with files of the dashboard. Default: no dashboard. */
@@ -152,6 +156,7 @@ async function assemble(
     diskWatch,
     figures,
     readProcess: options.readProcess,
+    processLimits: options.processLimits,
   };
   const starting = Broker.start(changeBroker(parts));
   const broker = await unlessFailed(failed, starting, (late) => late.stop());
@@ -285,6 +290,9 @@ async function openLogs(
       reserveBytes: config.broker["log.reserve.bytes"],
       scrubBytesPerSecond: config.broker["log.scrub.bytes.per.second"],
       scrubPassMsMax: isRateChosen ? undefined : SCRUB_PASS_MS_MAX,
+      cachedFilesMax: cachedFilesMax(
+        options.processLimits?.openFilesMax() ?? Number.POSITIVE_INFINITY,
+      ),
       ...config.storage,
     },
     onProgress: ({ recoveredLogs, totalLogs, report }) => {

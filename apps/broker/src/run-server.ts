@@ -3,6 +3,7 @@
 
 import { reasonOf } from "@millrace/protocol";
 import { type ServerExitCode, serverExitCodeOf, serverExitCodes } from "./exit-codes.js";
+import { claimProcess } from "./internal/own-process.js";
 import { leaveFirstUser } from "./security/first-user.js";
 import { loggerOf, startServer } from "./server.js";
 import { readServerSettings, type ServerFlags } from "./settings/command-line.js";
@@ -39,6 +40,7 @@ async function serve(options: RunServerOptions): Promise<ServerExitCode> {
   }
   const stop = awaitSignal(options);
   try {
+    claimProcess();
     const server = await startServer({ ...settings, logger, signal: stop.signal });
     await leaveFirstUser(server, logger);
     if (options.flags.json === true) {

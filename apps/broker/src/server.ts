@@ -12,7 +12,10 @@ import { createNodeRuntime } from "@millrace/runtime/node";
 import { storageConfigDefaults } from "@millrace/storage";
 import { loadDashboard } from "./dashboard-files.js";
 import { storedNodeCount } from "./host/host-directory.js";
+import { HeapWatch } from "./host/heap-watch.js";
 import { type MemorySizing, memoryLimitBytes, sizeForMemory } from "./host/memory-sizing.js";
+import { openFilesMax } from "./host/open-files.js";
+import { isOwnProcess } from "./internal/own-process.js";
 import { syncsAtOnceFor } from "./host/thread-pool.js";
 import { rememberOwner } from "./internal/directory-owner.js";
 import { EventLoopWatch } from "./monitoring/event-loop-watch.js";
@@ -123,7 +126,10 @@ export async function startServerNode(
   warn(config, logger);
   const watch = new EventLoopWatch(runtime.clock, logger);
   const reader = new ProcessReader(config.dataDirectory, () => watch.stalls);
+  const heap = isOwnProcess() ? new HeapWatch(options.nodes ?? 1) : undefined;
+  const filesMax = openFilesMax();
   const stopWatching = (): void => {
+    heap?.stop();
     watch.stop();
     reader.stop();
     tlsFiles?.stop();
@@ -143,6 +149,7 @@ export async function startServerNode(
       signal,
       page,
       readProcess,
+      processLimits: { openFilesMax: () => filesMax, heap: () => heap?.read() },
       identityProvider,
       siblings,
     });

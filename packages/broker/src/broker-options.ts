@@ -12,6 +12,7 @@ import type { DiskWatch } from "./fitness/disk-watch.js";
 import type { BrokerMetrics, ProcessFigures } from "./monitoring/broker-metrics.js";
 import type { Health } from "./monitoring/health.js";
 import type { BrokerListener } from "./network/listener.js";
+import type { ProcessLimits } from "./nodes/capacity.js";
 import type { NodeRequests } from "./nodes/node-requests.js";
 import type { ClusterSecret } from "./security/cluster-secret.js";
 import type { LoginSettings } from "./security/logins.js";
@@ -43,6 +44,8 @@ export interface BrokerOptions extends LoginSettings {
   readonly figures?: BrokerMetrics | undefined;
   /** Reads the CPU and memory usage of this process. */
   readonly readProcess?: (() => ProcessFigures) | undefined;
+  /** @internal Without them, the broker refuses nothing for want of files or memory. */
+  readonly processLimits?: ProcessLimits | undefined;
   /** The secret with which other nodes may join. */
   readonly clusterSecret?: ClusterSecret | undefined;
   /** Sends requests to other nodes. Default: there are none. */

@@ -21,6 +21,7 @@ import type { ClusterStalls } from "./monitoring/cluster-stalls.js";
 import type { NodeStats } from "./monitoring/node-stats.js";
 import type { ClientFacts } from "./network/client-facts.js";
 import type { BrokerWatch } from "./nodes/broker-watch.js";
+import type { Capacity } from "./nodes/capacity.js";
 import type { FreshMetadata } from "./nodes/fresh-metadata.js";
 import type { NodeRequests } from "./nodes/node-requests.js";
 import type { RefusedNodes } from "./nodes/refused-nodes.js";
@@ -48,6 +49,8 @@ export interface BrokerServices {
   readonly softwareVersion: string;
   readonly config: BrokerConfig;
   readonly limits: WorkLimits;
+  /** What the files and the memory of the process still allow. */
+  readonly capacity: Capacity;
   readonly controller: ClusterMetadata;
   readonly freshMetadata: FreshMetadata;
   readonly partitions: PartitionSet;

@@ -2,6 +2,7 @@
 // the one that decides; a broker does not see the difference.
 
 import type { NodeId, Offset } from "@millrace/protocol";
+import type { BrokerRoom } from "@millrace/protocol/internal";
 import type { FollowerProgress, LogEnd, Message, Voter } from "@millrace/raft";
 import type { AbortSignalLike, ServerRuntime } from "@millrace/runtime";
 import type { SnapshotId } from "@millrace/storage";
@@ -38,6 +39,8 @@ export interface ClusterMetadata {
    * unsubscribe function.
    */
   onController(listener: (controllerId: NodeId) => void): () => void;
+  /** @internal Lets commands ask what this node's broker can hold. */
+  readonly reportRoom?: (read: () => BrokerRoom | undefined) => void;
   /** The controller does not answer this node: another one may have taken over. */
   doubtController(): void;
   /**

@@ -64,6 +64,8 @@ export class Controller implements ClusterMetadata {
   readonly failed: Promise<Error> = new Promise((resolve) => {
     this.#resolveFailed = resolve;
   });
+  /** @internal */
+  readonly reportRoom: NonNullable<ClusterMetadata["reportRoom"]>;
   readonly #options: ControllerOptions;
   readonly #store: MetadataStore;
   readonly #quorum: Quorum;
@@ -113,6 +115,9 @@ export class Controller implements ClusterMetadata {
       setFault: (request) => this.#router.decide("setFault", request),
       handOver: () => quorum.handOver(),
     });
+    this.reportRoom = (read) => {
+      fitness.readOwnRoom = read;
+    };
     this.#leader = new MetadataLeader({
       ...common,
       quorum,
@@ -388,5 +393,6 @@ function logRole(logger: Logger, { reason, ...fields }: RoleChange): void {
 const doubtsOf = (fitness: FitnessKeeper, quorum: Quorum): Doubts => ({
   isLinkInDoubt: (from, to) => fitness.isLinkInDoubt(from, to),
   isDiskInDoubt: (nodeId) => fitness.isDiskInDoubt(nodeId),
+  roomOf: (nodeId) => fitness.roomOf(nodeId),
   isControllerInDoubt: () => quorum.isMajoritySilent,
 });

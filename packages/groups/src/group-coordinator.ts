@@ -62,6 +62,8 @@ export interface GroupCoordinatorOptions {
   readonly config?: GroupsConfig;
   /** Returns the memory of the groups on this node's other shards; all share `stateBytesMax`. */
   readonly filledElsewhere?: () => number;
+  /** @internal Returns why the node has no memory for more groups. */
+  readonly memoryProblem?: () => string | undefined;
   /** See `GroupMachineOptions`. */
   readonly isAlone?: () => boolean;
   /** Lets idle groups keep offsets whose records still exist. Default: offsets expire by age. */

@@ -101,6 +101,8 @@ export interface GroupMachineOptions {
   readonly config?: GroupsConfig | undefined;
   /** See `GroupState`. Default: nothing. */
   readonly filledElsewhere?: (() => number) | undefined;
+  /** @internal See `GroupState`. Default: there is none. */
+  readonly memoryProblem?: (() => string | undefined) | undefined;
   /**
    * No other node ever led these groups, so each connection of a member ended with the process
    * before. Default: others may have.
@@ -111,6 +113,7 @@ export interface GroupMachineOptions {
 export function createGroupMachine({
   config = groupsConfigDefaults,
   filledElsewhere = () => 0,
+  memoryProblem = () => undefined,
   isAlone = () => false,
 }: GroupMachineOptions = {}): GroupMachine {
   return {
@@ -119,7 +122,7 @@ export function createGroupMachine({
       encode: (record) => encodeGroupRecord(record as GroupRecord),
       decode: decodeGroupRecord,
     },
-    create: (store) => createGroupState(store, { config, filledElsewhere }),
+    create: (store) => createGroupState(store, { config, filledElsewhere, memoryProblem }),
     decide(state, command, at) {
       const decide = deciders[command.kind] as (
         state: GroupState,

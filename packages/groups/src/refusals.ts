@@ -10,6 +10,14 @@ export const MEMORY_FULL = refused(
   "the groups of this coordinator fill the memory that they may take; delete some",
 );
 
+/** Refuses a new group on a node whose own memory is full. The groups that exist go on. */
+export function newGroupRefusal(state: {
+  readonly memoryProblem: () => string | undefined;
+}): Refusal | undefined {
+  const problem = state.memoryProblem();
+  return problem === undefined ? undefined : refused("THROTTLING_QUOTA_EXCEEDED", problem);
+}
+
 export const groupFull = ({ groupSizeMax }: GroupsConfig): Refusal =>
   refused(
     "GROUP_MAX_SIZE_REACHED",

@@ -47,6 +47,8 @@ import type { LogManagerOptions, StorageConfig, StorageRuntime } from "./storage
 
 /** Logs closed at the same time. */
 const LOGS_AT_ONCE_MAX = 16;
+/** The name indexes' part of `cachedFilesMax`. Sealed segments get the rest. */
+const NAME_FILES_SHARE = 1 / 9;
 
 export class LogManager {
   readonly wasCleanShutdown: boolean;
@@ -102,7 +104,12 @@ export class LogManager {
     const io = new SmallIo(clock, storage.synchronousBytesMax);
     const journal = new CommitJournal({ runtime, storage, io, path, hasFailed, fail });
     const reserve = this.#reserve;
-    this.names = new NameIndexes(runtime, directory.directoryId, () => reserve.isHeld);
+    this.names = new NameIndexes(
+      runtime,
+      directory.directoryId,
+      () => reserve.isHeld,
+      this.#cachedFiles(NAME_FILES_SHARE),
+    );
     const bytesMax = storage.writeBehindBytes ?? 0;
     this.#writeBehind = new WriteBehind({ runtime, path, bytesMax, io, reserve, hasFailed, fail });
     const { syncsAtOnceMax: roundsAtOnceMax } = storage;
@@ -223,6 +230,15 @@ export class LogManager {
 
   logs(): readonly Log[] {
     return [...this.#logs.values()];
+  }
+
+  /** @internal */
+  get logCount(): number {
+    return this.#logs.size;
+  }
+
+  #cachedFiles(share: number): number {
+    return Math.ceil(share * (this.#storage.cachedFilesMax ?? Number.POSITIVE_INFINITY));
   }
 
   getLog(topic: string, partition: number): Log | undefined {
@@ -436,7 +452,7 @@ export class LogManager {
   #services(journal: LogServices["journal"], io: SmallIo): LogServices {
     const { indexCacheBytes, readBufferBytes, spoilsFreeMemory: spoils } = this.#storage;
     const first = this.#firstFailure;
-    const indexCache = new IndexCache(indexCacheBytes);
+    const indexCache = new IndexCache(indexCacheBytes, this.#cachedFiles(1 - NAME_FILES_SHARE));
     const readBuffers = new BufferPool({ maxFreeBytes: readBufferBytes, spoils });
     const queuedBytes = (): number => this.#queuedBytes;
     return {

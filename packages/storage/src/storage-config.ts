@@ -57,6 +57,8 @@ export interface StorageConfig {
   readonly readBufferBytes: number;
   /** Loaded indexes of sealed segments kept in memory, over all logs. Default 64 MiB. */
   readonly indexCacheBytes: number;
+  /** @internal The most files that the caches keep open while nobody reads them. Default 576. */
+  readonly cachedFilesMax?: number;
   /** Recovery points are stored at least this often while something is written. Default 5 s. */
   readonly checkpointIntervalMs: number;
   /** ... and whenever this much was written. Default 64 MiB. */
@@ -111,6 +113,7 @@ export const storageConfigDefaults: Required<StorageConfig> = Object.freeze({
   writeBehindBytes: 2 * 1024 * 1024,
   tailCacheBytes: 32 * 1024 * 1024,
   readBufferBytes: 16 * 1024 * 1024,
+  cachedFilesMax: 576,
   indexCacheBytes: 64 * 1024 * 1024,
   checkpointIntervalMs: 5_000,
   checkpointBytes: 64 * 1024 * 1024,

@@ -3,6 +3,7 @@
 import { once } from "node:events";
 import { reasonOf } from "@millrace/protocol";
 import { serverExitCodeOf, serverExitCodes } from "../exit-codes.js";
+import { claimProcess } from "../internal/own-process.js";
 import { onStopRequest } from "../internal/stop-child.js";
 import { loggerOf, startServerNode } from "../server.js";
 import type { FromNode, ToNode } from "./messages.js";
@@ -36,6 +37,7 @@ export async function runSupervised(): Promise<number> {
   const starting = setInterval(() => void send({ kind: "starting" }), HEALTH_INTERVAL_MS);
   try {
     const { settings } = first;
+    claimProcess();
     const node = await startServerNode({ ...settings, signal }, { logger: loggerOf(settings) });
     process.on("message", (message: ToNode) => {
       if (message.kind === "metrics") {

@@ -9,6 +9,7 @@ export { rememberOwner } from "./directory-owner.js";
 export { onHangUp } from "./hang-up.js";
 export { parseJsonText, type Warn } from "./json-text.js";
 export { type KeepRunningOptions, keepRunning } from "./keep-running.js";
+export { claimProcess } from "./own-process.js";
 export { onStopRequest, stopChild } from "./stop-child.js";
 export {
   type ByteOrderMark,

@@ -8,6 +8,7 @@ import { CROWDED_SHARE } from "@millrace/groups/internal";
 import type { LeaderEpoch, NodeId, ProducerId } from "@millrace/protocol";
 import { TransactionCoordinator } from "@millrace/transactions";
 import type { BrokerConfig } from "../config/broker-config.js";
+import type { Capacity } from "../nodes/capacity.js";
 import type { InternalTopicServices } from "../partitions/internal-topic.js";
 import { expiresByAge, logStartsOf } from "./offset-retention.js";
 import type { ShardHosts } from "./shard-hosts.js";
@@ -24,6 +25,7 @@ import { Transactions } from "./transactions.js";
 export interface GroupCoordinatorsOptions extends InternalTopicServices {
   readonly config: BrokerConfig;
   readonly shards: ShardHosts;
+  readonly capacity?: Capacity;
 }
 
 const WARNED_SHARE = 0.75 * CROWDED_SHARE;
@@ -131,6 +133,7 @@ export class GroupCoordinators {
       shard,
       config: config.groups,
       filledElsewhere: () => this.#stateBytes() - groups.stateBytes,
+      memoryProblem: () => this.#options.capacity?.memoryProblem("stored"),
       isAlone: () => controller.image.brokers.size === 1,
       findLogStarts: async (partitions) =>
         expiresByAge(this.#options) ? undefined : await logStartsOf(this.#options, partitions),

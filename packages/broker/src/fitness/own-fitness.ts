@@ -17,6 +17,7 @@ import {
 import type { NodeId } from "@millrace/protocol";
 import type { BrokerCondition, BrokerFault, DiskCondition } from "@millrace/protocol/internal";
 import type { Logger } from "@millrace/runtime";
+import type { Capacity } from "../nodes/capacity.js";
 import type { NodeRequests } from "../nodes/node-requests.js";
 import { type ConditionSource, HEARTBEATS_PER_SESSION } from "../nodes/registration.js";
 import type { ClusterClock } from "./cluster-clock.js";
@@ -37,6 +38,7 @@ export interface OwnFitnessOptions {
   /** Times the disk's operations. If it is undefined, the disk counts as idle. */
   readonly disk: DiskWatch | undefined;
   readonly trial: DiskTrial;
+  readonly capacity: Pick<Capacity, "room">;
   readonly sessionTimeoutMs: number;
 }
 
@@ -79,7 +81,8 @@ export class OwnFitness implements ConditionSource {
   }
 
   get condition(): BrokerCondition {
-    return { disk: this.disk, links: this.links.states, wasFrozen: this.links.wasFrozen };
+    const { states: links, wasFrozen } = this.links;
+    return { disk: this.disk, links, wasFrozen, room: this.#options.capacity.room };
   }
 
   /** The fault that the controller has found, even if this broker's metadata does not show it. */

@@ -14,6 +14,7 @@ export { runAfter } from "../features/scheduling/recurring/recurrence.js";
 export { withClusterClock } from "../fitness/cluster-clock.js";
 export { DiskWatch } from "../fitness/disk-watch.js";
 export { verifierToKeep } from "../handlers/security/users.js";
+export { cachedFilesMax, type HeapReading, type ProcessLimits } from "../nodes/capacity.js";
 export { NodeAddresses } from "../nodes/node-addresses.js";
 export { InternalProducer } from "../partitions/producers/internal-producer.js";
 export { mustStartAgain } from "../replication/follower-step.js";

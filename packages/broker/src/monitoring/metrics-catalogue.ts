@@ -209,6 +209,10 @@ export const metricsCatalogue = {
   process_cpu_seconds_total: counter("CPU time of the process."),
   process_resident_memory_bytes: gauge("Memory of the process."),
   process_open_fds: gauge("Open files and sockets of the process; -1: not known."),
+  process_max_fds: gauge("The limit of open files and sockets; -1: not known."),
+  millrace_capacity_used_ratio: gauge(
+    "The used part of the broker's room, by `resource`: `files` or `memory`. At 1 it refuses new partitions.",
+  ),
   process_start_time_seconds: gauge("When the process started."),
   nodejs_eventloop_lag_p99_seconds: gauge("p99 of the event loop's delay in the last second."),
   nodejs_heap_size_used_bytes: gauge("Used heap of V8."),

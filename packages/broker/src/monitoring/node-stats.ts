@@ -15,6 +15,9 @@ export interface NodeStatsOptions {
     readonly connections: number;
     readonly requestQueueBytes: number;
     readonly responseQueueBytes: number;
+    /** The used part of the room that the limit of open files, and that of the heap, leave. */
+    readonly filesPermille: number;
+    readonly memoryPermille: number;
   };
 }
 
@@ -40,6 +43,8 @@ const seriesMerges = {
   responseQueueBytes: "max",
   diskFreeBytes: "mean",
   diskCapacityBytes: "max",
+  filesPermille: "max",
+  memoryPermille: "max",
 } as const satisfies Record<string, Merge>;
 
 export type StatsSeriesName = keyof typeof seriesMerges;

@@ -85,12 +85,10 @@ export class Connections {
 
   /** Whether a connection slot is free for one more client. */
   get hasSeat(): boolean {
-    const { config } = this.#options.broker;
+    const { capacity, config } = this.#options.broker;
+    const max = Math.min(config["connections.max"], capacity.connectionsMax);
     // Counting the nodes is only worth it near the bound.
-    return (
-      this.#connections.size - this.#unauthenticated.size < config["connections.max"] ||
-      [...this].length < config["connections.max"]
-    );
+    return this.#connections.size - this.#unauthenticated.size < max || [...this].length < max;
   }
 
   /** `createKafkaClient` is present for a client that speaks Kafka's protocol. */

@@ -100,6 +100,8 @@ const listenerRoutes: readonly Route[] = [...monitoringRoutes, ...dashboardRoute
 
 /** Connections of nodes beyond `connections.max`. */
 const NODE_SLOTS = 1000;
+/** Connections of nodes and logins beyond those that the files and the memory allow for clients. */
+const RESERVED_SLOTS = 32;
 /** The authority of a `Host` header: a name or an address, and a port. */
 const authorityPattern = /^(\[[0-9a-f:.]{2,45}\]|[a-z0-9._-]{1,253})(:\d{1,5})?$/i;
 const KEEP_ALIVE_KEY = "http.keep.alive.timeout.ms";
@@ -228,6 +230,16 @@ export class BrokerListener {
   #listen(named: NamedListener | undefined): Promise<Listener> {
     const { config, runtime, hasNodes, host, port, requiresLogin, servesKafka, tls } =
       this.#options;
+    const configuredMax =
+      config["connections.max"] +
+      (hasNodes === true ? NODE_SLOTS : 0) +
+      (requiresLogin === true ? UNAUTHENTICATED_MAX : 0);
+    const index = this.#ports.length;
+    const affordableMax = (): number => {
+      const onOtherPorts = this.connectionCount - (this.#ports[index]?.connectionCount ?? 0);
+      const max = this.#door?.guards.capacity.connectionsMax ?? Number.POSITIVE_INFINITY;
+      return max + RESERVED_SLOTS - onOtherPorts;
+    };
     return runtime.network.listen({
       host,
       port: named?.port ?? port,
@@ -235,10 +247,9 @@ export class BrokerListener {
         maxFrameBytes: PRE_HELLO_FRAME_BYTES_MAX,
         maxPartialBytes: config["queued.max.request.bytes"],
         partialMessageTimeoutMs: config["connection.partial.message.timeout.ms"],
-        maxConnections:
-          config["connections.max"] +
-          (hasNodes === true ? NODE_SLOTS : 0) +
-          (requiresLogin === true ? UNAUTHENTICATED_MAX : 0),
+        get maxConnections() {
+          return Math.min(configuredMax, affordableMax());
+        },
         handshakeTimeoutMs: config["connection.hello.timeout.ms"],
         keepAliveTimeoutMs: config[KEEP_ALIVE_KEY] ?? brokerConfigKeys[KEEP_ALIVE_KEY].default,
       },

@@ -24,6 +24,7 @@ import { NodeStats } from "../monitoring/node-stats.js";
 import type { Connections } from "../network/connections.js";
 import { AllNodes } from "../network/own-node.js";
 import { BrokerWatch } from "../nodes/broker-watch.js";
+import { Capacity } from "../nodes/capacity.js";
 import { DiskMarks } from "../nodes/disk-marks.js";
 import { FreshMetadata } from "../nodes/fresh-metadata.js";
 import { noNodes } from "../nodes/node-requests.js";
@@ -45,6 +46,7 @@ export interface Registered {
   readonly partitions: PartitionSet;
   readonly registration: Registration;
   readonly fitness: OwnFitness;
+  readonly capacity: Capacity;
 }
 
 /** The parts of the broker that are built after its services. */
@@ -69,7 +71,15 @@ export async function register(options: MonitoredOptions): Promise<Registered> {
     }),
   });
   options.diskWatch?.reportTo(trial);
+  const capacity = new Capacity({
+    limits: options.processLimits,
+    // One log is the metadata's.
+    replicaCount: () => logs.logCount - 1,
+    connectionCount: () => options.listener.connectionCount,
+  });
+  controller.reportRoom?.(() => capacity.room);
   const fitness = new OwnFitness({
+    capacity,
     runtime,
     controller,
     nodes: nodes ?? noNodes,
@@ -126,12 +136,18 @@ export async function register(options: MonitoredOptions): Promise<Registered> {
       return config.topicDefaults;
     },
   });
-  return { extensions, fitness, partitions, registration };
+  if (capacity.shares.files > 1) {
+    runtime.logger.warn(
+      { openFilesMax: capacity.openFilesMax, logs: logs.logCount },
+      "this broker has more partitions than its limit of open files allows, so writes and connections may fail: raise that limit, or delete topics",
+    );
+  }
+  return { capacity, extensions, fitness, partitions, registration };
 }
 
 export function createServices(
   options: MonitoredOptions,
-  { extensions, fitness, partitions, registration }: Registered,
+  { capacity, extensions, fitness, partitions, registration }: Registered,
   hooks: ServiceHooks,
 ): BrokerServices {
   const { runtime, config, controller, logs, listener } = options;
@@ -145,13 +161,22 @@ export function createServices(
   const freshMetadata = new FreshMetadata(runtime.clock, controller);
   const audit = new Audit({ ...options, nodeId: logs.nodeId, partitions, nodes });
   const shards = new ShardHosts({ runtime, controller, partitions, nodes });
-  const groups = new GroupCoordinators({ runtime, controller, partitions, config, nodes, shards });
+  const groups = new GroupCoordinators({
+    runtime,
+    controller,
+    partitions,
+    config,
+    nodes,
+    shards,
+    capacity,
+  });
   const services: BrokerServices = {
     runtime,
     nodeId: logs.nodeId,
     clusterId: logs.clusterId,
     softwareVersion: options.softwareVersion,
     limits: { ...workLimits, ...options.limits },
+    capacity,
     config,
     controller,
     freshMetadata,
@@ -193,7 +218,7 @@ export function createServices(
     extensions,
     responses,
     figures,
-    stats: createStats(options, { figures, partitions, responses }, hooks),
+    stats: createStats(options, { capacity, figures, partitions, responses }, hooks),
     clients: hooks.connections,
     encodedTopics: new EncodedTopics({ controller, partitions }),
     advertisedUrl: ({ host, security }) =>
@@ -213,7 +238,12 @@ export function createServices(
 
 function createStats(
   options: MonitoredOptions,
-  { figures, partitions, responses }: Pick<BrokerServices, "figures" | "partitions" | "responses">,
+  {
+    capacity,
+    figures,
+    partitions,
+    responses,
+  }: Pick<BrokerServices, "capacity" | "figures" | "partitions" | "responses">,
   hooks: ServiceHooks,
 ): NodeStats {
   const { listener, runtime } = options;
@@ -226,6 +256,8 @@ function createStats(
         connections: listener.connectionCount,
         requestQueueBytes: hooks.connections().queuedBytes,
         responseQueueBytes: responses.usedBytes,
+        filesPermille: Math.round(1000 * capacity.shares.files),
+        memoryPermille: Math.round(1000 * capacity.shares.memory),
       }),
     },
     runtime.clock.monotonicMs(),

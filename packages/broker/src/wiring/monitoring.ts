@@ -23,8 +23,16 @@ export function monitoringPart(broker: PartContext): Part {
       text.add("millrace_ready", broker.status() === "running" ? 1 : 0);
       text.add("millrace_stalled_operations", runtime.stalls?.list().length ?? 0);
       addProcess(text, figures);
+      addCapacity(text, broker);
     },
   };
+}
+
+function addCapacity(text: MetricsText, { capacity: { openFilesMax, shares } }: PartContext): void {
+  text.add("process_max_fds", Number.isFinite(openFilesMax) ? openFilesMax : -1);
+  for (const [resource, share] of Object.entries(shares)) {
+    text.add("millrace_capacity_used_ratio", share, { resource });
+  }
 }
 
 function addProcess(text: MetricsText, { platform }: BrokerMetrics): void {

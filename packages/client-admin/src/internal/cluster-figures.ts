@@ -26,6 +26,14 @@ export interface TrafficProblem extends ClusterProblem {
 const RECENT_POINTS = 10;
 const DISK_FREE_SHARE_MIN = 0.05;
 const DAMAGED_TOPICS_SHOWN = 5;
+const WARNED_PERMILLE = 850;
+/** By the series of statistics that measures the resource. */
+const shortages = {
+  filesPermille:
+    "its open files for partitions and connections, and refuses new ones from 100 %: raise its limit of open files, or add brokers",
+  memoryPermille:
+    "its memory for topics, queues and groups, and refuses new ones from 100 %: give it more memory, or add brokers",
+};
 
 /** Returns each group of the users once. Two brokers may list a group while it moves. */
 export function userGroups<Group extends Pick<GroupStats, "groupId">>(
@@ -62,7 +70,7 @@ export function recentValue(traffic: ClusterTraffic, name: string): number {
     : values.reduce((sum, value) => sum + value, 0) / Math.max(1, values.length);
 }
 
-/** Returns the nodes that are silent, or whose disk is nearly full. */
+/** Returns the nodes that are silent, or short of disk space, open files or memory. */
 export function nodeProblems({ cluster, nodes }: ClusterTraffic): TrafficProblem[] {
   const problems: TrafficProblem[] = [];
   for (const [index, { nodeId, state }] of cluster.brokers.entries()) {
@@ -74,6 +82,13 @@ export function nodeProblems({ cluster, nodes }: ClusterTraffic): TrafficProblem
       problems.push({ severity: "warning", message: `Node ${nodeId} does not respond.` });
     } else if (capacity > 0 && free / capacity < DISK_FREE_SHARE_MIN) {
       problems.push({ severity: "warning", message: `The disk of node ${nodeId} is nearly full.` });
+    }
+    for (const [series, text] of Object.entries(shortages)) {
+      const permille = node?.series[series]?.at(-1) ?? 0;
+      if (permille >= WARNED_PERMILLE) {
+        const message = `Node ${nodeId} has used ${Math.floor(permille / 10)} % of ${text}.`;
+        problems.push({ severity: "warning", message });
+      }
     }
   }
   return problems;

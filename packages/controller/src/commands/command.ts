@@ -5,6 +5,7 @@
 
 import type { TimerChange } from "@millrace/coordinator";
 import type { NodeId, Offset, WireErrorName } from "@millrace/protocol";
+import type { BrokerRoom } from "@millrace/protocol/internal";
 import type { LogFields } from "@millrace/runtime";
 import type { MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
@@ -68,7 +69,7 @@ export interface CommandContext {
   readonly doubts?: Doubts | undefined;
 }
 
-/** The controller's knowledge of the network, beyond the metadata. */
+/** The controller's knowledge of the network and the brokers, beyond the metadata. */
 export interface Doubts {
   /** Whether one broker may fail to reach another, by its reports. */
   isLinkInDoubt(from: NodeId, to: NodeId): boolean;
@@ -76,6 +77,8 @@ export interface Doubts {
   isDiskInDoubt(nodeId: NodeId): boolean;
   /** Whether most voters have stopped responding, so that the controller itself may be cut off. */
   isControllerInDoubt(): boolean;
+  /** Returns what the broker can hold; undefined if it has not said. */
+  roomOf?(nodeId: NodeId): BrokerRoom | undefined;
 }
 
 /** A line for the controller's log. */

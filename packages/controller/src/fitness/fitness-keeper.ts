@@ -11,7 +11,7 @@
 // because an older leader would keep proposing an unfit broker for its ISR.
 
 import { type NodeId, reasonOf } from "@millrace/protocol";
-import type { BrokerCondition, BrokerFault } from "@millrace/protocol/internal";
+import type { BrokerCondition, BrokerRoom, BrokerFault } from "@millrace/protocol/internal";
 import type { Clock, Logger } from "@millrace/runtime";
 import type { SetFaultRequest } from "../commands/brokers/broker-fitness.js";
 import type { BrokerHeartbeatRequest } from "../commands/brokers/broker-session.js";
@@ -49,6 +49,8 @@ const UNREMARKABLE: BrokerCondition = {
 
 export class FitnessKeeper {
   readonly history = new BrokerHistory();
+  /** A single broker sends no heartbeats. */
+  readOwnRoom: () => BrokerRoom | undefined = () => undefined;
   readonly #options: FitnessKeeperOptions;
   readonly #reports = new Map<NodeId, Report>();
   /** The brokers whose `setFault` has no response yet. */
@@ -96,6 +98,12 @@ export class FitnessKeeper {
 
   isDiskInDoubt(nodeId: NodeId): boolean {
     return this.#conditionOf(this.#options.image(), nodeId)?.disk.isInDoubt === true;
+  }
+
+  roomOf(nodeId: NodeId): BrokerRoom | undefined {
+    return nodeId === this.#options.nodeId
+      ? this.readOwnRoom()
+      : this.#conditionOf(this.#options.image(), nodeId)?.room;
   }
 
   get #nowMs(): number {

@@ -116,6 +116,8 @@ export interface PlacementOptions {
   readonly leaving?: NodeId | undefined;
   /** Default: none, so every copy counts as fitting. */
   readonly reports?: DiskReports | undefined;
+  /** Brokers without room for another replica, which come after the others. */
+  readonly full?: ReadonlySet<NodeId> | undefined;
 }
 
 /** The broker for a further replica, or the reason why there is none. */
@@ -134,7 +136,7 @@ export class Placement {
   #able: readonly CandidateBroker[];
 
   /** @param image its replicas count: a broker that has many gets fewer */
-  constructor(image: MetadataImage, { leaving, reports = new Map() }: PlacementOptions = {}) {
+  constructor(image: MetadataImage, { full, leaving, reports = new Map() }: PlacementOptions = {}) {
     const disks = new Disks();
     this.#reports = reports;
     this.#maxPercent = diskMaxPercent(image);
@@ -147,7 +149,8 @@ export class Placement {
     this.#places = placeableBrokers(image)
       .filter(({ nodeId }) => nodeId !== leaving)
       .sort((one, other) => one.nodeId - other.nodeId)
-      .map((broker) => newPlace(image, broker, this.#disks.get(broker.nodeId)));
+      .map((broker) => newPlace(image, broker, this.#disks.get(broker.nodeId)))
+      .map((place) => (full?.has(place.nodeId) === true ? { ...place, isTight: true } : place));
     this.#able = this.#places;
     this.#byId = new Map(this.#places.map((place) => [place.nodeId, place]));
     for (const { partitions } of image.brokers.size > 1 ? image.topicsById.values() : []) {

@@ -4,7 +4,13 @@ import type { Moment } from "@millrace/coordinator";
 import type { ClassicJoin, ClassicJoined } from "../classic-requests.js";
 import { type CommandOf, type GroupDecision, type Refusal, refused } from "../command.js";
 import { kindProblem } from "../members/membership.js";
-import { EMPTY_GROUP_ID, groupFull, MEMORY_FULL, sessionTimeoutProblem } from "../refusals.js";
+import {
+  EMPTY_GROUP_ID,
+  groupFull,
+  MEMORY_FULL,
+  newGroupRefusal,
+  sessionTimeoutProblem,
+} from "../refusals.js";
 import type { StateRecord } from "../state/apply.js";
 import type { ClassicMember, Group, GroupState } from "../state/group-state.js";
 import { freeBytes, GROUP_BYTES, sizeOfClassicMember } from "../state/size.js";
@@ -212,7 +218,8 @@ function roomProblem(
   const size = sizeOfClassicMember(memberOf(request, { join: 0, round: 0 }));
   const known = group?.classicMembers.get(request.memberId);
   const growth = size - (known === undefined ? 0 : sizeOfClassicMember(known));
-  return growth > 0 && growth + (group === undefined ? GROUP_BYTES : 0) > freeBytes(state)
-    ? MEMORY_FULL
-    : undefined;
+  if (growth > 0 && growth + (group === undefined ? GROUP_BYTES : 0) > freeBytes(state)) {
+    return MEMORY_FULL;
+  }
+  return group === undefined ? newGroupRefusal(state) : undefined;
 }

@@ -10,7 +10,7 @@ import {
   refused,
 } from "../command.js";
 import { merged } from "../partitions.js";
-import { EMPTY_GROUP_ID, groupFull, MEMORY_FULL } from "../refusals.js";
+import { EMPTY_GROUP_ID, groupFull, MEMORY_FULL, newGroupRefusal } from "../refusals.js";
 import { groupRecord, type StateRecord } from "../state/apply.js";
 import type { Group, GroupState, Holding, Member } from "../state/group-state.js";
 import { freeBytes, GROUP_BYTES, sizeOfMember } from "../state/size.js";
@@ -111,7 +111,10 @@ function roomProblem(
     return groupFull(state.config);
   }
   const growth = sizeOfMember(member) + (group === undefined ? GROUP_BYTES : 0);
-  return growth > freeBytes(state) ? MEMORY_FULL : undefined;
+  if (growth > freeBytes(state)) {
+    return MEMORY_FULL;
+  }
+  return group === undefined ? newGroupRefusal(state) : undefined;
 }
 
 function instanceProblem(group: Group | undefined, former: string): Refusal | undefined {

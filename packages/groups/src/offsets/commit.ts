@@ -15,7 +15,7 @@ import { connectionProblem, kindProblem, membershipOf } from "../members/members
 import { PartitionMap } from "../partitions.js";
 import { replacePages } from "../queues/queue-pages.js";
 import { queueStart } from "../queues/queue-state.js";
-import { EMPTY_GROUP_ID } from "../refusals.js";
+import { EMPTY_GROUP_ID, newGroupRefusal } from "../refusals.js";
 import { groupRecord, type StateRecord } from "../state/apply.js";
 import {
   type ClientInfo,
@@ -216,6 +216,10 @@ function roomFor(state: GroupState, groupId: string): (entry: Committed) => Refu
   const hasMembers = group !== undefined && memberCountOf(group) > 0;
   const reservedBytes = hasMembers ? 0 : state.config.stateBytesMax / 2;
   let left = freeBytes(state) - reservedBytes - (group === undefined ? GROUP_BYTES : 0);
+  const refusal = group === undefined ? newGroupRefusal(state) : undefined;
+  if (refusal !== undefined) {
+    return () => refusal;
+  }
   return (entry) => {
     const before = group?.offsets.get(entry.topicId)?.get(entry.partition);
     const growth = sizeOfOffset(entry) - (before === undefined ? 0 : sizeOfOffset(before));

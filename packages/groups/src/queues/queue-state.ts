@@ -7,7 +7,7 @@ import { EARLIEST_TIMESTAMP, type GroupRecordBody } from "@millrace/protocol";
 import { queueStateSteps as steps } from "@millrace/protocol/internal";
 import { type CommandOf, type GroupDecision, type Refusal, refused } from "../command.js";
 import { kindProblem } from "../members/membership.js";
-import { EMPTY_GROUP_ID, MEMORY_FULL } from "../refusals.js";
+import { EMPTY_GROUP_ID, MEMORY_FULL, newGroupRefusal } from "../refusals.js";
 import { groupRecord, type StateRecord } from "../state/apply.js";
 import {
   type CommittedOffset,
@@ -173,9 +173,8 @@ export function createQueue(
   if (groupId === "") {
     return EMPTY_GROUP_ID;
   }
-  return freeBytes(state) < GROUP_BYTES
-    ? MEMORY_FULL
-    : { answer: undefined, records: [groupRecord(groupId, 0, defaults)] };
+  const refusal = freeBytes(state) < GROUP_BYTES ? MEMORY_FULL : newGroupRefusal(state);
+  return refusal ?? { answer: undefined, records: [groupRecord(groupId, 0, defaults)] };
 }
 
 /** Sets start offsets of a share group without members, and forgets all attempts and delays. */

@@ -158,6 +158,8 @@ export interface GroupState {
   readonly config: GroupsConfig;
   /** Returns the bytes of memory of the groups on this node's other shards. */
   readonly filledElsewhere: () => number;
+  /** Returns why the node has no memory for more groups, whatever `stateBytesMax` allows. */
+  readonly memoryProblem: () => string | undefined;
   readonly store: Store;
   readonly groups: StoreMap<string, Group>;
   /** By producer and group. */
@@ -201,11 +203,16 @@ export const NEWS = "";
 
 export function createGroupState(
   store: Store,
-  { config, filledElsewhere }: Pick<GroupState, "config" | "filledElsewhere">,
+  {
+    config,
+    filledElsewhere,
+    memoryProblem,
+  }: Pick<GroupState, "config" | "filledElsewhere" | "memoryProblem">,
 ): GroupState {
   return {
     config,
     filledElsewhere,
+    memoryProblem,
     store,
     groups: store.map("groups"),
     pendingOffsets: store.map("pending offsets"),

@@ -128,6 +128,7 @@ export { conflictError } from "../marks/version-conflict.js";
 export {
   type BrokerCondition,
   type BrokerFault,
+  type BrokerRoom,
   brokerFault,
   DISK_ERROR_BYTES_MAX,
   type DiskCondition,

@@ -380,7 +380,11 @@ function write(log: LogState, chunks: readonly Uint8Array[]): Promise<void> | un
  */
 async function truncateFailedWrite(log: LogState): Promise<void> {
   const segment = log.segments.active;
-  const file = await segment.file();
+  const file = segment.openFile;
+  if (file === undefined) {
+    // The file could not be opened, so nothing was written.
+    return;
+  }
   await file.truncate(segment.sizeBytes);
   try {
     await file.sync();

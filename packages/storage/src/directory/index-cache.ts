@@ -10,12 +10,14 @@ const SEGMENTS_MAX = new Budget("index.cache.segments", 512);
 
 export class IndexCache {
   readonly #maxBytes: number;
+  readonly #maxFiles: number;
   /** Least recently used first. */
   readonly #segments = new Map<Segment, number>();
   #sizeBytes = 0;
 
-  constructor(maxBytes: number) {
+  constructor(maxBytes: number, maxFiles: number = Number.POSITIVE_INFINITY) {
     this.#maxBytes = maxBytes;
+    this.#maxFiles = maxFiles;
   }
 
   /** A sealed segment was used. */
@@ -26,7 +28,8 @@ export class IndexCache {
     this.#sizeBytes += bytes;
     for (const oldest of this.#segments.keys()) {
       const isWithin =
-        this.#sizeBytes <= this.#maxBytes && this.#segments.size <= SEGMENTS_MAX.limit;
+        this.#sizeBytes <= this.#maxBytes &&
+        this.#segments.size <= Math.min(SEGMENTS_MAX.limit, this.#maxFiles);
       if (isWithin || oldest === segment) {
         return;
       }

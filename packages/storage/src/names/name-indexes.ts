@@ -27,7 +27,12 @@ export class NameIndexes {
   #flushing: Promise<void> | undefined;
 
   /** @param directoryId random and lasting, so it serves as the hash's seed */
-  constructor(runtime: StorageRuntime, directoryId: string, hasDiskRoom: () => boolean) {
+  constructor(
+    runtime: StorageRuntime,
+    directoryId: string,
+    hasDiskRoom: () => boolean,
+    openFilesMax?: number,
+  ) {
     this.hash = new NameHash(uuidToBytes(directoryId));
     this.#context = {
       runtime,
@@ -37,6 +42,7 @@ export class NameIndexes {
       filterCache: this.filterCache,
       entryCache: this.entryCache,
       openFiles: new Set(),
+      openFilesMax,
       locks: { reading: new Mutex(), storing: new Mutex(), merging: new Mutex() },
       hasDiskRoom,
       flushLargestTables: () => this.#flushLargestTables(),

@@ -12,6 +12,8 @@ const OPEN_FILES_MAX = 64;
 export interface RunFiles {
   readonly runtime: { readonly fileSystem: FileSystem; readonly compute: Compute };
   readonly openFiles: Set<RunFile>;
+  /** A lower bound than the usual one, for a process with few files. */
+  readonly openFilesMax?: number | undefined;
 }
 
 /** The file cannot be trusted, so its range must be indexed again. */
@@ -74,7 +76,8 @@ export class RunFile {
     for (const resume of this.#waitingForIdle.splice(0)) {
       resume();
     }
-    if (this.#files.openFiles.size > OPEN_FILES_MAX) {
+    const { openFiles, openFilesMax = OPEN_FILES_MAX } = this.#files;
+    if (openFiles.size > Math.min(openFilesMax, OPEN_FILES_MAX)) {
       this.closeIfIdle();
     }
   }

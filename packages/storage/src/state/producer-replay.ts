@@ -72,7 +72,8 @@ function replayBytes(
   range: OffsetRange,
 ): Promise<ScanEnd> {
   const nowMs = log.runtime.clock.nowMs();
-  return segment.reading((file) => {
+  // A start must not hold a file for each log: there may be more logs than the process has files.
+  return segment.glancing((file) => {
     const replay = (header: ScannedBatch["header"], isCommit?: boolean): undefined => {
       log.producers.replay(isCommit === undefined ? header : { ...header, isCommit }, nowMs);
       if (header.producerId >= 0) {

@@ -35,6 +35,7 @@ interface HealthOptions extends ClientOptions {
 const CONTROLLER_MS = 2_000;
 /** The command does not wait for the election of a schedule's leader. */
 const SCHEDULES_MS = 5_000;
+const CHECKED_SCHEDULES_MAX = 1_000;
 
 /** One line for each problem, the worst first. */
 export function healthLines(
@@ -109,7 +110,7 @@ async function workProblems(
       describeCluster: () => Promise.resolve({ ...cluster, brokers }),
       describeStats: (options) => admin.describeStats(options),
     });
-    const traffic = await watch.read({ include: ["groups", "topics"], signal });
+    const traffic = await watch.read({ include: ["groups", "topics"], points: 1, signal });
     const { groups, problems } = await workWatchOf(client).read(traffic, { signal });
     const ofNodes = nodeProblems(traffic).map(
       ({ message }): WorkProblem => ({ kind: "node", name: null, message }),
@@ -127,11 +128,12 @@ async function scheduleProblems(
   signal: AbortSignal,
 ): Promise<readonly WorkProblem[]> {
   try {
-    const schedules = await new Admin({ client }).schedules.list({
+    const { next, schedules } = await new Admin({ client }).schedules.page({
+      limit: CHECKED_SCHEDULES_MAX,
       signal,
       timeoutMs: SCHEDULES_MS,
     });
-    return schedules.flatMap(({ id, timeZone = "" }) => {
+    const doubts = schedules.flatMap(({ id, timeZone = "" }): WorkProblem[] => {
       const doubt = zoneDoubt(timeZone);
       return doubt === undefined || doubt.kind === "sign"
         ? []
@@ -143,6 +145,8 @@ async function scheduleProblems(
             },
           ];
     });
+    const message = `Only the time zones of the first ${counted(CHECKED_SCHEDULES_MAX, "schedule")} were checked.`;
+    return next === undefined ? doubts : [...doubts, { kind: "left-out", name: null, message }];
   } catch (error) {
     // A broker without schedules has none to check.
     return isMillraceError(error) && error.code === "UNSUPPORTED_VERSION"

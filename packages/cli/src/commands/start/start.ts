@@ -12,6 +12,7 @@ import {
   serverFlags,
   startServer,
 } from "@millrace/server";
+import { claimProcess } from "@millrace/server/internal";
 import { DEFAULT_BOOTSTRAP, type Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { jsonLine } from "../../terminal/json.js";
@@ -120,6 +121,7 @@ async function start(
     ...(settings.logFormat === undefined ? {} : { format: settings.logFormat }),
   });
   try {
+    claimProcess();
     const server = await startServer({ ...settings, logger, signal: context.signal });
     await announce(context, server, { asJson: values["json"] === true, logger });
     const failure = await Promise.race([whenAborted(context.signal), server.failed]);

@@ -10,7 +10,8 @@ import { capabilityProblem, needsOf } from "../../partitions/capabilities.js";
 import { undecidedKeys } from "../../partitions/configuration-problems.js";
 import { goalOf } from "../../partitions/partition-state.js";
 import { placeableBrokers } from "../../partitions/placement.js";
-import { type CommandOutcome, refusal, unknownBroker } from "../command.js";
+import { type CommandContext, type CommandOutcome, refusal, unknownBroker } from "../command.js";
+import { ReplicaRoom } from "../replica-room.js";
 import { Reassignment, type WithDisks } from "../replicas/reassign-partitions.js";
 import { brokerChange } from "./broker-session.js";
 
@@ -37,6 +38,7 @@ function namesOf(topics: readonly string[]): string {
 export function drainBroker(
   image: MetadataImage,
   { disks, isDraining, nodeId }: DrainBrokerRequest,
+  context: Pick<CommandContext, "doubts"> = {},
 ): CommandOutcome<DrainBrokerResponse> {
   const broker = image.brokers.get(nodeId);
   if (broker === undefined) {
@@ -46,9 +48,12 @@ export function drainBroker(
     return refusal("POLICY_VIOLATION", `broker ${nodeId} is the only one: add another first`);
   }
   const flag = broker.isDraining === isDraining ? [] : [brokerChange(broker, { isDraining })];
-  return isDraining
-    ? moveAway(image, { disks, nodeId }, flag)
-    : { ok: true, records: flag, response: { partitions: 0 } };
+  if (!isDraining) {
+    return { ok: true, records: flag, response: { partitions: 0 } };
+  }
+  const moved = moveAway(image, { disks, nodeId }, flag);
+  const shortage = moved.ok ? new ReplicaRoom(image, context).take(moved.records) : undefined;
+  return shortage === undefined ? moved : refusal(shortage.error, shortage.message ?? "");
 }
 
 function moveAway(

@@ -1,5 +1,6 @@
 // The configurations of share groups.
 
+import type { NodeId } from "@millrace/protocol";
 import { GROUP_ID_LENGTH_MAX } from "@millrace/protocol/internal";
 import {
   configuredGroups,
@@ -13,10 +14,18 @@ import {
 import type { MetadataImage } from "../../image/metadata-image.js";
 import type { MetadataRecord } from "../../image/metadata-record.js";
 import { queueSettings } from "../../image/queue-settings.js";
-import { type CommandOutcome, failure, type ItemResult, refusal } from "../command.js";
+import {
+  type CommandContext,
+  type CommandOutcome,
+  failure,
+  type ItemResult,
+  refusal,
+} from "../command.js";
 
 /** Every node keeps all configurations in memory. */
 const RESOURCES_MAX = 200_000;
+/** So many fit into any memory, so that an operator can still pause a queue. */
+const RESOURCES_ALWAYS = 5_000;
 
 export interface AlterGroupConfigRequest {
   readonly groupId: string;
@@ -29,6 +38,7 @@ export interface AlterGroupConfigRequest {
 export function alterGroupConfig(
   image: MetadataImage,
   { changes, groupId, validateOnly }: AlterGroupConfigRequest,
+  { doubts }: Pick<CommandContext, "doubts"> = {},
 ): CommandOutcome<Record<string, never>> {
   if (groupId === "" || groupId.length > GROUP_ID_LENGTH_MAX) {
     return refusal("INVALID_REQUEST", `a group id has 1 to ${GROUP_ID_LENGTH_MAX} characters`);
@@ -36,6 +46,13 @@ export function alterGroupConfig(
   const before = groupConfig(image, groupId);
   if (before === undefined && image.configs.size >= RESOURCES_MAX) {
     return refusal("POLICY_VIOLATION", "too many groups have configurations; delete some entries");
+  }
+  const isFull = (nodeId: NodeId): boolean => doubts?.roomOf?.(nodeId)?.isMemoryFull === true;
+  const isOneOfMany = before === undefined && image.configs.size >= RESOURCES_ALWAYS;
+  const full = isOneOfMany ? [...image.brokers.keys()].find(isFull) : undefined;
+  if (full !== undefined && changes.some(({ value }) => value !== null)) {
+    const message = `the memory of broker ${full} is nearly full, so no further group gets settings: give it more memory, or delete unused queues`;
+    return refusal("POLICY_VIOLATION", message);
   }
   const records: MetadataRecord[] = [];
   for (const { key, value } of changes) {

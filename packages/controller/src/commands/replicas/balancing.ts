@@ -29,6 +29,7 @@ import {
 } from "../../partitions/pins.js";
 import { without } from "../../partitions/replica-sets.js";
 import { type CommandContext, type CommandOutcome, refusal } from "../command.js";
+import { ReplicaRoom } from "../replica-room.js";
 import { balanceTimer } from "./elect-leaders.js";
 
 export interface Move extends PartitionId {
@@ -52,6 +53,7 @@ export function startMoves(
   const rules = replicationRules(image);
   const records: MetadataRecord[] = [];
   const changed = new Map<PartitionImage, PartitionImage>();
+  const room = new ReplicaRoom(image, context);
   const response = moves.map((move) => {
     const before = image.topicsById.get(move.topicId)?.partitions[move.partition];
     if (before === undefined || changed.has(before) || !mayStart(image, move, isWhole)) {
@@ -62,8 +64,12 @@ export function startMoves(
       without(move.to, move.from).length === 0 && context.policy.isLeaderRebalanceEnabled !== false;
     const proposed = { ...reassignmentTo(before, move.to), ...(elects && { leader }) };
     const after = changedPartition(rules, before, proposed);
+    const changes = partitionChanges(before, after);
+    if (room.take(changes) !== undefined) {
+      return false;
+    }
     changed.set(before, after);
-    records.push(...partitionChanges(before, after));
+    records.push(...changes);
     return true;
   });
   const timers = balanceTimer(changed.values(), context);

@@ -28,8 +28,10 @@ import {
   type CommandOutcome,
   failure,
   type ItemResult,
+  refusal,
   success,
 } from "../command.js";
+import { ReplicaRoom } from "../replica-room.js";
 import { defaultReplicationFactor, minInsyncRecords } from "../settings/replication-defaults.js";
 import { balanceTimer } from "./elect-leaders.js";
 
@@ -93,6 +95,10 @@ export function alterPartitionReassignments(
     }
     return [{ ...result, name, partition: -1 }];
   });
+  const shortage = new ReplicaRoom(image, context).take(work.records);
+  if (shortage !== undefined) {
+    return refusal(shortage.error, shortage.message ?? "");
+  }
   return {
     ok: true,
     records: [...records, ...work.records],

@@ -14,6 +14,7 @@ import {
   success,
 } from "../command.js";
 import { limitedTopics } from "../features/share-groups.js";
+import { ReplicaRoom } from "../replica-room.js";
 import {
   type ChosenReplicas,
   chosenProblem,
@@ -51,7 +52,8 @@ export function createPartitions(
 ): CommandOutcome<readonly ExtendedTopic[]> {
   const records: MetadataRecord[] = [];
   const seen = new Set<string>();
-  const placement = new Placement(image);
+  const room = new ReplicaRoom(image, context);
+  const placement = new Placement(image, { full: room.fullBrokers() });
   const limitProblem = limitedTopics(image, request);
   let partitionCount = image.partitionCount;
   const response = request.topics.map(({ name, replicas, totalCount }): ExtendedTopic => {
@@ -88,19 +90,21 @@ export function createPartitions(
     if (problem !== undefined) {
       return { ...problem, name, topicId };
     }
+    placement.beginTopic(partitions.map(goalOf), needs);
+    const placed = partitionRecords(image, placement, {
+      topicId,
+      firstPartition: partitions.length,
+      partitionCount: added,
+      replicationFactor,
+      replicas,
+    });
+    const shortage = room.take(placed);
+    if (shortage !== undefined) {
+      return { ...shortage, name, topicId };
+    }
     partitionCount += added;
     if (!request.validateOnly) {
-      placement.beginTopic(partitions.map(goalOf), needs);
-      records.push(
-        notePartitionsAdded(topic.topicId, context.nowMs),
-        ...partitionRecords(image, placement, {
-          topicId,
-          firstPartition: partitions.length,
-          partitionCount: added,
-          replicationFactor,
-          replicas,
-        }),
-      );
+      records.push(notePartitionsAdded(topic.topicId, context.nowMs), ...placed);
     }
     return { ...success, name, topicId };
   });

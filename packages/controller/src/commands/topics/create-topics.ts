@@ -32,6 +32,7 @@ import {
   type TopicPolicy,
 } from "../command.js";
 import { tieringProblem } from "../features/tiering.js";
+import { ReplicaRoom } from "../replica-room.js";
 import { newTopicPolicy, policyFor } from "../settings/effective-policy.js";
 import { defaultReplicationFactor, minInsyncDefault } from "../settings/replication-defaults.js";
 import { markNewTopic } from "./retention-segments.js";
@@ -90,22 +91,31 @@ export function createTopics(
     partitionCount: image.partitionCount,
   };
   const duplicates = duplicateNames(request.topics);
-  const placement = new Placement(image);
+  const room = new ReplicaRoom(image, context);
+  const placement = new Placement(image, { full: room.fullBrokers() });
   const response = request.topics.map((topic) => {
     const policy = policyFor(image, context.policy, topic);
     const problem = duplicates.has(topic.name)
       ? failure("INVALID_REQUEST", "the request names this topic more than once")
       : topicProblem(image, batch, topic, policy);
+    const refused = { name: topic.name, topicId: null, partitions: -1, replicationFactor: -1 };
     if (problem !== undefined) {
-      return { ...problem, name: topic.name, topicId: null, partitions: -1, replicationFactor: -1 };
+      return { ...problem, ...refused };
     }
     const shape = topicShape(image, topic, policy);
+    const topicId = request.validateOnly ? null : context.randomUuid();
+    const placed = { ...topic, ...shape, topicId: topicId ?? "" };
+    const own = topicRecords(image, placed, { placement, context });
+    // The brokers' reserves hold the few partitions without which a cluster does not work.
+    const shortage = topic.isInternal === true ? undefined : room.take(own);
+    if (shortage !== undefined) {
+      return { ...shortage, ...refused };
+    }
     batch.names.add(topic.name);
     batch.nameByMetricName.set(metricName(topic.name), topic.name);
     batch.partitionCount += shape.partitions;
-    const topicId = request.validateOnly ? null : context.randomUuid();
     if (topicId !== null) {
-      records.push(...topicRecords(image, { ...topic, ...shape, topicId }, { placement, context }));
+      records.push(...own);
     }
     return { ...success, name: topic.name, topicId, ...shape };
   });

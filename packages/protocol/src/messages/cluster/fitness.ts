@@ -44,13 +44,25 @@ export type DiskCondition = Infer<typeof diskCondition>;
 const linkState = oneOf("reached", "doubtful", "unreached");
 export type LinkState = Infer<typeof linkState>;
 
-export const brokerCondition = withOptional<"wasFrozen">()(
+const brokerRoom = map({
+  /** The most replicas that the sender can hold, with those that it has. */
+  replicasMax: integer(0),
+  /** The resource that sets `replicasMax`. */
+  bound: oneOf("files", "memory"),
+  /** The sender's memory takes nothing more that is stored. */
+  isMemoryFull: boolean,
+});
+export type BrokerRoom = Infer<typeof brokerRoom>;
+
+export const brokerCondition = withOptional<"room" | "wasFrozen">()(
   map({
     disk: diskCondition,
     /** Whether the sender reaches each other broker. */
     links: array(tuple({ nodeId: int32, brokerEpoch: safeInteger, state: linkState }), BROKERS_MAX),
     /** The sender's process did not run until a moment ago, so it could not respond to others. */
     wasFrozen: sparse(boolean, false),
+    /** Absent if the sender knows no limit of its process. */
+    room: sparse<BrokerRoom | undefined>(brokerRoom, undefined),
   }),
 );
 export type BrokerCondition = Infer<typeof brokerCondition>;

@@ -98,7 +98,9 @@ export class KeySessions {
     }
     const connection: Connection = {
       sessions: new Map(),
-      watchedKeys: new WatchedKeys(this.#allKeys),
+      watchedKeys: new WatchedKeys(this.#allKeys, () =>
+        this.#broker.capacity.memoryProblem("held"),
+      ),
     };
     this.#connections.set(caller, connection);
     caller.whenClosed(() => {

@@ -30,7 +30,9 @@ const SCANNED_BYTES_MAX = new Budget("keys.live.scan.bytes", 8 * 1024 * 1024);
 /** One read takes no more of a response, so that a reader which is behind leaves room for others. */
 const READ_BYTES_MAX = new Budget("keys.live.read.bytes", 1024 * 1024);
 
-export type LiveServices = Needs<"config" | "controller" | "partitions" | "quotas" | "runtime"> & {
+export type LiveServices = Needs<
+  "capacity" | "config" | "controller" | "partitions" | "quotas" | "runtime"
+> & {
   readonly feeds: KeyFeeds;
   readonly keyFigures: KeyFigures;
 };

@@ -29,8 +29,10 @@ export class WatchedKeys {
   readonly #readCounts = new Map<KeySet, number>();
   readonly #own = new KeyTally();
   readonly #ofBroker: KeyTally;
+  readonly #memoryProblem: () => string | undefined;
 
-  constructor(ofBroker: KeyTally) {
+  constructor(ofBroker: KeyTally, memoryProblem: () => string | undefined = () => undefined) {
+    this.#memoryProblem = memoryProblem;
     this.#ofBroker = ofBroker;
   }
 
@@ -53,6 +55,10 @@ export class WatchedKeys {
     if (this.#ofBroker.exceeds(BROKER_FACTOR) && this.#own.exceeds(FREE_SHARE)) {
       const message = `all clients together can follow ${BROKER_FACTOR * KEYS_MAX} keys with ${(BROKER_FACTOR * BYTES_MAX) / MIB} MiB on one broker. Add brokers, or read the whole topic instead`;
       throw new MillraceError("POLICY_VIOLATION", message);
+    }
+    const shortage = this.#own.exceeds(FREE_SHARE) ? this.#memoryProblem() : undefined;
+    if (shortage !== undefined) {
+      throw new MillraceError("POLICY_VIOLATION", shortage);
     }
   }
 

@@ -14,6 +14,8 @@ import { WaitSession } from "./wait-session.js";
 
 /** The most waits of all clients at one broker. A session counts as `SESSION_WAITS` more. */
 const WAITS_MAX = 500_000;
+/** So many fit into any memory. */
+const WAITS_ALWAYS = 5_000;
 const SESSION_WAITS = 20;
 export const SESSION_IDLE_MS: number = 2 * IDLE_WAIT_MS;
 
@@ -28,14 +30,14 @@ interface Entry {
 }
 
 export class WaitSessions {
-  readonly #services: Needs<"controller" | "partitions" | "runtime">;
+  readonly #services: Needs<"capacity" | "controller" | "partitions" | "runtime">;
   readonly #byCaller = new WeakMap<Caller, Map<number, Entry>>();
   readonly #entries = new Set<Entry>();
   readonly #feeds = new Map<Partition, ResultFeed>();
   readonly #unsubscribe: () => void;
   #weight = 0;
 
-  constructor(services: Needs<"controller" | "partitions" | "runtime">) {
+  constructor(services: Needs<"capacity" | "controller" | "partitions" | "runtime">) {
     this.#services = services;
     this.#unsubscribe = services.controller.subscribe(() =>
       this.#closeWhere((it) => !it.isCurrent()),
@@ -94,17 +96,23 @@ export class WaitSessions {
       );
     }
     const weight = SESSION_WAITS + entry.session.size + addedCount;
-    if (this.#weight + weight - entry.weight > WAITS_MAX) {
+    const problem = this.#problemWith(this.#weight + weight - entry.weight, addedCount);
+    if (problem !== undefined) {
       entry.close();
-      throw new MillraceError(
-        "BROKER_OVERLOADED",
-        `a broker serves at most ${WAITS_MAX} waits for results; wait for fewer jobs at once`,
-      );
+      throw new MillraceError("BROKER_OVERLOADED", problem);
     }
     this.#weight += weight - entry.weight;
     entry.weight = weight;
     entry.usedAtMs = this.#services.runtime.clock.monotonicMs();
     return entry.session;
+  }
+
+  #problemWith(weight: number, addedCount: number): string | undefined {
+    if (weight > WAITS_MAX) {
+      return `a broker serves at most ${WAITS_MAX} waits for results; wait for fewer jobs at once`;
+    }
+    const addsToMany = addedCount > 0 && weight > WAITS_ALWAYS;
+    return addsToMany ? this.#services.capacity.memoryProblem("held") : undefined;
   }
 
   closeIdle(): void {

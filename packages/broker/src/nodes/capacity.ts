@@ -1,0 +1,129 @@
+// What this broker can still take, by the limits of its process: open files and the heap. It refuses
+// more while it still has enough of both to serve what it has, and to start again with it.
+
+import type { BrokerRoom } from "@millrace/protocol/internal";
+
+export interface HeapReading {
+  /** What the last full garbage collection has left. */
+  readonly liveBytes: number;
+  /** The process ends at this size. */
+  readonly limitBytes: number;
+}
+
+export interface ProcessLimits {
+  /** Returns the most files and sockets; undefined if the platform does not say. */
+  openFilesMax(): number | undefined;
+  /** Returns the same object until the next collection; undefined if the heap is not the broker's own. */
+  heap(): HeapReading | undefined;
+}
+
+/** `stored` outlasts a restart. `held` lasts while a client is there, and moves in a failover. */
+export type Growth = "stored" | "held";
+
+/** The shares of the heap's limit from which a broker refuses. The rest is for requests and for a start. */
+const HEAP_SHARES: Readonly<Record<Growth, number>> = { stored: 0.7, held: 0.85 };
+/** The heap of one replica that has records. */
+const REPLICA_BYTES = 16 * 1024;
+
+const within = (min: number, value: number, max: number): number =>
+  Math.min(max, Math.max(min, Math.floor(value)));
+
+/** The files that neither partitions nor clients get: for caches, other nodes, and work in progress. */
+const reservedFiles = (openFilesMax: number): number => within(96, openFilesMax / 8, 1_024);
+
+/** Returns how many files the caches of the storage may keep open. */
+export const cachedFilesMax = (openFilesMax: number): number =>
+  Math.floor(0.6 * reservedFiles(openFilesMax)) - 32;
+
+/** So many clients can always connect, so that an operator can mend the broker. */
+const seatsMin = (openFilesMax: number): number => within(16, openFilesMax / 16, 256);
+
+export interface CapacityOptions {
+  /** Default: none are known, so nothing is refused. */
+  readonly limits: ProcessLimits | undefined;
+  readonly replicaCount: () => number;
+  readonly connectionCount: () => number;
+}
+
+export class Capacity {
+  readonly #options: CapacityOptions;
+  #heap: { readonly reading: HeapReading; readonly replicaCount: number } | undefined;
+
+  constructor(options: CapacityOptions) {
+    this.#options = options;
+  }
+
+  /** Infinity if it is unknown. */
+  get openFilesMax(): number {
+    return this.#options.limits?.openFilesMax() ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Infinity if the heap is not the broker's own. */
+  get heapLimitBytes(): number {
+    return this.#options.limits?.heap()?.limitBytes ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** The used part of the room for stored things, for each resource. At 1 the broker refuses them. */
+  get shares(): Readonly<Record<BrokerRoom["bound"], number>> {
+    const { liveBytes = 0, limitBytes = 1 } = this.#options.limits?.heap() ?? {};
+    return {
+      files: (this.#options.replicaCount() + this.#seatsKept) / Math.max(1, this.#sharedFiles),
+      memory: liveBytes / (HEAP_SHARES.stored * limitBytes),
+    };
+  }
+
+  /** The report for the controller, which places the replicas; undefined if no limit is known. */
+  get room(): BrokerRoom | undefined {
+    const byFiles = this.#sharedFiles - this.#seatsKept;
+    const byMemory = this.#replicasByMemory();
+    const replicasMax = Math.max(0, Math.min(byFiles, byMemory));
+    return Number.isFinite(replicasMax)
+      ? {
+          replicasMax,
+          bound: byFiles < byMemory ? "files" : "memory",
+          isMemoryFull: this.memoryProblem("stored") !== undefined,
+        }
+      : undefined;
+  }
+
+  /** The most connections of clients, for now. */
+  get connectionsMax(): number {
+    const isFull = this.memoryProblem("held") !== undefined;
+    const byFiles = this.#sharedFiles - this.#options.replicaCount();
+    return Math.max(seatsMin(this.openFilesMax), isFull ? 0 : byFiles);
+  }
+
+  /** Returns why the broker takes nothing more of this kind; undefined if it does. */
+  memoryProblem(growth: Growth): string | undefined {
+    const heap = this.#options.limits?.heap();
+    if (heap === undefined || heap.liveBytes < HEAP_SHARES[growth] * heap.limitBytes) {
+      return undefined;
+    }
+    const [live, limit] = [heap.liveBytes, heap.limitBytes].map((bytes) =>
+      Math.round(bytes / 2 ** 20),
+    );
+    return `the broker's memory is nearly full, with ${live} of the ${limit} MiB of its heap: give it more memory, add brokers, or delete unused topics, queues and groups`;
+  }
+
+  /** Each replica and each connection takes one of these files. */
+  get #sharedFiles(): number {
+    return this.openFilesMax - reservedFiles(this.openFilesMax);
+  }
+
+  get #seatsKept(): number {
+    return Math.max(seatsMin(this.openFilesMax), this.#options.connectionCount());
+  }
+
+  /** Replicas that came after the last collection are not in its reading, so they count against the room. */
+  #replicasByMemory(): number {
+    const reading = this.#options.limits?.heap();
+    if (reading === undefined) {
+      return Number.POSITIVE_INFINITY;
+    }
+    if (this.#heap?.reading !== reading) {
+      this.#heap = { reading, replicaCount: this.#options.replicaCount() };
+    }
+    const freeBytes = HEAP_SHARES.stored * reading.limitBytes - reading.liveBytes;
+    return this.#heap.replicaCount + Math.floor(freeBytes / REPLICA_BYTES);
+  }
+}
