@@ -7,7 +7,7 @@ export interface WorkLimits {
   readonly rankedJobs?: number;
   /** The bytes of queues' pages that a broker gives to one cut of a mirror. Default: what a cut holds. */
   readonly cutPageBytes?: number;
-  /** The entries of one partition of the schedule, beyond which it takes no delayed record. */
+  /** The entries that the schedule has room for, for each of its partitions. One may use the room of others. */
   readonly delayedRecords: number;
   /** The schedules in one partition of the schedule. */
   readonly schedules: number;

@@ -1,7 +1,8 @@
-// Lets a new leader skip the schedule's history, which is mostly a day of tombstones. Before the end of
+// Lets a start skip the schedule's history, which is mostly a day of tombstones. Before the end of
 // the last whole checkpoint, it reads only the records that the checkpoint lists.
 
 import type { Offset } from "@millrace/protocol";
+import { firstIndexWhere } from "@millrace/runtime/internal";
 import type { CheckpointPage } from "./checkpoint.js";
 
 /** One large read is cheaper than this many lookups among that many offsets. */
@@ -16,20 +17,33 @@ export class LiveRecords {
   readonly #readsOn: boolean;
   #index = 0;
 
-  /** @param readsOn whether all records from `endOffset` on must be read, or none */
+  /**
+   * @param lists in ascending order, as a whole
+   * @param others further offsets, in any order
+   * @param readsOn whether all records from `endOffset` on must be read, or none
+   */
   constructor(
     lists: readonly ArrayLike<Offset>[],
     endOffset: Offset,
-    { others = [], readsOn }: { readonly others?: readonly Offset[]; readonly readsOn: boolean },
+    { others, readsOn }: { readonly others: readonly Offset[]; readonly readsOn: boolean },
   ) {
-    const all = [...lists, others];
-    this.#offsets = new Float64Array(all.reduce((sum, { length }) => sum + length, 0));
-    let at = 0;
-    for (const list of all) {
-      this.#offsets.set(list, at);
-      at += list.length;
+    const length = lists.reduce((sum, list) => sum + list.length, 0);
+    const offsets = new Float64Array(length + others.length);
+    let end = 0;
+    for (const list of lists) {
+      offsets.set(list, end);
+      end += list.length;
     }
-    this.#offsets.sort();
+    // Merges the others in from the end, because sorting millions would take too long for one turn.
+    const rest = others.toSorted((a, b) => a - b);
+    for (let other = rest.pop(); other !== undefined; other = rest.pop()) {
+      const offset = other;
+      const place = firstIndexWhere(end, (at) => (offsets[at] as Offset) > offset);
+      offsets.copyWithin(place + rest.length + 1, place, end);
+      offsets[place + rest.length] = offset;
+      end = place;
+    }
+    this.#offsets = offsets;
     this.others = new Set(others);
     this.endOffset = endOffset;
     this.#readsOn = readsOn;

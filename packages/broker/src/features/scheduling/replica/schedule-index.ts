@@ -19,6 +19,7 @@ import { type SectionKey, type SectionTally, sectionKeyOf } from "../waiting/sec
 import { WaitingRecords } from "../waiting/waiting-records.js";
 import { OrderedSchedules } from "./ordered-schedules.js";
 import { RecentCalls } from "./recent-calls.js";
+import type { SeenHashes } from "./seen-hashes.js";
 import { SharedNames } from "./shared-names.js";
 
 export interface ListedSchedule {
@@ -91,6 +92,8 @@ export class ScheduleIndex implements ScheduleListener {
   readCount = 0;
   /** The finished envelopes and the tombstones that are read only because their call may be repeated. */
   callsOnly: ReadonlySet<Offset> | undefined;
+  /** Present from the first record on, while the index is built from the log. */
+  seen: SeenHashes | undefined;
   observer: IndexObserver | undefined;
   readonly #numbers = new Map<TopicId, Map<SectionKey, number>>();
   readonly #search = (hash: number): Offset[] => this.waiting.offsetsOf(hash);
@@ -149,7 +152,8 @@ export class ScheduleIndex implements ScheduleListener {
     const hashes = names.map((name) => waiting.hashOf(name));
     // The first name is the id. The runs of a schedule share theirs without a conflict.
     const hasId = label !== undefined && label.name !== "" && label.kind !== "run";
-    const isShared = hasId && this.shared.add(hashes[0] as number, offset, this.#search);
+    const isShared =
+      hasId && this.seen?.add(hashes[0] as number) !== false && this.shared.add(hashes[0] as number, offset, this.#search);
     const isCancellation = label?.kind === "cancellation";
     const hasDetails = isCancellation || envelope.isUnique || Boolean(label?.recurrence);
     const record = { offset, dueAtMs, sizeBytes, section, isLabelled: label !== undefined };

@@ -19,6 +19,7 @@ import { ScheduleReader } from "../log/schedule-reader.js";
 import { marks } from "../waiting/waiting-block.js";
 import { IndexFiles } from "./index-files.js";
 import { ScheduleIndex } from "./schedule-index.js";
+import { SeenHashes } from "./seen-hashes.js";
 
 /** A smaller index has no files. A larger one is saved after this many records, plus a share of its size. */
 const SAVE_RECORDS = new Budget("delay.save.records", 20_000);
@@ -27,6 +28,8 @@ const SAVE_RETRY_MS = 5_000;
 /** A follower reads what has arrived within this time at once. */
 const FOLLOW_MS = 200;
 const SLICE_MS = 10;
+/** The usual least size of a stored envelope with an id. */
+const ENVELOPE_BYTES = 100;
 
 /** The scheduler, while this broker leads. */
 export interface ReplicaLeader {
@@ -190,6 +193,9 @@ export class ScheduleReplica {
     }
     const { progress } = reading.index;
     progress.position = Math.max(progress.position, partition.logStartOffset);
+    if (partition.log.logEndOffset - progress.position < SAVE_RECORDS.limit) {
+      reading.index.seen = undefined;
+    }
     if (!this.#isOver(reading)) {
       this.leader?.onCurrent();
     }
@@ -218,6 +224,8 @@ export class ScheduleReplica {
     );
     if (saved === undefined) {
       reading.live = await this.#reader.findLiveRecords(isOver);
+      const { logEndOffset, sizeBytes } = this.partition.log;
+      reading.index.seen = new SeenHashes(Math.min(logEndOffset, sizeBytes / ENVELOPE_BYTES));
     } else {
       await this.#readDetails(saved.index, saved.others, isOver);
     }
@@ -238,7 +246,7 @@ export class ScheduleReplica {
   ): Promise<void> {
     const end = Math.max(index.progress.position, index.progress.newestOffset + 1);
     const nextSlice = timeSlices(this.#runtime.clock, SLICE_MS);
-    const lists: ArrayLike<Offset>[] = [others];
+    const lists: ArrayLike<Offset>[] = [];
     for (const page of index.waiting.pages(0, end, marks.details)) {
       lists.push(page.map(({ offset }) => offset));
       await nextSlice();
@@ -251,7 +259,7 @@ export class ScheduleReplica {
       changedBy: (callId, tombstone) => index.changedBy(callId, tombstone),
       delivering: (target, delivery, offset) => index.delivering(target, delivery, offset),
     };
-    const listed = new LiveRecords(lists, end, { readsOn: false });
+    const listed = new LiveRecords(lists, end, { others: [...others], readsOn: false });
     for (let from = 0; from < end && !isOver(); await nextSlice()) {
       from = await this.#reader.replayListed(from, listener, listed);
     }

@@ -117,11 +117,16 @@ function checkLabel(
   }
 }
 
-/** @throws MillraceError `POLICY_VIOLATION` */
+/**
+ * The records of one queue may all lie in one partition, so that may use the room of the others.
+ * @throws MillraceError `POLICY_VIOLATION`
+ */
 export function demandRoom({ limits, schedulers }: SchedulingBroker, number: number): void {
-  const replica = schedulers.replicas.find(({ partition }) => partition.partition === number);
-  if (replica !== undefined && replica.index.waiting.size >= limits.delayedRecords) {
-    const message = `partition ${number} of the schedule holds its limit of ${limits.delayedRecords} delayed records: cancel some, or wait for their delivery`;
+  const sizes = new Map(schedulers.replicas.map((it) => [it.partition.partition, it.index.waiting.size]));
+  const total = [...sizes.values()].reduce((sum, size) => sum + size, 0);
+  const totalMax = limits.delayedRecords * schedulers.partitionCount;
+  if ((sizes.get(number) ?? 0) >= limits.delayedRecords && total >= totalMax) {
+    const message = `the schedule holds its limit of ${totalMax} delayed records: cancel some, or wait for their delivery`;
     throw new MillraceError("POLICY_VIOLATION", message);
   }
 }

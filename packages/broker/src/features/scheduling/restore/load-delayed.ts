@@ -12,7 +12,7 @@ import {
   uuidToBytes,
 } from "@millrace/protocol";
 import { copyKey, decodeEnvelope, sentKey, tokenOf } from "@millrace/protocol/internal";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget, timeSlices } from "@millrace/runtime/internal";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import { demandFeature } from "../../../util/missing-feature.js";
 import type { TopicPart } from "../../feature-state.js";
@@ -35,6 +35,24 @@ import { readSchedule, readWaiting } from "./stored-delays.js";
 const COPIED_BYTES = new Budget("delay.copy.bytes", 400 * 1024);
 const COPIED_RECORDS = new Budget("delay.copy.records", 64);
 const POLL_MS = 100;
+const STEP_ENTRIES = 1_000;
+const SLICE_MS = 10;
+
+/** Visits the entries, with turns of the event loop between them. A topic may have millions. */
+async function forEach(
+  { broker }: TopicPart,
+  entries: Iterable<EntryHead>,
+  visit: (entry: EntryHead) => unknown,
+): Promise<void> {
+  const nextSlice = timeSlices(broker.runtime.clock, SLICE_MS);
+  let count = 0;
+  for (const entry of entries) {
+    visit(entry);
+    if (++count % STEP_ENTRIES === 0) {
+      await nextSlice();
+    }
+  }
+}
 
 /** The key derives from the original's. With `keepsId`, the original's id cancels the copy. */
 function keyOfCopy(original: Uint8Array, topicId: TopicId, keepsId: boolean): Uint8Array {
@@ -71,21 +89,31 @@ function placed(entry: Entry, partitionCount: number): Entry {
 const identityOf = (entry: EntryHead): string =>
   entry.label?.kind === "schedule" ? nameOf.schedule(entry.label.name) : originOf(entry).token;
 
-/** Returns the backup's entries that the running schedule has no later version of, and those. */
-function merged(stored: readonly EntryHead[], orphans: readonly EntryHead[]): EntryHead[] {
+/**
+ * Resolves to the backup's entries that the running schedule has no later version of, and those, by
+ * their identities.
+ * @param orphans in the order of the log, because a cancellation concerns the sends before it
+ */
+async function merged(
+  part: TopicPart,
+  stored: Iterable<EntryHead>,
+  orphans: readonly EntryHead[],
+): Promise<Map<string, EntryHead>> {
   // The restored topic lacks the deliveries after the backup, so their receipts do not count.
   const later = orphans.filter(({ label }) => label?.kind !== "receipt");
-  const records = later.filter(({ label }) => label?.kind === "record");
-  const replaced = new Set([
-    ...later.map(identityOf),
-    ...records.flatMap((it) => ownNameOf(it) ?? []),
-  ]);
-  const kept = stored.filter(
-    (it) => !replaced.has(identityOf(it)) && !replaced.has(ownNameOf(it) ?? ""),
-  );
-  // A cancellation concerns the sends before it.
-  const all = [...kept, ...later.sort((a, b) => a.offset - b.offset)];
-  return [...new Map(all.map((entry) => [identityOf(entry), entry])).values()];
+  const replaced = new Set<string | undefined>();
+  await forEach(part, later, (entry) => {
+    const name = entry.label?.kind === "record" ? ownNameOf(entry) : undefined;
+    replaced.add(identityOf(entry)).add(name ?? identityOf(entry));
+  });
+  const all = new Map<string, EntryHead>();
+  await forEach(part, stored, (entry) => {
+    if (!replaced.has(identityOf(entry)) && !replaced.has(ownNameOf(entry))) {
+      all.set(identityOf(entry), entry);
+    }
+  });
+  await forEach(part, later, (entry) => all.set(identityOf(entry), entry));
+  return all;
 }
 
 /** A schedule's id is unique, so a schedule returns only to its topic's name, and if its id is free. */
@@ -118,15 +146,11 @@ function copyOfEnvelope(
   return enclose(entry, entry.envelopeKey);
 }
 
-const byOffset = (entries: readonly EntryHead[]): Map<Offset, EntryHead> =>
-  new Map(entries.map((entry) => [entry.offset, entry]));
-
 async function copyStored(
   part: TopicPart,
   scheduler: Scheduler,
-  entries: readonly EntryHead[],
+  chosen: ReadonlyMap<Offset, EntryHead>,
 ): Promise<void> {
-  const chosen = byOffset(entries);
   let page: NewRecord[] = [];
   let pageBytes = 0;
   const flush = async (): Promise<void> => {
@@ -152,9 +176,8 @@ async function copyStored(
 async function copyOrphans(
   part: TopicPart,
   { log }: Scheduler,
-  entries: readonly EntryHead[],
+  chosen: ReadonlyMap<Offset, EntryHead>,
 ): Promise<void> {
-  const chosen = byOffset(entries);
   const offsets = [...chosen.keys()].sort((one, other) => one - other);
   for (let from = 0; from < offsets.length; from += COPIED_RECORDS.limit) {
     const page = await log.read(offsets.slice(from, from + COPIED_RECORDS.limit), (record) =>
@@ -173,7 +196,8 @@ export async function loadDelayed(
   const isDeleted = !broker.controller.image.topicsById.has(sourceId);
   const keepsId = isDeleted && restore.name === restore.source.name;
   const copyOf = (entry: EntryHead): EntryHead => readdressed(entry, restoreId, keepsId);
-  const stored = new Set((await readWaiting(part)).map(copyOf));
+  const stored = new Set<EntryHead>();
+  await forEach(part, await readWaiting(part), (entry) => stored.add(copyOf(entry)));
   // An open transaction hides the later records, among them those of an earlier attempt.
   for (const { logEndOffset } = partition.log; partition.lastStableOffset < logEndOffset; ) {
     assertCurrent();
@@ -182,22 +206,21 @@ export async function loadDelayed(
   const schedulers = demandFeature(broker.schedulers, "delayed records");
   const scheduler = await schedulers.of(partition.partition);
   // The records that still wait for a deleted topic move, including those that the backup lacks.
-  const orphans = isDeleted ? (await scheduler.headsFor(sourceId)).map(copyOf) : [];
-  const present = new Set((await scheduler.headsFor(restoreId)).map(identityOf));
-  const absent = merged([...stored], orphans).filter((entry) => !present.has(identityOf(entry)));
-  const missing = await withoutTakenSchedules(part, scheduler, absent);
+  const orphans: EntryHead[] = [];
+  const waiting = isDeleted ? await scheduler.headsFor(sourceId) : [];
+  await forEach(part, waiting, (entry) => orphans.push(copyOf(entry)));
+  const absent = await merged(part, stored, orphans);
+  await forEach(part, await scheduler.headsFor(restoreId), (it) => absent.delete(identityOf(it)));
+  const missing = await withoutTakenSchedules(part, scheduler, [...absent.values()]);
   if (missing.some(({ label }) => label !== undefined)) {
     await enableLabels(broker);
   }
-  const fromBackup = missing.filter((entry) => stored.has(entry));
-  if (fromBackup.length > 0) {
+  const [fromBackup, moving] = [new Map<Offset, EntryHead>(), new Map<Offset, EntryHead>()];
+  await forEach(part, missing, (it) => (stored.has(it) ? fromBackup : moving).set(it.offset, it));
+  if (fromBackup.size > 0) {
     await copyStored(part, scheduler, fromBackup);
   }
-  await copyOrphans(
-    part,
-    scheduler,
-    missing.filter((entry) => !stored.has(entry)),
-  );
+  await copyOrphans(part, scheduler, moving);
   // The deleted topic's records have moved.
   await inParallel(orphans, ({ offset }) => scheduler.records.cancelAt(offset));
 }

@@ -2,6 +2,7 @@
 
 import { type DecodedRecord, type Offset, readBatch } from "@millrace/protocol";
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
+import { firstIndexWhere } from "@millrace/runtime/internal";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import type { TopicPart } from "../../feature-state.js";
 import { type Delivery, replayBatches, type ScheduleListener } from "../log/schedule-log.js";
@@ -23,6 +24,8 @@ export async function readWaiting(part: TopicPart): Promise<EntryHead[]> {
   const { broker } = part;
   const { name, source } = part.restore;
   const waiting = new Map<Offset, EntryHead>();
+  /** All that have been in `waiting`, in ascending order. */
+  const seen: Offset[] = [];
   const found = new Set<Offset>();
   /** The last one for each of the topic's partitions. */
   const deliveries = new Map<number, Delivery>();
@@ -40,8 +43,10 @@ export async function readWaiting(part: TopicPart): Promise<EntryHead[]> {
     },
     checkpointed(page) {
       const listed = new Set(page.waiting);
-      for (const offset of waiting.keys()) {
-        if (offset >= page.startOffset && offset < page.endOffset && !listed.has(offset)) {
+      const placeOf = (offset: Offset): number =>
+        firstIndexWhere(seen.length, (at) => (seen[at] as Offset) >= offset);
+      for (const offset of seen.slice(placeOf(page.startOffset), placeOf(page.endOffset))) {
+        if (!listed.has(offset)) {
           waiting.delete(offset);
         }
       }
@@ -52,6 +57,7 @@ export async function readWaiting(part: TopicPart): Promise<EntryHead[]> {
     for (const record of found.size > 0 ? await records() : []) {
       if (found.delete(record.offset)) {
         waiting.set(record.offset, headOf(record));
+        seen.push(record.offset);
       }
     }
   });

@@ -80,6 +80,11 @@ export class Schedulers {
     return topic?.isInternal === true ? topic.topicId : undefined;
   }
 
+  get partitionCount(): number {
+    const topic = this.#services.controller.image.topicsByName.get(SCHEDULED_TOPIC);
+    return topic?.partitions.length ?? scheduleTopic.partitions;
+  }
+
   /** Those of all partitions that this node leads or follows. */
   get replicas(): readonly ScheduleReplica[] {
     return this.#hosted.all();
@@ -106,8 +111,7 @@ export class Schedulers {
 
   /** Returns the partition that has the entries of a record id or of a schedule's id. */
   partitionOf(name: string): number {
-    const topic = this.#services.controller.image.topicsByName.get(SCHEDULED_TOPIC);
-    return partitionForKey(textBytes(name), topic?.partitions.length ?? scheduleTopic.partitions);
+    return partitionForKey(textBytes(name), this.partitionCount);
   }
 
   /** As `of`, for the partition of a name. */
