@@ -18,6 +18,7 @@ import {
   type EntryHead,
   enclose,
   headOf,
+  isAlias,
   moved,
   namesOf,
   newKey,
@@ -48,7 +49,7 @@ export class Names {
   /** Returns the offsets of the entries that may have a name, settled or not. */
   candidatesFor(name: string): readonly Offset[] {
     const { waiting } = this.#context;
-    return waiting.offsetsOf(waiting.hashOf(name));
+    return waiting.offsetsOf(waiting.hashOf(name), isAlias(name));
   }
 
   /** Returns the entries of each name that has any, in the order of the log. */

@@ -11,6 +11,8 @@ import type { DuePosition, WaitingRecords } from "../waiting/waiting-records.js"
 const AHEAD_SHARE = 1 / 32;
 /** More would take too long to select in one turn of the event loop. */
 const AHEAD_MAX = 16_384;
+/** A page waits for the records that are read ahead, so a read that takes this long grows no further. */
+const READ_MS = 1_000;
 /** The records that were read ahead are kept this long. */
 const KEEP_MS = 30_000;
 
@@ -25,6 +27,7 @@ interface ReadAhead<Preview> {
   /** The due times of its first and its last record. */
   readonly fromMs: number;
   readonly toMs: number;
+  readonly tookMs: number;
   readonly expiry: Timer;
 }
 
@@ -61,6 +64,7 @@ export class Listing<Preview> {
     const { clock, log, previewOf, waiting } = this.#parts;
     const records = waiting.list(isWanted, limit + this.#aheadCount(after), after);
     const offsets = records.map(({ offset }) => offset);
+    const startMs = clock.monotonicMs();
     const previews = await log.read(offsets, previewOf);
     const [first, last] = [records[0], records.at(-1)];
     // A dashboard polls the first page, which must not interrupt a long list.
@@ -71,6 +75,7 @@ export class Listing<Preview> {
         previews,
         fromMs: Math.min(after.dueAtMs, first.dueAtMs),
         toMs: last.dueAtMs,
+        tookMs: clock.monotonicMs() - startMs,
         expiry,
       };
     }
@@ -85,6 +90,7 @@ export class Listing<Preview> {
     }
     const continues = after.dueAtMs >= ahead.fromMs && after.dueAtMs <= ahead.toMs;
     const most = Math.floor(this.#parts.waiting.size * AHEAD_SHARE);
-    return continues ? Math.min(2 * ahead.previews.size, most, AHEAD_MAX) : 0;
+    const count = Math.floor(ahead.previews.size * Math.min(2, READ_MS / (ahead.tookMs + 1)));
+    return continues ? Math.min(count, most, AHEAD_MAX) : 0;
   }
 }

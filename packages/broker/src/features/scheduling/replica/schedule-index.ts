@@ -14,7 +14,7 @@ import type {
   ScheduledEnvelope,
   ScheduleListener,
 } from "../log/schedule-log.js";
-import { isCancellationNote, isUniqueJob, jobTokenIn, nameOf, namesOf } from "../waiting/entry.js";
+import { aliasesOf, isCancellationNote, isUniqueJob, jobTokenIn, nameOf, ownNameOf } from "../waiting/entry.js";
 import { type SectionKey, type SectionTally, sectionKeyOf } from "../waiting/section.js";
 import { WaitingRecords } from "../waiting/waiting-records.js";
 import { OrderedSchedules } from "./ordered-schedules.js";
@@ -145,19 +145,19 @@ export class ScheduleIndex implements ScheduleListener {
     const { topicId } = tally;
     const jobToken = jobTokenIn(envelope.jobToken);
     const copyKey = copyOriginOf(envelopeKey) && envelopeKey;
-    const names = namesOf({ envelopeKey, jobToken, label, topicId });
+    const aliases = aliasesOf({ envelopeKey, jobToken, label, topicId });
     if (copyKey !== undefined) {
-      names.push(nameOf.copy(tokenOf(copyKey)));
+      aliases.push(nameOf.copy(tokenOf(copyKey)));
     }
-    const hashes = names.map((name) => waiting.hashOf(name));
-    // The first name is the id. The runs of a schedule share theirs without a conflict.
-    const hasId = label !== undefined && label.name !== "" && label.kind !== "run";
-    const isShared =
-      hasId && this.seen?.add(hashes[0] as number) !== false && this.shared.add(hashes[0] as number, offset, this.#search);
+    const aliasHashes = aliases.map((alias) => waiting.hashOf(alias));
+    const id = ownNameOf({ label, topicId });
+    const idHash = id === undefined ? undefined : waiting.hashOf(id);
+    // The runs of a schedule share their id without a conflict.
+    const isShared = idHash !== undefined && label?.kind !== "run" && this.#share(idHash, offset);
     const isCancellation = label?.kind === "cancellation";
     const hasDetails = isCancellation || envelope.isUnique || Boolean(label?.recurrence);
     const record = { offset, dueAtMs, sizeBytes, section, isLabelled: label !== undefined };
-    waiting.add(record, { hashes, copyKey, hasDetails });
+    waiting.add(record, { idHash, aliasHashes, copyKey, hasDetails });
     tally.waitingCount += 1;
     progress.newestAppendMs = Math.max(progress.newestAppendMs, envelope.appendedAtMs);
     progress.mayHaveMoved ||= envelope.jobToken !== undefined || Boolean(label?.origin);
@@ -247,6 +247,10 @@ export class ScheduleIndex implements ScheduleListener {
     this.uniqueRuns.delete(offset);
     this.cancellations.delete(offset);
     this.notes.delete(offset);
+  }
+
+  #share(hash: number, offset: Offset): boolean {
+    return this.seen?.add(hash) !== false && this.shared.add(hash, offset, this.#search);
   }
 
   #finish(offset: Offset): void {

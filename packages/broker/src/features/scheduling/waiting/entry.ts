@@ -144,6 +144,9 @@ export const nameOf = {
   copy: (token: string): string => `copy ${token}`,
 };
 
+/** Whether the broker has given the name, and not a user. */
+export const isAlias = (name: string): boolean => /^(?:token|place|copy) /.test(name);
+
 /** Returns the name that an entry has by the user's id; undefined without one. */
 export function ownNameOf({
   label,
@@ -161,7 +164,11 @@ export type NamedEntry = Pick<EntryHead, "envelopeKey" | "jobToken" | "label" | 
 
 export function namesOf(entry: NamedEntry): string[] {
   const own = ownNameOf(entry);
-  const names = own === undefined ? [] : [own];
+  return own === undefined ? aliasesOf(entry) : [own, ...aliasesOf(entry)];
+}
+
+export function aliasesOf(entry: NamedEntry): string[] {
+  const names: string[] = [];
   const origin = entry.label?.origin;
   if (origin && (isDeliverable(entry) || entry.label?.isRemoval === true)) {
     names.push(nameOf.token(origin.token));

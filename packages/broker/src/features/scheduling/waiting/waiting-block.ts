@@ -4,10 +4,10 @@
 // A removal only sets a bit, so a full block is written to its file once. When half of its entries
 // are gone, a new block takes over the others.
 
-import { bytes, type Infer, integer, map, type Offset, type TimestampMs } from "@millrace/protocol";
+import { boolean, bytes, type Infer, integer, map, type Offset, type TimestampMs } from "@millrace/protocol";
 import { ENVELOPE_KEY_BYTES } from "@millrace/protocol/internal";
 import { firstIndexWhere } from "@millrace/runtime/internal";
-import { BlockNames, NAMES_MAX } from "./block-names.js";
+import { BlockNames } from "./block-names.js";
 import { bytesOf, Columns, hasBit, joinColumns, resized, setBit } from "./columns.js";
 
 export interface DuePosition {
@@ -25,8 +25,10 @@ export interface WaitingRecord extends DuePosition {
 }
 
 export interface Extras {
-  /** The hashes of its names. */
-  readonly hashes?: readonly number[];
+  /** The hash of the name that its user has given it. */
+  readonly idHash?: number | undefined;
+  /** The hashes of its other names. */
+  readonly aliasHashes?: readonly number[];
   /** The key of an envelope that a mirror has copied. */
   readonly copyKey?: Uint8Array | undefined;
   /** Whether the index keeps more of it than a block holds, and must read that again at a start. */
@@ -37,8 +39,9 @@ export interface Extras {
 export const blockState = map({
   startOffset: integer(0),
   length: integer(0),
-  nameCount: integer(0),
-  keyCount: integer(0),
+  hasIds: boolean,
+  aliasTables: integer(0),
+  hasKeys: boolean,
   sections: bytes(2 ** 18),
   removed: bytes(),
 });
@@ -52,7 +55,6 @@ export type Mark = (typeof marks)[keyof typeof marks];
 
 const CAPACITY_MIN = 64;
 const SPAN_MAX = 2 ** 32;
-const ENTRY_NAMES_MAX = 5;
 
 export class WaitingBlock {
   /** No entry has a lower offset. */
@@ -80,7 +82,9 @@ export class WaitingBlock {
   /** All entries before this place in `#order` are taken or removed. */
   #next = 0;
   #keys: Uint8Array | undefined;
-  #names: BlockNames | undefined;
+  #ids: BlockNames | undefined;
+  /** One table for the first alias of each entry, one for the second, and so on. */
+  readonly #aliases: BlockNames[] = [];
 
   constructor(startOffset: Offset, bucketCount: number) {
     this.startOffset = startOffset;
@@ -102,7 +106,7 @@ export class WaitingBlock {
 
   /** @param renumber returns the present number of a section */
   static restore(
-    { keyCount, length, nameCount, removed, sections, startOffset }: BlockState,
+    { aliasTables, hasIds, hasKeys, length, removed, sections, startOffset }: BlockState,
     content: Uint8Array,
     bucketCount: number,
     renumber: (section: number) => number,
@@ -115,8 +119,14 @@ export class WaitingBlock {
     block.#sizesAndMarks = columns.next(Uint32Array, length);
     block.#places = columns.next(Uint16Array, length);
     block.#order = columns.next(Uint16Array, length);
-    block.#keys = keyCount > 0 ? columns.next(Uint8Array, length * ENVELOPE_KEY_BYTES) : undefined;
-    block.#names = nameCount > 0 ? BlockNames.from(columns, nameCount, bucketCount) : undefined;
+    block.#keys = hasKeys ? columns.next(Uint8Array, length * ENVELOPE_KEY_BYTES) : undefined;
+    block.#ids = hasIds ? new BlockNames(false, bucketCount) : undefined;
+    while (block.#aliases.length < aliasTables) {
+      block.#aliases.push(new BlockNames(true, bucketCount));
+    }
+    for (const table of block.#tables) {
+      table.restore(columns, length);
+    }
     block.#sections = Array.from(new Uint32Array(new Uint8Array(sections).buffer), renumber);
     block.#removed = new Uint8Array(removed);
     block.#taken = new Uint8Array(removed.length);
@@ -130,11 +140,15 @@ export class WaitingBlock {
   }
 
   get state(): BlockState {
-    const { length, nameCount, startOffset } = this;
-    const keyCount = this.#keys === undefined ? 0 : length;
-    const sections = bytesOf(Uint32Array.from(this.#sections));
-    const removed = this.#removed.slice(0, Math.ceil(length / 8));
-    return { startOffset, length, nameCount, keyCount, sections, removed };
+    return {
+      startOffset: this.startOffset,
+      length: this.length,
+      hasIds: this.#ids !== undefined,
+      aliasTables: this.#aliases.length,
+      hasKeys: this.#keys !== undefined,
+      sections: bytesOf(Uint32Array.from(this.#sections)),
+      removed: this.#removed.slice(0, Math.ceil(this.length / 8)),
+    };
   }
 
   /** A copy of its columns. It fits every later `state` with the same length. */
@@ -143,18 +157,14 @@ export class WaitingBlock {
     return joinColumns([
       ...this.#columns.map((column) => column.subarray(0, length)),
       ...(this.#keys === undefined ? [] : [this.#keys.subarray(0, length * ENVELOPE_KEY_BYTES)]),
-      ...(this.#names !== undefined && this.#names.count > 0 ? this.#names.columns : []),
+      ...this.#tables.flatMap((table) => table.columnsOf(length)),
     ]);
-  }
-
-  get nameCount(): number {
-    return this.#names?.count ?? 0;
   }
 
   /** The memory that it takes. */
   get sizeBytes(): number {
     const columns = [...this.#columns, this.#removed, this.#taken, this.#keys];
-    const others = (this.#names?.sizeBytes ?? 0) + 8 * this.#sections.length;
+    const others = this.#tables.reduce((sum, it) => sum + it.sizeBytes, 8 * this.#sections.length);
     return columns.reduce((sum, column) => sum + (column?.byteLength ?? 0), others);
   }
 
@@ -162,13 +172,17 @@ export class WaitingBlock {
     return [this.#dueTimes, this.#offsets, this.#sizesAndMarks, this.#places, this.#order];
   }
 
-  /** Whether its columns can hold an entry at this offset, and this many more names. */
-  canReach(offset: Offset, nameCount: number = ENTRY_NAMES_MAX): boolean {
-    return offset - this.startOffset < SPAN_MAX && this.nameCount + nameCount <= NAMES_MAX;
+  get #tables(): BlockNames[] {
+    return this.#ids === undefined ? this.#aliases : [this.#ids, ...this.#aliases];
+  }
+
+  /** Whether its columns can hold an entry at this offset. */
+  canReach(offset: Offset): boolean {
+    return offset - this.startOffset < SPAN_MAX;
   }
 
   /** Adds a record whose offset is higher than all before. */
-  add(record: WaitingRecord, { copyKey, hasDetails, hashes = [] }: Extras): void {
+  add(record: WaitingRecord, { aliasHashes = [], copyKey, hasDetails, idHash }: Extras): void {
     const { dueAtMs, isLabelled, offset, section, sizeBytes } = record;
     const ownMarks =
       (isLabelled ? LABELLED : 0) | (hasDetails ? marks.details : 0) | (copyKey ? marks.copy : 0);
@@ -176,8 +190,11 @@ export class WaitingBlock {
     if (copyKey !== undefined) {
       this.#setKey(index, copyKey);
     }
-    for (const hash of hashes) {
-      this.#ownNames().add(hash, index);
+    if (idHash !== undefined) {
+      this.#idTable().add(idHash, index);
+    }
+    for (const [number, hash] of aliasHashes.entries()) {
+      this.#aliasTable(number).add(hash, index);
     }
     const place = this.#placeAfter(dueAtMs, offset, index);
     this.#order.copyWithin(place + 1, place, index);
@@ -191,7 +208,6 @@ export class WaitingBlock {
   /** Frees the room for further entries. */
   trim(): void {
     this.#resize(this.length);
-    this.#names?.trim();
     this.#sectionPlaces = undefined;
   }
 
@@ -231,12 +247,15 @@ export class WaitingBlock {
     setBit(this.#removed, index);
   }
 
-  /** Adds the offsets with a hash to `found`: those that wait, and the removed ones that are kept. */
-  find(hash: number, kept: ReadonlySet<Offset>, found: Offset[]): void {
-    this.#names?.find(hash, (index) => {
-      const offset = this.offsetAt(index);
-      return (this.isWaiting(index) || kept.has(offset)) && found.push(offset) > 0;
-    });
+  /** Passes on the indexes of the entries with a hash, as `BlockNames.find` does. */
+  find(hash: number, isAlias: boolean, visit: (index: number) => boolean): void {
+    if (!isAlias) {
+      this.#ids?.find(hash, visit);
+      return;
+    }
+    for (const table of this.#aliases) {
+      table.find(hash, visit);
+    }
   }
 
   /** Takes the entry that `nextDueAtMs` stands for. Returns undefined if it has been removed. */
@@ -343,9 +362,20 @@ export class WaitingBlock {
     this.#keys.set(key, index * ENVELOPE_KEY_BYTES);
   }
 
-  #ownNames(): BlockNames {
-    this.#names ??= new BlockNames(new Uint16Array(this.#bucketCount));
-    return this.#names;
+  #idTable(): BlockNames {
+    this.#ids ??= this.#newTable(false);
+    return this.#ids;
+  }
+
+  #aliasTable(number: number): BlockNames {
+    this.#aliases[number] ??= this.#newTable(true);
+    return this.#aliases[number];
+  }
+
+  #newTable(isShort: boolean): BlockNames {
+    const table = new BlockNames(isShort, this.#bucketCount);
+    table.resize(this.#offsets.length);
+    return table;
   }
 
   #resize(capacity: number): void {
@@ -357,6 +387,9 @@ export class WaitingBlock {
     this.#removed = resized(this.#removed, Math.ceil(capacity / 8));
     this.#taken = resized(this.#taken, Math.ceil(capacity / 8));
     this.#keys &&= resized(this.#keys, capacity * ENVELOPE_KEY_BYTES);
+    for (const table of this.#tables) {
+      table.resize(capacity);
+    }
   }
 
   #takeOver(source: WaitingBlock, kept: ReadonlySet<Offset>): void {
@@ -367,8 +400,11 @@ export class WaitingBlock {
         indexes[from] = this.#copy(source, from);
       }
     }
-    if (source.#names !== undefined) {
-      this.#ownNames().takeOver(source.#names, indexes);
+    if (source.#ids !== undefined) {
+      this.#idTable().takeOver(source.#ids, indexes);
+    }
+    for (const [number, table] of source.#aliases.entries()) {
+      this.#aliasTable(number).takeOver(table, indexes);
     }
     // Merges the two orders from their ends. Of equal times, the source's entries have the higher offsets.
     const [dueTimes, order] = [this.#dueTimes, this.#order];

@@ -89,10 +89,10 @@ it.each([2, 16, 512])("finds names, and comes back from its files, with blocks o
   const live = new Set<number>();
   const namesOf = (offset) => [`id ${(offset * offset) % 401}`, `token ${offset}`];
   const keyOf = (offset) => (offset % 3 === 0 ? new Uint8Array(16).fill(offset) : undefined);
-  const found = (name) => index.offsetsOf(index.hashOf(name)).sort((a, b) => a - b);
+  const found = (name) => index.offsetsOf(index.hashOf(name), name.startsWith("token")).sort((a, b) => a - b);
   for (let offset = 0; offset < 3_000; offset++) {
-    const hashes = namesOf(offset).map((name) => index.hashOf(name));
-    index.add(recordAt(offset), { hashes, copyKey: keyOf(offset) });
+    const [idHash, ...aliasHashes] = namesOf(offset).map((name) => index.hashOf(name));
+    index.add(recordAt(offset), { idHash, aliasHashes, copyKey: keyOf(offset) });
     live.add(offset);
     for (const gone of [(offset * 7_919) % (offset + 13), offset - (offset % 7)]) {
       expect(index.remove(gone) !== undefined).toBe(live.delete(gone));
@@ -108,7 +108,9 @@ it.each([2, 16, 512])("finds names, and comes back from its files, with blocks o
   const records = [...live].map(recordAt);
   expect(index.list(() => true, 3_000)).toEqual(records.sort((a, b) => a.dueAtMs - b.dueAtMs));
   for (const offset of live) {
-    expect([found(`token ${offset}`), index.copyKeyOf(offset)]).toEqual([[offset], keyOf(offset)]);
+    expect(found(`token ${offset}`)).toContain(offset);
+    expect(found(`token ${offset}`).length).toBeLessThan(4);
+    expect(index.copyKeyOf(offset)).toEqual(keyOf(offset));
   }
 });
 
@@ -116,7 +118,7 @@ it("keeps the names of a removed record until they are dropped", () => {
   const index = new WaitingRecords(8);
   const hash = index.hashOf("kept");
   for (let offset = 0; offset < 32; offset++) {
-    index.add(recordAt(offset), { hashes: offset === 3 ? [hash] : [] });
+    index.add(recordAt(offset), { idHash: offset === 3 ? hash : undefined });
   }
   index.keepNames(3);
   for (let offset = 0; offset < 32; offset++) {

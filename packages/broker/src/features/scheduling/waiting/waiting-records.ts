@@ -103,13 +103,18 @@ export class WaitingRecords {
     return hashOf(name, this.blockRecords);
   }
 
-  /** Returns the offsets of the entries that have a name with this hash. */
-  offsetsOf(hash: number): Offset[] {
+  /** Returns the offsets of the entries that have an id with this hash, or else an alias. */
+  offsetsOf(hash: number, isAlias = false): Offset[] {
     const found: Offset[] = [];
-    for (const block of this.#blocks) {
-      block.find(hash, this.#kept, found);
+    let block: WaitingBlock;
+    const visit = (index: number): boolean => {
+      const offset = block.offsetAt(index);
+      return (block.isWaiting(index) || this.#kept.has(offset)) && found.push(offset) > 0;
+    };
+    for (block of this.#blocks) {
+      block.find(hash, isAlias, visit);
     }
-    return found;
+    return isAlias ? [...new Set(found)] : found;
   }
 
   /** Lets `offsetsOf` find a waiting entry until `dropNames`, even if it is removed earlier. */
@@ -233,7 +238,7 @@ export class WaitingRecords {
       block !== undefined &&
       next !== undefined &&
       block.length - block.goneCount + next.length - next.goneCount <= this.blockRecords / 2 &&
-      block.canReach(next.offsetAt(next.length - 1), next.nameCount)
+      block.canReach(next.offsetAt(next.length - 1))
     );
   }
 }
