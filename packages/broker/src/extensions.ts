@@ -50,6 +50,10 @@ export interface Extensions extends PartitionExtensions {
   readonly keptJobs?: KeptJobs;
   /** Resolves to the reason why a topic of one partition gets no second one, if any. */
   readonly partitionObstacle?: (topic: TopicImage) => Promise<MillraceError | undefined>;
-  /** The delayed records, as the cuts see them. */
-  readonly schedule?: { schedulers(): readonly CutScheduler[] };
+  readonly schedule?: {
+    /** The delayed records, as the cuts see them. */
+    schedulers(): readonly CutScheduler[];
+    /** The memory of their indexes outside the heap. */
+    indexBytes(): number;
+  };
 }

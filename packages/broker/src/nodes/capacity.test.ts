@@ -7,12 +7,14 @@ function capacityWith({ files = undefined, liveMib = undefined }) {
   const now = {
     replicas: 0,
     connections: 0,
+    indexMib: 0,
     heap: liveMib && { liveBytes: liveMib * MIB, limitBytes: 100 * MIB },
   };
   const capacity = new Capacity({
     limits: { openFilesMax: () => files, heap: () => now.heap },
     replicaCount: () => now.replicas,
     connectionCount: () => now.connections,
+    indexBytes: () => now.indexMib * MIB,
   });
   return { capacity, now };
 }
@@ -63,4 +65,13 @@ it("refuses stored things first, then clients, and always lets some connect", ()
   const held = capacityWith({ files: 65_536, liveMib: 90 }).capacity;
   expect(held.memoryProblem("held")).toContain("90 of the 100 MiB");
   expect(held.connectionsMax).toBe(256);
+});
+
+it("counts half of the schedule's index against the heap", () => {
+  const { capacity, now } = capacityWith({ liveMib: 20 });
+  now.indexMib = 99;
+  expect(capacity.memoryProblem("stored")).toBeUndefined();
+  now.indexMib = 100;
+  expect(capacity.memoryProblem("stored")).toContain("70 of the 100 MiB");
+  expect(capacity.shares.memory).toBeCloseTo(1);
 });

@@ -43,6 +43,8 @@ export interface CapacityOptions {
   readonly limits: ProcessLimits | undefined;
   readonly replicaCount: () => number;
   readonly connectionCount: () => number;
+  /** The memory outside the heap that grows with what is stored. Default: none. */
+  readonly indexBytes?: () => number;
 }
 
 export class Capacity {
@@ -65,7 +67,7 @@ export class Capacity {
 
   /** The used part of the room for stored things, for each resource. At 1 the broker refuses them. */
   get shares(): Readonly<Record<BrokerRoom["bound"], number>> {
-    const { liveBytes = 0, limitBytes = 1 } = this.#options.limits?.heap() ?? {};
+    const { liveBytes = 0, limitBytes = 1 } = this.#memory ?? {};
     return {
       files: (this.#options.replicaCount() + this.#seatsKept) / Math.max(1, this.#sharedFiles),
       memory: liveBytes / (HEAP_SHARES.stored * limitBytes),
@@ -95,14 +97,20 @@ export class Capacity {
 
   /** Returns why the broker takes nothing more of this kind; undefined if it does. */
   memoryProblem(growth: Growth): string | undefined {
-    const heap = this.#options.limits?.heap();
+    const heap = this.#memory;
     if (heap === undefined || heap.liveBytes < HEAP_SHARES[growth] * heap.limitBytes) {
       return undefined;
     }
     const [live, limit] = [heap.liveBytes, heap.limitBytes].map((bytes) =>
       Math.round(bytes / 2 ** 20),
     );
-    return `the broker's memory is nearly full, with ${live} of the ${limit} MiB of its heap: give it more memory, add brokers, or delete unused topics, queues and groups`;
+    return `the broker's memory is nearly full, with ${live} of the ${limit} MiB of its heap: give it more memory, add brokers, or delete unused topics, queues and groups, or delayed records`;
+  }
+
+  /** The heap may take half of a container, so memory outside it counts half. */
+  get #memory(): HeapReading | undefined {
+    const heap = this.#options.limits?.heap();
+    return heap && { ...heap, liveBytes: heap.liveBytes + (this.#options.indexBytes?.() ?? 0) / 2 };
   }
 
   /** Each replica and each connection takes one of these files. */
@@ -123,7 +131,7 @@ export class Capacity {
     if (this.#heap?.reading !== reading) {
       this.#heap = { reading, replicaCount: this.#options.replicaCount() };
     }
-    const freeBytes = HEAP_SHARES.stored * reading.limitBytes - reading.liveBytes;
+    const freeBytes = HEAP_SHARES.stored * reading.limitBytes - (this.#memory ?? reading).liveBytes;
     return this.#heap.replicaCount + Math.floor(freeBytes / REPLICA_BYTES);
   }
 }

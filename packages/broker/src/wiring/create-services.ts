@@ -71,11 +71,13 @@ export async function register(options: MonitoredOptions): Promise<Registered> {
     }),
   });
   options.diskWatch?.reportTo(trial);
+  const extensions: Extensions = {};
   const capacity = new Capacity({
     limits: options.processLimits,
     // One log is the metadata's.
     replicaCount: () => logs.logCount - 1,
     connectionCount: () => options.listener.connectionCount,
+    indexBytes: () => extensions.schedule?.indexBytes() ?? 0,
   });
   controller.reportRoom?.(() => capacity.room);
   const fitness = new OwnFitness({
@@ -124,7 +126,6 @@ export async function register(options: MonitoredOptions): Promise<Registered> {
   const replication =
     nodes &&
     new Replication({ runtime, controller, logs, nodes, incarnationId, lagMaxMs, checkedRestarts });
-  const extensions: Extensions = {};
   const partitions = await PartitionSet.open({
     runtime,
     logs,

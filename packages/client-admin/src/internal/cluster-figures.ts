@@ -32,7 +32,7 @@ const shortages = {
   filesPermille:
     "its open files for partitions and connections, and refuses new ones from 100 %: raise its limit of open files, or add brokers",
   memoryPermille:
-    "its memory for topics, queues and groups, and refuses new ones from 100 %: give it more memory, or add brokers",
+    "its memory for topics, queues, groups, delayed records and schedules, and refuses new ones from 100 %: give it more memory, or add brokers",
 };
 
 /** Returns each group of the users once. Two brokers may list a group while it moves. */

@@ -12,7 +12,9 @@ it("runs another queue's job and request among schedules that are due together",
     ({ defaultLimit, name }) => (name === "delay.round.schedules" ? 1 : defaultLimit),
     () =>
       simulated(async ({ client, sleep, world }) => {
-        const [digests, mails] = ["digests", "mails"].map((name) => client.queue(defineQueue(name)));
+        const [digests, mails] = ["digests", "mails"].map((name) =>
+          client.queue(defineQueue(name)),
+        );
         const scheduled = await Promise.all(
           Array.from({ length: COUNT }, (_, user) =>
             digests.schedule(`user-${user}`, { cron: "0 * * * *" }, user),

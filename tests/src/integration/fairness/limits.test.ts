@@ -39,6 +39,21 @@ it("refuses delayed records beyond the limit, until some are cancelled", () =>
     limited({ delayedRecords: 2 }),
   ));
 
+it("lets the delayed records of one topic use the room of all partitions of the schedule", () =>
+  World.run(
+    async ({ prod }) => {
+      await prod.admin.createTopic("mail", { partitions: 1 });
+      const producer = clientOf(prod).producer();
+      const { error, taken } = await fill(async () => {
+        await producer.send({ topic: "mail", value: "", delayMs: 60_000 });
+        await prod.admin.scheduled.list({ topic: "mail" });
+      });
+      expect(error.message).toContain("limit of 8 delayed records");
+      expect(taken).toHaveLength(8);
+    },
+    limited({ delayedRecords: 2 }),
+  ));
+
 it("refuses new schedules beyond the limit, and still changes and deletes the others", () =>
   World.run(
     async ({ prod }) => {

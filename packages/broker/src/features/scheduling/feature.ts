@@ -18,7 +18,10 @@ export function scheduling(core: FeatureContext): RunningFeature<keyof typeof op
     extensions: {
       admissionOf: (topicId) => (topicId === schedulers.topicId ? admit : undefined),
       partitionObstacle: (topic) => partitionObstacle(core, topic),
-      schedule: { schedulers: () => schedulers.all() },
+      schedule: {
+        schedulers: () => schedulers.all(),
+        indexBytes: () => schedulers.replicas.reduce((sum, { index }) => sum + index.blockBytes, 0),
+      },
     },
     shares: { schedulers } satisfies SchedulingShares,
     exposed: { schedulers },

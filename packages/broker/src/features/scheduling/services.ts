@@ -5,7 +5,7 @@ import { within } from "../../util/within.js";
 import type { Schedulers } from "./scheduler/schedulers.js";
 
 export type SchedulingBroker = Needs<
-  "controller" | "extensions" | "freshMetadata" | "limits" | "partitions" | "runtime"
+  "capacity" | "controller" | "extensions" | "freshMetadata" | "limits" | "partitions" | "runtime"
 > & {
   /** The delayed records that this node delivers. */
   readonly schedulers: Schedulers;

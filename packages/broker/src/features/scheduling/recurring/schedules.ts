@@ -5,7 +5,6 @@ import { textBytes } from "@millrace/client-core";
 import { readBarrier } from "@millrace/controller/internal";
 import {
   encodeCbor,
-  MillraceError,
   type Offset,
   partitionForKey,
   type RequestOf,
@@ -125,9 +124,13 @@ export class Schedules {
 
   /**
    * Resolves to the time of the next run, which stays unless the recurrence changes.
-   * @throws MillraceError `POLICY_VIOLATION` for a new id beside `most` others
+   * @param demandRoom throws if there is no room for a new id beside this many others
    */
-  upsert(definition: Definition, authorize: Authorize, most: number): Promise<number> {
+  upsert(
+    definition: Definition,
+    authorize: Authorize,
+    demandRoom: (count: number) => void,
+  ): Promise<number> {
     const { controller, runtime } = this.#context.services;
     const { id, recurrence, topicId } = definition;
     return this.#rounds.change(async (): Promise<Plan<number>> => {
@@ -141,9 +144,8 @@ export class Schedules {
       }
       const carryOut = async (): Promise<number> => {
         demandWritable(controller.image, topicId);
-        if (all.length === 0 && this.#byOffset.size >= most) {
-          const message = `the partition for schedule ${id} holds its limit of ${most} schedules: delete some`;
-          throw new MillraceError("POLICY_VIOLATION", message);
+        if (all.length === 0) {
+          demandRoom(this.#byOffset.size);
         }
         const nowMs = runtime.clock.nowMs();
         const times = kept ? timesOf(kept) : firstTimes(firstRunOf(recurrence, nowMs), nowMs);

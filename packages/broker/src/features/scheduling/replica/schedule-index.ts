@@ -14,7 +14,14 @@ import type {
   ScheduledEnvelope,
   ScheduleListener,
 } from "../log/schedule-log.js";
-import { aliasesOf, isCancellationNote, isUniqueJob, jobTokenIn, nameOf, ownNameOf } from "../waiting/entry.js";
+import {
+  aliasesOf,
+  isCancellationNote,
+  isUniqueJob,
+  jobTokenIn,
+  nameOf,
+  ownNameOf,
+} from "../waiting/entry.js";
 import { type SectionKey, type SectionTally, sectionKeyOf } from "../waiting/section.js";
 import { WaitingRecords } from "../waiting/waiting-records.js";
 import { OrderedSchedules } from "./ordered-schedules.js";
@@ -56,9 +63,8 @@ export interface IndexProgress {
 
 const REMEMBERED_CHANGES_MIN = 25_000;
 const REMEMBERED_JOBS_MIN = 10_000;
-/** The heap that an entry takes beside its block, as measured with ids of 20 characters. */
-const SCHEDULE_BYTES = 300;
-const MEMBER_BYTES = 150;
+/** Adding up the blocks is too slow for each request, so a sum serves for this many records. */
+const RECORDS_PER_SUM = 1_000;
 /** Reading one record takes as long as applying this many offsets of a checkpoint. */
 const OFFSETS_PER_RECORD = 16;
 
@@ -96,12 +102,17 @@ export class ScheduleIndex implements ScheduleListener {
   seen: SeenHashes | undefined;
   observer: IndexObserver | undefined;
   readonly #numbers = new Map<TopicId, Map<SectionKey, number>>();
+  #sum: { readonly bytes: number; readonly readCount: number } | undefined;
   readonly #search = (hash: number): Offset[] => this.waiting.offsetsOf(hash);
 
-  /** Roughly the memory that it takes. */
-  get sizeBytes(): number {
-    const others = this.schedules.size * SCHEDULE_BYTES + this.shared.size * MEMBER_BYTES;
-    return this.waiting.blocks.reduce((sum, { sizeBytes }) => sum + sizeBytes, others);
+  /** The memory of the blocks, which lies outside the heap. */
+  get blockBytes(): number {
+    const { readCount, waiting } = this;
+    if (this.#sum === undefined || readCount - this.#sum.readCount >= RECORDS_PER_SUM) {
+      const bytes = waiting.blocks.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+      this.#sum = { bytes, readCount };
+    }
+    return this.#sum.bytes;
   }
 
   /** Creates the section if it is missing. */

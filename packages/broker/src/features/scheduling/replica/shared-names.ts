@@ -8,11 +8,6 @@ export class SharedNames {
   readonly #groups = new Map<number, Set<Offset>>();
   readonly #hashes = new Map<Offset, number>();
 
-  /** The number of entries in groups. */
-  get size(): number {
-    return this.#hashes.size;
-  }
-
   /** Pairs of a hash and an offset. */
   get pairs(): Float64Array {
     const pairs: number[] = [];

@@ -34,6 +34,8 @@ import { isDeliverable, MOVE_BYTES, marksReplacement } from "../waiting/entry.js
 const SKEW_MS = 86_400_000;
 const DECOMPRESSED_BYTES_MAX = 16 * 1024 * 1024;
 const BATCH_BYTES_MAX = 0x7fffffff;
+/** A partition takes this many entries even if something else has filled the memory. */
+const FREE_ENTRIES = 1_000;
 
 export interface TargetTopic {
   readonly name: string;
@@ -121,13 +123,25 @@ function checkLabel(
  * The records of one queue may all lie in one partition, so that may use the room of the others.
  * @throws MillraceError `POLICY_VIOLATION`
  */
-export function demandRoom({ limits, schedulers }: SchedulingBroker, number: number): void {
-  const sizes = new Map(schedulers.replicas.map((it) => [it.partition.partition, it.index.waiting.size]));
+export function demandRoom(broker: SchedulingBroker, number: number): void {
+  const { limits, schedulers } = broker;
+  const sizes = new Map(
+    schedulers.replicas.map((it) => [it.partition.partition, it.index.waiting.size]),
+  );
   const total = [...sizes.values()].reduce((sum, size) => sum + size, 0);
   const totalMax = limits.delayedRecords * schedulers.partitionCount;
   if ((sizes.get(number) ?? 0) >= limits.delayedRecords && total >= totalMax) {
     const message = `the schedule holds its limit of ${totalMax} delayed records: cancel some, or wait for their delivery`;
     throw new MillraceError("POLICY_VIOLATION", message);
+  }
+  demandMemory(broker, sizes.get(number) ?? 0);
+}
+
+/** @throws MillraceError `POLICY_VIOLATION` if a partition with this many entries must not grow */
+export function demandMemory({ capacity }: SchedulingBroker, entryCount: number): void {
+  const problem = entryCount < FREE_ENTRIES ? undefined : capacity.memoryProblem("stored");
+  if (problem !== undefined) {
+    throw new MillraceError("POLICY_VIOLATION", problem);
   }
 }
 

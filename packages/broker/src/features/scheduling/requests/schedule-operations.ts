@@ -16,7 +16,7 @@ import { type Definition, runHeaders, uniqueHeaders } from "../recurring/schedul
 import type { ListedSchedule } from "../replica/schedule-index.js";
 import { inTime, type SchedulingBroker } from "../services.js";
 import { asWriter, demandKey } from "../waiting/change-checks.js";
-import { checkName, targetTopic } from "./envelope-check.js";
+import { checkName, demandMemory, targetTopic } from "./envelope-check.js";
 
 /** One batch holds a schedule's record twice: in the run and in the successor. */
 const RECORD_BYTES_MAX = 256 * 1024;
@@ -68,7 +68,14 @@ export const upsertSchedule: NativeOperation<"upsertSchedule", SchedulingBroker>
     const definition = await checkDefinition(broker, request, access);
     await (definition.isUnique === true ? enableUniqueSchedules(broker) : enableLabels(broker));
     const { schedules } = (await broker.schedulers.ofName(definition.id)).labelled;
-    const stored = schedules.upsert(definition, asWriter(access), broker.limits.schedules);
+    const stored = schedules.upsert(definition, asWriter(access), (count) => {
+      const most = broker.limits.schedules;
+      if (count >= most) {
+        const message = `the partition for schedule ${definition.id} holds its limit of ${most} schedules: delete some`;
+        throw new MillraceError("POLICY_VIOLATION", message);
+      }
+      demandMemory(broker, count);
+    });
     return { body: { nextAt: await inTime(broker, stored) } };
   },
 };

@@ -44,7 +44,9 @@ export class BlockNames {
   }
 
   restore(columns: Columns, length: number): void {
-    this.#words = this.#isShort ? columns.next(Uint16Array, length) : columns.next(Uint32Array, length);
+    this.#words = this.#isShort
+      ? columns.next(Uint16Array, length)
+      : columns.next(Uint32Array, length);
     this.#links = columns.next(Uint16Array, length);
     this.#heads = columns.next(Uint16Array, this.#heads.length);
   }

@@ -4,7 +4,15 @@
 // A removal only sets a bit, so a full block is written to its file once. When half of its entries
 // are gone, a new block takes over the others.
 
-import { boolean, bytes, type Infer, integer, map, type Offset, type TimestampMs } from "@millrace/protocol";
+import {
+  boolean,
+  bytes,
+  type Infer,
+  integer,
+  map,
+  type Offset,
+  type TimestampMs,
+} from "@millrace/protocol";
 import { ENVELOPE_KEY_BYTES } from "@millrace/protocol/internal";
 import { firstIndexWhere } from "@millrace/runtime/internal";
 import { BlockNames } from "./block-names.js";

@@ -89,7 +89,8 @@ it.each([2, 16, 512])("finds names, and comes back from its files, with blocks o
   const live = new Set<number>();
   const namesOf = (offset) => [`id ${(offset * offset) % 401}`, `token ${offset}`];
   const keyOf = (offset) => (offset % 3 === 0 ? new Uint8Array(16).fill(offset) : undefined);
-  const found = (name) => index.offsetsOf(index.hashOf(name), name.startsWith("token")).sort((a, b) => a - b);
+  const found = (name) =>
+    index.offsetsOf(index.hashOf(name), name.startsWith("token")).sort((a, b) => a - b);
   for (let offset = 0; offset < 3_000; offset++) {
     const [idHash, ...aliasHashes] = namesOf(offset).map((name) => index.hashOf(name));
     index.add(recordAt(offset), { idHash, aliasHashes, copyKey: keyOf(offset) });
