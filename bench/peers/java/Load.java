@@ -22,6 +22,7 @@ import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.clients.producer.RecordMetadata;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
@@ -34,6 +35,8 @@ public final class Load {
   private final byte[][] payloads;
   private final byte[][] keys;
   private final AtomicLong received = new AtomicLong();
+  private final AtomicLong acknowledged = new AtomicLong();
+  private volatile boolean isResting;
   private long sent;
   /** The latencies of a paced stretch in milliseconds, and the count of the records before it. */
   private volatile double[] latencies;
@@ -65,7 +68,8 @@ public final class Load {
     for (String line = input.readLine(); line != null; line = input.readLine()) {
       JsonNode stretch = json.readTree(line);
       int rate = stretch.get("rate").asInt();
-      System.out.println(json.writeValueAsString(load.run(rate == 0 ? saturating : paced, rate, stretch.get("seconds").asInt())));
+      String alone = stretch.path("alone").asText();
+      System.out.println(json.writeValueAsString(load.run(rate == 0 ? saturating : paced, rate, stretch.get("seconds").asInt(), alone)));
     }
     Runtime.getRuntime().halt(0);
   }
@@ -116,6 +120,9 @@ public final class Load {
     try (KafkaConsumer<byte[], byte[]> consumer = consumer(own)) {
       consumer.subscribe(List.of(topic));
       while (true) {
+        while (isResting) {
+          LockSupport.parkNanos(TICK_NANOS);
+        }
         for (ConsumerRecord<byte[], byte[]> record : consumer.poll(Duration.ofMillis(100))) {
           double[] into = latencies;
           if (into != null) {
@@ -127,16 +134,17 @@ public final class Load {
     }
   }
 
-  private Map<String, Object> run(KafkaProducer<byte[], byte[]> producer, int rate, int seconds) {
-    before = sent;
+  private Map<String, Object> run(KafkaProducer<byte[], byte[]> producer, int rate, int seconds, String alone) {
+    before = received.get();
     latencies = rate == 0 ? null : new double[rate * seconds];
     long started = System.nanoTime();
-    if (rate == 0) {
-      saturate(producer, started + seconds * 1_000_000_000L);
-    } else {
+    isResting = alone.equals("producer");
+    if (rate > 0) {
       pace(producer, started, rate, seconds);
+    } else if (!alone.equals("consumer")) {
+      saturate(producer, started + seconds * 1_000_000_000L);
     }
-    while (received.get() < sent) {
+    while (done() < sent) {
       LockSupport.parkNanos(TICK_NANOS);
     }
     Map<String, Object> outcome = new HashMap<>(Map.of("records", sent - before, "seconds", (System.nanoTime() - started) / 1e9));
@@ -148,10 +156,15 @@ public final class Load {
     return outcome;
   }
 
+  /** Returns the count of the records that have gone the whole way of this stretch. */
+  private long done() {
+    return (isResting ? acknowledged : received).get();
+  }
+
   private void saturate(KafkaProducer<byte[], byte[]> producer, long until) {
     int window = task.get("window").asInt();
     while (System.nanoTime() < until) {
-      for (long room = window - (sent - received.get()); room > 0; room--) {
+      for (long room = window - (sent - done()); room > 0; room--) {
         send(producer, payloads[(int) (sent % payloads.length)]);
       }
       LockSupport.parkNanos(TICK_NANOS);
@@ -169,6 +182,11 @@ public final class Load {
   }
 
   private void send(KafkaProducer<byte[], byte[]> producer, byte[] value) {
-    producer.send(new ProducerRecord<>(topic, keys[(int) (sent++ % keys.length)], value), (metadata, error) -> fail(error));
+    producer.send(new ProducerRecord<>(topic, keys[(int) (sent++ % keys.length)], value), this::onAcknowledged);
+  }
+
+  private void onAcknowledged(RecordMetadata metadata, Exception error) {
+    fail(error);
+    acknowledged.incrementAndGet();
   }
 }

@@ -34,17 +34,36 @@ async function takeTurns(
   turn: number,
 ): Promise<void> {
   const load = `×${brokers}, ${rate === 0 ? "saturated" : `${rate}/s`}`;
-  const compared =
-    rate === 0
-      ? ["records/s", "client's CPU µs/record"]
-      : ["p50 ms", "p99 ms", "brokers' CPU µs/record"];
-  const measured = new Map<Subject | undefined, Record<string, number>>();
+  const sides = rate === 0 && options.apart ? (["producer", "consumer"] as const) : [];
+  const byLoad = new Map<string, Measured>();
+  const note = (title: string, subject: Subject, figures: Record<string, number>): void => {
+    record(`${subject.name} ${title}`, figures);
+    byLoad.set(title, (byLoad.get(title) ?? new Map()).set(subject, figures));
+  };
   // The order alternates, because a stretch can pay for the writes of the one before.
   for (const subject of turn % 2 === 0 ? subjects : subjects.toReversed()) {
-    const figures = await subject.measure(rate);
-    record(`${subject.name} ${load}`, figures);
-    measured.set(subject, figures);
+    note(load, subject, await subject.measure(rate));
+    for (const side of sides) {
+      note(`×${brokers}, ${side} alone`, subject, await subject.measureAlone(side));
+    }
   }
+  for (const [title, measured] of byLoad) {
+    addRatios(subjects, measured, title, rate);
+  }
+}
+
+type Measured = Map<Subject | undefined, Record<string, number>>;
+
+function addRatios(
+  subjects: readonly Subject[],
+  measured: Measured,
+  load: string,
+  rate: number,
+): void {
+  const compared =
+    rate === 0
+      ? ["records/s", "brokers' CPU µs/record", "client's CPU µs/record"]
+      : ["p50 ms", "p99 ms", "brokers' CPU µs/record"];
   const [first, ...others] = subjects;
   for (const other of others) {
     const ratioOf = (name: string): number =>

@@ -28,7 +28,11 @@ export interface Stretch {
   /** Records per second. 0: as many as possible. */
   readonly rate: number;
   readonly seconds: number;
+  /** The producer saturates while the consumer rests, or the consumer reads what that has left. */
+  readonly alone?: Side | undefined;
 }
+
+export type Side = "producer" | "consumer";
 
 export interface Outcome {
   readonly records: number;
@@ -40,14 +44,19 @@ export interface Outcome {
 }
 
 export interface KeyedValue {
+  readonly topic: string;
   readonly key: Uint8Array;
   readonly value: Uint8Array;
 }
 
-/** Creates the topic and starts its consumer. Returns the function that sends with acknowledgements. */
+/**
+ * Creates the topic and starts its consumer. Returns the function that sends with acknowledgements.
+ * `resting` returns a promise while the consumer shall read nothing.
+ */
 export type Connect = (
   task: LoadTask,
   onValue: (value: Uint8Array) => void,
+  resting: () => Promise<void> | undefined,
 ) => Promise<(records: readonly KeyedValue[]) => Promise<unknown>>;
 
 const RECORDS_PER_CALL = 500;
@@ -62,24 +71,39 @@ export async function serveLoad(connect: Connect): Promise<void> {
     bytes.slice(index * task.recordBytes, (index + 1) * task.recordBytes),
   );
   const nextKey = createKeys(task.keys);
-  let [sent, received] = [0, 0];
+  let [sent, acknowledged, received] = [0, 0, 0];
   let latencies: number[] | undefined;
-  const send = await connect(task, (value) => {
+  let rest: Promise<void> | undefined;
+  let endRest = (): void => {};
+  const onValue = (value: Uint8Array): void => {
     received++;
     latencies?.push(performance.now() - readMark(value));
-  });
+  };
+  const sendList = await connect(task, onValue, () => rest);
+  const send = async (records: readonly KeyedValue[]): Promise<void> => {
+    await sendList(records);
+    acknowledged += records.length;
+  };
   const next = (dueMs?: number): KeyedValue => {
     const value = payloads[sent++ % payloads.length] as Uint8Array;
     return {
+      topic: task.topic,
       key: nextKey() as Uint8Array,
       value: dueMs === undefined ? value : markPayload(value, dueMs),
     };
   };
 
+  /** Returns the count of the records that have gone the whole way of this stretch. */
+  const done = (): number => (rest === undefined ? received : acknowledged);
+
   async function saturate(untilMs: number): Promise<void> {
     while (performance.now() < untilMs) {
-      while (sent - received + RECORDS_PER_CALL <= task.window) {
-        void send(Array.from({ length: RECORDS_PER_CALL }, () => next()));
+      while (sent - done() + RECORDS_PER_CALL <= task.window) {
+        const records: KeyedValue[] = [];
+        while (records.length < RECORDS_PER_CALL) {
+          records.push(next());
+        }
+        void send(records);
       }
       await tick();
     }
@@ -100,12 +124,16 @@ export async function serveLoad(connect: Connect): Promise<void> {
 
   for await (const line of createInterface(process.stdin)) {
     const stretch = JSON.parse(line) as Stretch;
-    const [before, startedMs] = [sent, performance.now()];
+    const [before, startedMs] = [received, performance.now()];
     latencies = stretch.rate === 0 ? undefined : [];
-    await (stretch.rate === 0
-      ? saturate(startedMs + stretch.seconds * 1000)
-      : pace(startedMs, stretch));
-    while (received < sent) {
+    endRest();
+    rest = stretch.alone === "producer" ? new Promise((end) => (endRest = end)) : undefined;
+    if (stretch.alone !== "consumer") {
+      await (stretch.rate === 0
+        ? saturate(startedMs + stretch.seconds * 1000)
+        : pace(startedMs, stretch));
+    }
+    while (done() < sent) {
       await tick();
     }
     const seconds = (performance.now() - startedMs) / 1000;

@@ -3,7 +3,7 @@
 import { awaitBrokers, sdkOf } from "../sdk.js";
 import { serveLoad } from "./load.js";
 
-await serveLoad(async (task, onValue) => {
+await serveLoad(async (task, onValue, resting) => {
   const { address, compression, partitions, replicas, root, topic, topicConfig } = task;
   const { Millrace } = sdkOf(root);
   const client = new Millrace(address);
@@ -13,11 +13,12 @@ await serveLoad(async (task, onValue) => {
   const consumer = client.consumer({ group: "service", topics: topic, from: "earliest" });
   void (async () => {
     for await (const batch of consumer.batches()) {
+      await resting();
       for (const { value } of batch) {
         onValue(value as Uint8Array);
       }
     }
   })();
   const producer = client.producer({ compression });
-  return (records) => producer.send(records.map(({ key, value }) => ({ topic, key, value })));
+  return (records) => producer.send(records);
 });

@@ -8,6 +8,11 @@ it("keeps the order of contenders, and repeated rates", () => {
   });
 });
 
+it("refuses --apart for a consumer that cannot rest", () => {
+  expect(parseOptions(["--apart", "--only", "millrace,kafka"]).apart).toBe(true);
+  expect(() => parseOptions(["--apart", "--only", "millrace,nats"])).toThrow("--apart: ");
+});
+
 it.each([
   ["--rates", "5k"],
   ["--rates", "500,"],

@@ -21,6 +21,8 @@ export const usage: string = `npm run bench:peers -- --sustained [options]
                       each rate; a stall of the disk spoils only one turn
   --rate-at MS        also finds the highest rate of 500, 1000, 2000 and so on
                       at which the median of ten turns' p99 is under MS
+  --apart             after each saturated stretch, also measures the producer
+                      alone, and then the consumer as it reads that backlog
   --partitions N      default: 48
   --lz4               sends JSON-like records with lz4, in place of random ones
   --against CHECKOUT  also runs ${[...compared].join(" and ")} from that built checkout
@@ -39,6 +41,7 @@ export interface Options {
   readonly turns: number | undefined;
   /** The limit of the p99 in milliseconds; undefined: the highest rate under it is not searched. */
   readonly rateAtMs: number | undefined;
+  readonly apart: boolean;
   readonly partitions: number;
   readonly lz4: boolean;
   readonly short: boolean;
@@ -60,6 +63,7 @@ export function parseOptions(parameters: readonly string[]): Options {
       rounds: { type: "string", default: "1" },
       turns: { type: "string" },
       "rate-at": { type: "string" },
+      apart: { type: "boolean", default: false },
       partitions: { type: "string", default: "48" },
       lz4: { type: "boolean", default: false },
       against: { type: "string" },
@@ -74,8 +78,16 @@ export function parseOptions(parameters: readonly string[]): Options {
   if (!existsSync(dataDirectory)) {
     throw new Error(`--data-dir: ${dataDirectory} does not exist`);
   }
+  const chosen = values.only.split(",").flatMap((name) => choose(name, against));
+  const restless = chosen.find(({ load }) => load === "nats" || load === "floor");
+  if (values.apart && restless !== undefined) {
+    throw new Error(
+      `--apart: the consumer of ${restless.name} cannot rest; choose others with --only`,
+    );
+  }
   return {
-    contenders: values.only.split(",").flatMap((name) => choose(name, against)),
+    contenders: chosen,
+    apart: values.apart,
     brokers: values.brokers.split(",").map((text) => wholeNumber("--brokers", text, 1)),
     rates: values.rates.split(",").map((text) => wholeNumber("--rates", text, 0)),
     seconds: wholeNumber("--seconds", values.seconds, 1),

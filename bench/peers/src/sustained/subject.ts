@@ -12,7 +12,7 @@ import { startFloor } from "../servers/floor.js";
 import type { RunningServer } from "../servers/server.js";
 import { startServer } from "../servers/start.js";
 import type { Contender } from "./contenders.js";
-import type { LoadTask, Stretch } from "./load.js";
+import type { LoadTask, Side, Stretch } from "./load.js";
 import { type LoadProcess, startLoad } from "./load-process.js";
 import type { Options } from "./options.js";
 import { isWarm, WINDOW_SECONDS } from "./warm-up.js";
@@ -115,13 +115,23 @@ export class Subject {
 
   /** Returns the figures of one stretch, by their names. A rate of 0 saturates. */
   async measure(rate: number): Promise<Record<string, number>> {
-    const { load, options, server } = this.parts;
-    const { pids } = server;
+    const { load, options } = this.parts;
     if (rate > 0) {
       await this.warmUpPaced(rate);
     } else if (options.turns !== undefined && !options.quick) {
       await load.run({ rate, seconds: SATURATED_LEAD_IN_SECONDS });
     }
+    return await this.#figuresOf({ rate, seconds: options.seconds });
+  }
+
+  /** Call it right after a saturated stretch, first for the producer. */
+  measureAlone(alone: Side): Promise<Record<string, number>> {
+    return this.#figuresOf({ rate: 0, seconds: this.parts.options.seconds, alone });
+  }
+
+  async #figuresOf(stretch: Stretch): Promise<Record<string, number>> {
+    const { load, options, server } = this.parts;
+    const { pids } = server;
     // Bytes count for the stretch that wrote them, whenever they reach the disk.
     spawnSync("sync");
     const before = {
@@ -129,7 +139,7 @@ export class Subject {
       client: cpuSeconds([load.pid]),
       disk: deviceWrittenBytes(options.dataDirectory),
     };
-    const { p50, p99, records, seconds } = await load.run({ rate, seconds: options.seconds });
+    const { p50, p99, records, seconds } = await load.run(stretch);
     const cpu = { brokers: cpuSeconds(pids), client: cpuSeconds([load.pid]) };
     spawnSync("sync");
     const diskBytes = deviceWrittenBytes(options.dataDirectory) - before.disk;
