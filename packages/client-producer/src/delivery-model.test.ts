@@ -229,11 +229,8 @@ class World {
   #send(): void {
     const value = this.#sent++;
     const record = takeRecord({ topic: "t", value: String(value), timestamp: 0 }, 0);
-    const batch = this.accumulator.append(
-      { topic: "t", partition: 0, estimatedBytes: 8, maxMessageBytes: 1_000_000 },
-      record,
-      this.#nowMs,
-    );
+    const destination = this.accumulator.destination("t", 1_000_000, this.#nowMs);
+    const batch = this.accumulator.append(destination, 0, record, 8);
     const decide = (): boolean => this.#undecided.delete(value);
     const call = new SingleCall(
       record,

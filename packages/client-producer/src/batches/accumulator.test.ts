@@ -34,9 +34,8 @@ function accumulatorOf(done: ProducerBatch[] = [], buffers = new BatchBuffers(0)
 }
 
 function append(accumulator: Accumulator, partition: number, nowMs: number): ProducerBatch {
-  const place = { topic: "topic", partition, estimatedBytes: 1_100, maxMessageBytes: 0 };
-  const value = new Uint8Array(1_000);
-  return accumulator.append(place, { key: null, value, timestamp: nowMs }, nowMs);
+  const record = { key: null, value: new Uint8Array(1_000), timestamp: nowMs };
+  return accumulator.append(accumulator.destination("topic", 0, nowMs), partition, record, 1_100);
 }
 
 const partitionsOf = (requests: readonly NodeRequest[]): number[] =>
@@ -201,9 +200,9 @@ it("has one buffer for all batches of one text each, one after the other", () =>
   const accumulator = accumulatorOf([], buffers);
   const record = { key: null, value: "x".repeat(1_000), timestamp: 0 };
   const estimatedBytes = RecordBatchBuilder.estimateBytes(record);
-  const place = { topic: "topic", partition: 0, estimatedBytes, maxMessageBytes: 0 };
   for (let count = 0; count < 10; count++) {
-    const batch = accumulator.append(place, record, count);
+    const destination = accumulator.destination("topic", 0, count);
+    const batch = accumulator.append(destination, 0, record, estimatedBytes);
     accumulator.isUrgent = true;
     accumulator.drain(count, nodeWith(1_000_000));
     accumulator.acknowledged(batch, ACKNOWLEDGED);

@@ -10,7 +10,7 @@ import { YoungMap, YoungSet } from "@millrace/runtime/internal";
 import type { BatchAcknowledgement } from "../producer-record.js";
 import type { BatchBuffers } from "./batch-buffers.js";
 import { expiryError } from "./batch-expiry.js";
-import { type AttemptFailure, PartitionQueue } from "./partition-queue.js";
+import { type AppendLimits, type AttemptFailure, PartitionQueue } from "./partition-queue.js";
 import type { ProducerBatch } from "./producer-batch.js";
 import type { ProducerIdentity, Verdict } from "./sequence.js";
 
@@ -42,13 +42,10 @@ export interface Leaders {
   maxRequestBytes(nodeId: number): number;
 }
 
-/** The partition that a record goes to, with the sizes that decide whether it fits a batch. */
-export interface RecordDestination {
+/** What the records of one call share on their way into the batches of a topic. */
+export interface Destination extends AppendLimits {
   readonly topic: string;
-  readonly partition: number;
-  readonly estimatedBytes: number;
-  /** The topic's `max.message.bytes`; 0 when unknown. */
-  readonly maxMessageBytes: number;
+  readonly queues: (PartitionQueue | undefined)[];
 }
 
 /** The next request to one node. */
@@ -124,21 +121,27 @@ export class Accumulator {
     return bytes;
   }
 
+  /** @param maxMessageBytes the topic's `max.message.bytes`; 0 when unknown */
+  destination(topic: string, maxMessageBytes: number, nowMs: number): Destination {
+    const { buffers, onClosed } = this.#options;
+    const limit = maxMessageBytes || MAX_MESSAGE_BYTES_DEFAULT;
+    const batchBytes = Math.min(this.#options.batchBytes, limit);
+    return { topic, queues: this.#queuesOf(topic), nowMs, batchBytes, buffers, onClosed };
+  }
+
   /**
    * Encodes the record into its partition's batch, as that batch's last record so far.
    * @throws MillraceError `INVALID_ARGUMENT` as the batch builder; nothing is kept then.
    */
-  append(destination: RecordDestination, record: RecordInput, nowMs: number): ProducerBatch {
-    const queue = this.#queue(destination.topic, destination.partition);
-    const maxMessageBytes = destination.maxMessageBytes || MAX_MESSAGE_BYTES_DEFAULT;
-    const batchBytes = Math.min(this.#options.batchBytes, maxMessageBytes);
+  append(
+    destination: Destination,
+    partition: number,
+    record: RecordInput,
+    estimatedBytes: number,
+  ): ProducerBatch {
+    const queue = destination.queues[partition] ?? this.#queue(destination.topic, partition);
     try {
-      const batch = queue.append(record, destination.estimatedBytes, {
-        nowMs,
-        batchBytes,
-        buffers: this.#options.buffers,
-        onClosed: this.#options.onClosed,
-      });
+      const batch = queue.append(record, estimatedBytes, destination);
       if (batch.recordCount === 1) {
         this.#active.add(queue);
         this.#unsent.add(queue);
@@ -375,12 +378,17 @@ export class Accumulator {
     this.#options.onDone(batch);
   }
 
-  #queue(topic: string, partition: number): PartitionQueue {
+  #queuesOf(topic: string): Destination["queues"] {
     let queues = this.#queues.get(topic);
     if (queues === undefined) {
       queues = [];
       this.#queues.set(topic, queues);
     }
+    return queues;
+  }
+
+  #queue(topic: string, partition: number): PartitionQueue {
+    const queues = this.#queuesOf(topic);
     let queue = queues[partition];
     if (queue === undefined) {
       queue = new PartitionQueue(topic, partition, this.#options.isIdempotent);

@@ -20,6 +20,15 @@ describe("BatchBuffers", () => {
     expect(buffers.take(100 * KIB)).toBe(first);
   });
 
+  it("lets large batches of any size within one doubling share their buffers", () => {
+    const buffers = new BatchBuffers(1024 * KIB);
+    const first = buffers.take(129 * KIB);
+    for (const kib of [256, 130, 200]) {
+      buffers.give(first);
+      expect(buffers.take(kib * KIB)).toBe(first);
+    }
+  });
+
   it("gives neither too small nor far too large a buffer, whatever was given", () => {
     const sizes = fc.array(fc.integer({ min: 8, max: 300 * KIB }), { maxLength: 40 });
     fc.assert(

@@ -13,8 +13,11 @@ const WORTH_KEEPING_BYTES = 96;
  * each other's buffers.
  */
 const STEPS = 4;
-/** A buffer may be this many sizes larger than requested, which is less than double. */
+/** A buffer may be this many sizes larger than requested, or as large as a fresh one. */
 const STEPS_LARGER_MAX = 2;
+/** Buffers in this range are made in powers of two: a burst's batches vary so much that finer sizes rarely fit again. */
+const COARSE_BYTES_MIN = 16 * 1024;
+const COARSE_BYTES_MAX = 256 * 1024;
 const KEPT_COUNT_MAX = 4_096;
 
 /** The free buffers of one size. The one used last comes last: the processor may have it cached. */
@@ -28,6 +31,8 @@ export class BatchBuffers {
   readonly #maxBytes: number;
   readonly #shelves = new YoungMap<number, Shelf>();
   #givenCount = 0;
+  /** `#givenCount` at the previous call of `dropUnusedDownTo`. */
+  #givenAtDrop = 0;
   #keptCount = 0;
   #keptBytes = 0;
 
@@ -43,17 +48,20 @@ export class BatchBuffers {
   /** A buffer of at least `minBytes`, with anything in it. */
   take(minBytes: number): Uint8Array {
     const size = sizeFor(minBytes);
-    for (let larger = size; larger <= size + STEPS_LARGER_MAX; larger++) {
+    const isCoarse = minBytes > COARSE_BYTES_MIN && minBytes <= COARSE_BYTES_MAX;
+    const freshSize = isCoarse ? Math.ceil(size / STEPS) * STEPS : size;
+    for (let larger = size; larger <= Math.max(freshSize, size + STEPS_LARGER_MAX); larger++) {
       const shelf = this.#shelves.get(larger);
-      const buffer = shelf?.buffers.pop();
-      if (buffer !== undefined) {
+      const buffer = shelf?.buffers.at(-1);
+      if (buffer !== undefined && buffer.length < 2 * minBytes) {
+        shelf?.buffers.pop();
         shelf?.ages.pop();
         this.#keptCount--;
         this.#keptBytes -= buffer.length;
         return buffer;
       }
     }
-    return new Uint8Array(minBytes < WORTH_KEEPING_BYTES ? minBytes : bytesOf(size));
+    return new Uint8Array(minBytes < WORTH_KEEPING_BYTES ? minBytes : bytesOf(freshSize));
   }
 
   /** Returns an unused buffer to the pool. The oldest ones make room for it. */
@@ -71,18 +79,36 @@ export class BatchBuffers {
     shelf.ages.push(this.#givenCount++);
     this.#keptCount++;
     this.#keptBytes += buffer.length;
-    while (this.#keptBytes > this.#maxBytes || this.#keptCount > KEPT_COUNT_MAX) {
+    this.shrinkTo(this.#maxBytes);
+  }
+
+  /** Drops the oldest buffers until at most `bytes` are kept. */
+  shrinkTo(bytes: number): void {
+    while (this.#keptBytes > bytes || this.#keptCount > KEPT_COUNT_MAX) {
       this.#dropOldest();
     }
   }
 
-  #dropOldest(): void {
+  /** Drops the buffers that have been free since the previous call, while more than `bytes` are kept. */
+  dropUnusedDownTo(bytes: number): void {
+    while (this.#keptBytes > bytes && (this.#oldestShelf()?.ages[0] ?? 0) < this.#givenAtDrop) {
+      this.#dropOldest();
+    }
+    this.#givenAtDrop = this.#givenCount;
+  }
+
+  #oldestShelf(): Shelf | undefined {
     let oldest: Shelf | undefined;
     for (const shelf of this.#shelves.values()) {
       if ((shelf.ages[0] ?? this.#givenCount) < (oldest?.ages[0] ?? this.#givenCount)) {
         oldest = shelf;
       }
     }
+    return oldest;
+  }
+
+  #dropOldest(): void {
+    const oldest = this.#oldestShelf();
     oldest?.ages.shift();
     this.#keptBytes -= oldest?.buffers.shift()?.length ?? 0;
     this.#keptCount--;

@@ -91,7 +91,7 @@ export class PartitionQueue {
   #nextOrdinal = 0;
   #failures = 0;
   #restsUntilMs = 0;
-  /** Size of the last batch that left: room to begin the next one with. */
+  /** Room to begin the next batch with. It shrinks slowly, because a batch that outgrows it is copied. */
   #expectedBytes = FIRST_BATCH_BYTES;
 
   constructor(topic: string, partition: number, isIdempotent: boolean) {
@@ -137,7 +137,8 @@ export class PartitionQueue {
     }
     if (batch === undefined || batch.state !== "open") {
       const { buffers, nowMs } = limits;
-      const minBytes = Math.max(this.#expectedBytes, RECORD_BATCH_HEADER_BYTES + estimatedBytes);
+      const expectedBytes = Math.min(this.#expectedBytes, limits.batchBytes);
+      const minBytes = Math.max(expectedBytes, RECORD_BATCH_HEADER_BYTES + estimatedBytes);
       batch = new ProducerBatch(this, nowMs, buffers.take(minBytes), buffers);
       this.#waiting.push(batch);
     }
@@ -192,7 +193,11 @@ export class PartitionQueue {
     this.#waiting.shift();
     this.#lastSentMs = rules.nowMs;
     head.ordinal = this.#nextOrdinal++;
-    this.#expectedBytes = head.sizeBytes + (head.sizeBytes >> 3);
+    const { sizeBytes } = head;
+    this.#expectedBytes = Math.max(
+      sizeBytes + (sizeBytes >> 3),
+      this.#expectedBytes - (this.#expectedBytes >> 3),
+    );
     this.#inFlight.push(head);
     return this.#send(head);
   }

@@ -12,7 +12,7 @@ import {
 } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime, Clock, Timer } from "@millrace/runtime";
 import { type InContext, YoungMap } from "@millrace/runtime/internal";
-import type { Accumulator } from "../batches/accumulator.js";
+import type { Accumulator, Destination } from "../batches/accumulator.js";
 import { deliveryError } from "../batches/delivery-errors.js";
 import type { Freezes } from "../batches/freezes.js";
 import type { ClusterPort } from "../cluster-port.js";
@@ -202,7 +202,7 @@ export class RecordIntake {
 
   /** Puts the records into batches, until none is left or one has to wait for room. */
   #appendAll(call: SendCall, topic: TopicMetadata): void {
-    const sinceMs = this.#sinceMs(call);
+    const destination = this.#destinationOf(call, topic);
     for (
       let bytes = this.#nextBytes(call, topic);
       bytes !== undefined;
@@ -212,8 +212,12 @@ export class RecordIntake {
         this.#waitForRoom(call, topic, bytes);
         return;
       }
-      this.#append(call, topic, bytes, sinceMs);
+      this.#append(call, topic, bytes, destination);
     }
+  }
+
+  #destinationOf(call: SendCall, { maxMessageBytes, name }: TopicMetadata): Destination {
+    return this.#options.accumulator.destination(name, maxMessageBytes, this.#sinceMs(call));
   }
 
   /** Returns the start of the call's delivery timeout, which includes the time in line. */
@@ -241,7 +245,7 @@ export class RecordIntake {
     return undefined;
   }
 
-  #append(call: SendCall, topic: TopicMetadata, bytes: number, sinceMs: number): void {
+  #append(call: SendCall, topic: TopicMetadata, bytes: number, destination: Destination): void {
     const { accumulator, partitioner, space } = this.#options;
     const record = call.record as TakenRecord;
     let usedBytes = 0;
@@ -250,9 +254,7 @@ export class RecordIntake {
         this.#options.contexts === undefined
           ? choosePartition(record, topic.partitions, partitioner)
           : this.#chooseInContext(call, topic);
-      const { name, maxMessageBytes } = topic;
-      const destination = { topic: name, partition, estimatedBytes: bytes, maxMessageBytes };
-      const batch = accumulator.append(destination, record, sinceMs);
+      const batch = accumulator.append(destination, partition, record, bytes);
       usedBytes = batch.lastRecordBytes;
       batch.hasRecordIds ||= record.recordId !== undefined;
       call.appended(batch);
@@ -278,7 +280,7 @@ export class RecordIntake {
       partition: this.#partitionOf(call, topic),
       nextBytes: bytes,
       admit: () => {
-        this.#append(call, topic, waiter.nextBytes ?? 0, this.#sinceMs(call));
+        this.#append(call, topic, waiter.nextBytes ?? 0, this.#destinationOf(call, topic));
         waiter.nextBytes = this.#nextBytes(call, topic);
         if (waiter.nextBytes === undefined) {
           this.#left(call);

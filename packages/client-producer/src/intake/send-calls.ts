@@ -97,6 +97,7 @@ export class DelayedCall extends SingleCall {
 }
 
 interface ListPart {
+  readonly topic: string;
   readonly records: TakenRecord[];
   /** Each record's index in the list. Undefined while the part equals the list's beginning. */
   indexes: number[] | undefined;
@@ -108,8 +109,8 @@ class ListCall implements SendCall {
   readonly #bulk: BulkSend;
   #next = 0;
 
-  constructor(topic: string, part: ListPart, bulk: BulkSend) {
-    this.topic = topic;
+  constructor(part: ListPart, bulk: BulkSend) {
+    this.topic = part.topic;
     this.#part = part;
     this.#bulk = bulk;
   }
@@ -149,6 +150,7 @@ export function listCalls(
 ): readonly SendCall[] {
   const parts = new Map<string, ListPart>();
   const delayed: DelayedCall[] = [];
+  let part: ListPart | undefined;
   for (let index = 0; index < records.length; index++) {
     try {
       const record = takeRecord(records[index] as ProducerRecord<Duration>, nowMs, warn, index);
@@ -157,9 +159,9 @@ export function listCalls(
         delayed.push(new DelayedCall(record, resolve, (error) => bulk.refuse(1, error)));
         continue;
       }
-      let part = parts.get(record.topic);
+      part = part?.topic === record.topic ? part : parts.get(record.topic);
       if (part === undefined) {
-        part = { records: [], indexes: undefined };
+        part = { topic: record.topic, records: [], indexes: undefined };
         parts.set(record.topic, part);
       }
       if (index !== part.records.length) {
@@ -171,5 +173,5 @@ export function listCalls(
       bulk.refuse(1, error as MillraceError);
     }
   }
-  return [...Array.from(parts, ([topic, part]) => new ListCall(topic, part, bulk)), ...delayed];
+  return [...Array.from(parts.values(), (each) => new ListCall(each, bulk)), ...delayed];
 }
