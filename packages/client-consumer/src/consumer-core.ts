@@ -130,7 +130,7 @@ export class ConsumerCore {
         this.group?.membership.readerCame();
         this.start();
       },
-      checkSession: () => this.group?.checkSession(),
+      checkSession: (monotonicMs) => this.group?.checkSession(monotonicMs),
       onTaken: () => this.#fetcher.batchTaken(),
       onStarved: () => this.#fetcher.starved(),
     });

@@ -11,6 +11,7 @@ import {
 } from "@millrace/protocol";
 import { RECORD_ID_HEADER } from "@millrace/protocol/internal";
 import { createTextDecoder } from "@millrace/runtime";
+import { decodeUtf8 } from "@millrace/runtime/internal";
 import { expiryIn } from "./expiry.js";
 
 const decoder = createTextDecoder();
@@ -95,8 +96,7 @@ export class ConsumerRecord {
 
   /** The value as UTF-8 text; null for a tombstone. */
   text(): string | null {
-    const { value } = this;
-    return value === null ? null : decoder.decode(value);
+    return textOf(this.#bytes, this.#valueStart, this.#valueLength);
   }
 
   /**
@@ -122,8 +122,7 @@ export class ConsumerRecord {
 
   /** The key as UTF-8 text; null when there is none. */
   keyText(): string | null {
-    const { key } = this;
-    return key === null ? null : decoder.decode(key);
+    return textOf(this.#bytes, this.#keyStart, this.#keyLength);
   }
 
   /** Returns the record with key and value as text, for `console.log` and `JSON.stringify`. */
@@ -168,4 +167,8 @@ export class ConsumerRecord {
 
 function fieldOf(bytes: Uint8Array, start: number, length: number): Uint8Array | null {
   return length < 0 ? null : bytes.subarray(start, start + length);
+}
+
+function textOf(bytes: Uint8Array, start: number, length: number): string | null {
+  return length < 0 ? null : decodeUtf8(bytes, start, start + length);
 }

@@ -246,8 +246,8 @@ export class Group implements PartitionSource {
    * Call it before a record is begun: partitions may be another member's by now, and are paused
    * then.
    */
-  checkSession(): void {
-    this.membership.checkSession();
+  checkSession(monotonicMs?: number): void {
+    this.membership.checkSession(monotonicMs);
   }
 
   /**

@@ -152,6 +152,16 @@ describe("a member's heartbeats", () => {
       expect(told).toHaveLength(3);
     }));
 
+  it("are asked for when the caller's reading of the clock shows that this process stood still", () =>
+    scene(async ({ answer, membership, sleep, told }) => {
+      answer(joined);
+      await sleep(5_000);
+      membership.checkSession(0);
+      expect(told).toEqual(["gained"]);
+      membership.checkSession(Number.MAX_SAFE_INTEGER);
+      expect(told).toEqual(["gained", "doubt"]);
+    }));
+
   it("are asked for before a record is begun, when this process stood still for longer than a lost member is waited for", () =>
     scene(async ({ answer, beats, membership, pause, sleep, told }) => {
       answer(joined);

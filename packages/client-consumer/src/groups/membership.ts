@@ -109,8 +109,8 @@ export class Membership {
    * Call it before a record is begun. A suspended process may resume anywhere, with records at hand
    * and before it has read the coordinator's responses. Only the clock reveals it then.
    */
-  checkSession(): void {
-    if (!this.#isInDoubt && this.#stoodStill()) {
+  checkSession(monotonicMs?: number): void {
+    if (!this.#isInDoubt && this.#stoodStill(this.#times(monotonicMs))) {
       // The heartbeat that is under way was sent before.
       this.tell();
     }
@@ -232,7 +232,7 @@ export class Membership {
     this.contact.succeeded();
     this.#graceMs = answer.graceMs;
     this.#sessionEnd = later(sentAt, answer.sessionTimeoutMs);
-    if (this.#stoodStill()) {
+    if (this.#stoodStill(this.#times())) {
       // The response is from before.
       return;
     }
@@ -302,9 +302,8 @@ export class Membership {
    * suspended for longer than its session, or long enough to miss a restart of the coordinator,
    * which waits only briefly.
    */
-  #stoodStill(): boolean {
+  #stoodStill(now: Times): boolean {
     const { client, member } = this.#options;
-    const now = this.#times();
     const isSessionOver = isPast(this.#sessionEnd, now);
     const hasSlept = isPast(this.#awakeUntil, now);
     if (!isSessionOver && !hasSlept) {
@@ -336,10 +335,10 @@ export class Membership {
     }
   }
 
-  #times(): Times {
+  #times(monotonicMs?: number): Times {
     const { clock } = this.#options.client.runtime;
     const wallMs = clock.nowMs() - (jobClock(clock).advancedMs ?? 0);
-    return { monotonicMs: clock.monotonicMs(), wallMs };
+    return { monotonicMs: monotonicMs ?? clock.monotonicMs(), wallMs };
   }
 }
 

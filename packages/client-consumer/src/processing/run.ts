@@ -374,19 +374,29 @@ export class Run implements LoopOwner {
     if (this.#results?.isFull === true) {
       return undefined;
     }
-    this.#context.delivery.checkSession();
+    this.#context.delivery.checkSession(nowMs);
     const task = this.#schedule.next();
     if (task === undefined) {
       return undefined;
     }
     task.startedAtMs = nowMs;
-    this.#intake.fill(task.partitionState);
+    this.#fillAround(task);
     const isExpired =
       task.list === undefined
         ? this.#context.expiry?.hasExpired(task.record) === true
         : dropExpired(task, task.list, this.#context.expiry);
     void (isExpired ? this.#expire(task) : this.#handleRecord(task));
     return task;
+  }
+
+  /**
+   * Takes in records after a task has started or ended. A partition that runs in order needs none
+   * until its last one has started, and then takes many in one step.
+   */
+  #fillAround({ lane, list, partitionState }: RunTask): void {
+    if (list !== undefined || this.#config.orderBy === "key" || lane.tasks.length <= 1) {
+      this.#intake.fill(partitionState);
+    }
   }
 
   /** Never rejects. */
@@ -436,7 +446,7 @@ export class Run implements LoopOwner {
   #afterTask(task: RunTask): void {
     this.#context.delivery.checkLeavers();
     if (this.#lists === undefined) {
-      this.#intake.fill(task.partitionState);
+      this.#fillAround(task);
       this.advice.count();
     } else {
       this.#lists.release(task.partitionState);

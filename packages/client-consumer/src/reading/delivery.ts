@@ -75,7 +75,7 @@ export interface DeliveryOptions {
   /** An iteration begins: records are wanted. */
   onDemand(): void;
   /** Pauses the partitions when other members may own them, because this process was suspended. */
-  checkSession(): void;
+  checkSession(monotonicMs: number | undefined): void;
   /** A batch was taken: there is room in the buffer. */
   onTaken(): void;
   /** The loop waits, because the buffer has nothing that it may get. */
@@ -183,9 +183,12 @@ export class Delivery {
     }
   }
 
-  /** Call it before a record is begun, and then look whether its partition is paused. */
-  checkSession(): void {
-    this.#options.checkSession();
+  /**
+   * Call it before a record is begun, and then look whether its partition is paused.
+   * @param monotonicMs a reading of the monotonic clock, if no user's code has run since
+   */
+  checkSession(monotonicMs?: number): void {
+    this.#options.checkSession(monotonicMs);
   }
 
   /** Marks the loop's current record as processed, at the user's request. */

@@ -8,6 +8,7 @@ export { Budget, type BudgetOverride, withBudgets } from "../budget.js";
 export { joined, totalBytes } from "../chunks.js";
 export { kafkaFramingProblem } from "../codecs/kafka-framing.js";
 export { joinSnappyStreams } from "../codecs/snappy.js";
+export { decodeUtf8 } from "../decode-utf8.js";
 export { defineDisposeSymbols } from "../dispose-symbols.js";
 export { splitPath } from "../files/split-path.js";
 export { assertInvariant } from "../invariant.js";

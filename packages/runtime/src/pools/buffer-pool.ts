@@ -39,6 +39,13 @@ export interface BufferPoolOptions {
   readonly spoils?: boolean | undefined;
 }
 
+interface FreeBuffer {
+  readonly memory: ArrayBuffer;
+  /** The memory's length, so that a search need not touch each buffer. */
+  readonly sizeBytes: number;
+  readonly releaseNumber: number;
+}
+
 function roundedUp(length: number): number {
   const grain = Math.max(GRAIN_BYTES, 2 ** Math.floor(Math.log2(length)) / SIZES_PER_DOUBLING);
   return Math.ceil(length / grain) * grain;
@@ -48,7 +55,7 @@ export class BufferPool {
   readonly #maxFreeBytes: number;
   readonly #spoils: boolean;
   /** Oldest first. */
-  readonly #free: { readonly memory: ArrayBuffer; readonly releaseNumber: number }[] = [];
+  readonly #free: FreeBuffer[] = [];
   #releaseCount = 0;
   #freeBytes = 0;
   #takenBytes = 0;
@@ -85,7 +92,7 @@ export class BufferPool {
    */
   takeFree(length: number): PooledBuffer | undefined {
     const found = this.#free.findLastIndex(
-      ({ memory }) => memory.byteLength >= length && memory.byteLength <= length * WASTE_MAX,
+      ({ sizeBytes }) => sizeBytes >= length && sizeBytes <= length * WASTE_MAX,
     );
     const memory = found < 0 ? undefined : this.#free.splice(found, 1)[0]?.memory;
     if (memory === undefined) {
@@ -114,7 +121,11 @@ export class BufferPool {
     if (this.#spoils) {
       new Uint8Array(memory).fill(SPOILED);
     } else if (this.keeps(length)) {
-      this.#free.push({ memory, releaseNumber: ++this.#releaseCount });
+      this.#free.push({
+        memory,
+        sizeBytes: memory.byteLength,
+        releaseNumber: ++this.#releaseCount,
+      });
       this.#freeBytes += memory.byteLength;
       while (this.#freeBytes > this.#maxFreeBytes || this.#isOldestIdle()) {
         this.#freeBytes -= this.#free.shift()?.memory.byteLength ?? 0;

@@ -16,7 +16,6 @@ import type { BufferPool } from "../../pools/buffer-pool.js";
 import { webSocketUrlProblem } from "../../websocket-url.js";
 import { errnoOf } from "../file-errors.js";
 import { clearTimeout, setTimeout } from "../real-time.js";
-import { createScratch } from "../sockets/own-socket.js";
 import { certificateProblem, connectTls, speaksNoTls } from "../tls/tls-dial.js";
 import type { TlsTrust } from "../tls/tls-trust.js";
 import { DialedConnection } from "../websocket/dialed-connection.js";
@@ -85,11 +84,17 @@ function readRefusal(
 }
 
 /**
+ * Node reads a socket 32 times in one turn of the event loop, so with this size a whole fetch response
+ * arrives in one. A listener reads less, because its peers are strangers and take turns.
+ */
+const READ_BYTES = 256 * 1024;
+
+/**
  * See `Network.dial`. The sockets share one buffer: what a read puts there is taken from there
  * before the next.
  */
 export function createDial(messages: BufferPool, trust: TlsTrust = {}): Network["dial"] {
-  const scratch = createScratch();
+  const scratch = new Uint8Array(READ_BYTES);
   return (url, given, attach) => {
     const options = { ...given, maxFrameBytes: frameLimitOf(given), trust: given.trust ?? trust };
     const pool = given.lendsMessages === true ? messages : undefined;
