@@ -1,6 +1,6 @@
 // A checkpoint of the schedule lists the records that still wait. Compaction removes tombstones
 // after a day, so a replica that was away for longer keeps envelopes whose tombstones it never
-// gets. It always gets the latest checkpoint. A new leader also loads from it (live-records.ts).
+// gets. It always gets the latest checkpoint. A start without a saved index also loads from it (live-records.ts).
 //
 // A checkpoint has a page for each 100,000 waiting records. Each page is a statement about a range
 // of offsets that stays true, because a finished record never waits again. Pages of different times
@@ -108,6 +108,16 @@ export function finishedBy(
   { endOffset, startOffset, waiting }: CheckpointPage,
   index: WaitingRecords,
 ): Offset[] {
-  const listed = new Set(waiting);
-  return [...index.offsetsBefore(endOffset, startOffset)].filter((offset) => !listed.has(offset));
+  const finished: Offset[] = [];
+  let at = 0;
+  // Both lists ascend.
+  for (const offset of index.offsetsBefore(endOffset, startOffset)) {
+    while (at < waiting.length && (waiting[at] as Offset) < offset) {
+      at += 1;
+    }
+    if (waiting[at] !== offset) {
+      finished.push(offset);
+    }
+  }
+  return finished;
 }

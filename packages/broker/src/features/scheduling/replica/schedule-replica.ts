@@ -32,7 +32,7 @@ const SLICE_MS = 10;
 const ENVELOPE_BYTES = 100;
 
 /** The scheduler, while this broker leads. */
-export interface ReplicaLeader {
+export interface IndexLeader {
   readonly isLed: boolean;
   /** The index has read on. */
   onRead(): void;
@@ -64,7 +64,7 @@ const newReading = (): Reading => ({
 
 export class ScheduleReplica {
   readonly partition: Partition;
-  leader: ReplicaLeader | undefined;
+  leader: IndexLeader | undefined;
   /** Settles when the present reading has reached the log's end. */
   following: Promise<void> | undefined;
   readonly #runtime: ServerRuntime;
@@ -102,7 +102,7 @@ export class ScheduleReplica {
     return this.#reading.isOpened;
   }
 
-  resign(leader: ReplicaLeader): void {
+  resign(leader: IndexLeader): void {
     if (this.leader === leader) {
       this.leader = undefined;
       this.index.observer = undefined;

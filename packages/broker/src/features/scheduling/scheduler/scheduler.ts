@@ -48,7 +48,7 @@ import { RecordRequests } from "../records/record-requests.js";
 import { UniqueIds } from "../records/unique-ids.js";
 import { ClockCheck } from "../recurring/clock-check.js";
 import type { ScheduleIndex } from "../replica/schedule-index.js";
-import type { ReplicaLeader, ScheduleReplica } from "../replica/schedule-replica.js";
+import type { IndexLeader, ScheduleReplica } from "../replica/schedule-replica.js";
 import { type EntryHead, headOf, openEnvelope } from "../waiting/entry.js";
 import { Section, type SectionTally } from "../waiting/section.js";
 import { selectRecords } from "../waiting/select-records.js";
@@ -66,7 +66,7 @@ const TURN_POLL_MS = 20;
 /** A request waits this long for an open transaction in the schedule. */
 const READ_WAIT_MS = 4_000;
 
-export class Scheduler implements OrderedScheduler, ReplicaLeader {
+export class Scheduler implements OrderedScheduler, IndexLeader {
   readonly log: ScheduleLog;
   readonly copies: ScheduleCopies;
   readonly labelled: LabelledEntries;

@@ -197,8 +197,11 @@ export class WaitingRecords {
 
   /** Iterates over the offsets of the records before `end`, in ascending order. */
   *offsetsBefore(end: Offset, from: Offset = 0): Generator<Offset> {
-    for (const page of this.pages(from, end)) {
-      yield* page.map(({ offset }) => offset);
+    for (const block of this.#blocks.slice(Math.max(0, this.#blockAt(from)))) {
+      if (block.startOffset >= end) {
+        return;
+      }
+      yield* block.indexesBetween(from, end).map((index) => block.offsetAt(index));
     }
   }
 
