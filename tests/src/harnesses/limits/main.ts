@@ -5,9 +5,12 @@
 // grows faster than the count, or if a turn of a broker's event loop is too long.
 
 import { commandOptions } from "../../support/command/options.js";
+import { delayedRows } from "./delayed-rows.js";
 import { measure } from "./measure.js";
-import { type Row, rows } from "./rows.js";
+import { rows as otherRows, type Row } from "./rows.js";
 import { problemsOf, type Run } from "./verdict.js";
+
+const rows = { ...otherRows, ...delayedRows };
 
 const values = commandOptions("limits", "Do the brokers hold what the manual's limits allow?", {
   rows: { kind: "list", of: Object.keys(rows), help: "the rows to run; by default all" },

@@ -4,7 +4,6 @@ import { once } from "node:events";
 import { defineQueue, type JobHandler, json, type Millrace, type QueueOptions } from "millrace";
 import { until } from "../../support/process/until.js";
 import type { Rig } from "../rig/rig.js";
-import { delayedRows } from "./delayed-rows.js";
 
 export interface Filled {
   /** Lists or counts the items as a user would, and rejects if some are missing. */
@@ -364,5 +363,4 @@ export const rows: Readonly<Record<string, Row>> = {
       return { list: async () => expectCount("tokens", (await tokens.list()).length, count) };
     },
   },
-  ...delayedRows,
 };
