@@ -64,6 +64,10 @@ export class OpenBatch implements StoredBatch {
   }
 }
 
+/** The batch that any cursor of a broker opened last. Requests about neighbouring jobs need the same one. */
+const lastOpened = new WeakMap<Compute, { readonly name: string; readonly batch: OpenBatch }>();
+const SHARED_BYTES_MAX = 2 * 1024 * 1024;
+
 export class BatchCursor {
   readonly #partition: Partition;
   readonly #compute: Compute;
@@ -98,10 +102,19 @@ export class BatchCursor {
     if (stored === undefined) {
       return this.#load(this.#read(offset, isolation));
     }
+    const name = nameOf(this.#partition, stored.header);
+    const last = lastOpened.get(this.#compute);
+    if (last?.name === name) {
+      this.#open = last.batch;
+      return last.batch;
+    }
     const options = { compute: this.#compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX };
     const batch = readBatch(stored.bytes, 0, options);
     const open = (unpacked: RecordBatch): OpenBatch => {
       this.#open = new OpenBatch(stored.bytes, unpacked);
+      if (unpacked.payload.length <= SHARED_BYTES_MAX) {
+        lastOpened.set(this.#compute, { name, batch: this.#open });
+      }
       return this.#open;
     };
     return batch instanceof Promise ? this.#load(batch.then(open)) : open(batch);
@@ -204,3 +217,7 @@ export class BatchCursor {
 
 const covers = ({ header }: StoredBatch, offset: Offset): boolean =>
   header.baseOffset <= offset && offset <= header.lastOffset;
+
+/** A truncation gives an offset another epoch, and compaction or an isolation level another checksum. */
+const nameOf = ({ partition, topicId }: Partition, header: BatchHeader): string =>
+  `${topicId} ${partition} ${header.baseOffset} ${header.leaderEpoch} ${header.sizeBytes} ${header.crc}`;

@@ -106,25 +106,37 @@ function fail(): never {
   throw new Error("x".repeat(1_024));
 }
 
-/** Starts a reader for each number at once. Resolves when a record has reached each, as does the returned check. */
+/**
+ * Starts a reader for each number, and resolves when a record has reached each. The returned check
+ * sends again, and waits likewise.
+ * @param atOnce with fewer than `count`, the readers start in waves, and must read what was sent before
+ */
 async function readers(
-  count: number,
+  { atOnce, count }: { readonly count: number; readonly atOnce?: number },
   start: (index: number, arrived: () => void) => Promise<unknown>,
   send: () => Promise<unknown>,
 ): Promise<() => Promise<void>> {
   const reached = new Set<number>();
-  for (let index = 0; index < count; index++) {
-    inBackground(start(index, () => void reached.add(index)));
+  const untilReached = (size: number): Promise<void> =>
+    until("the readers", () => reached.size === size, FLOW_PATIENCE).catch(() =>
+      expectCount("readers with a record", reached.size, size),
+    );
+  for (let started = 0; started < count; ) {
+    const isFirst = started === 0;
+    for (const end = Math.min(count, started + (atOnce ?? count)); started < end; ) {
+      const index = started++;
+      inBackground(start(index, () => void reached.add(index)));
+    }
+    if (isFirst) {
+      await send();
+    }
+    await untilReached(started);
   }
-  const flows = async (): Promise<void> => {
+  return async () => {
     reached.clear();
     await send();
-    await until("the readers", () => reached.size === count, FLOW_PATIENCE).catch(() =>
-      expectCount("readers with a record", reached.size, count),
-    );
+    await untilReached(count);
   };
-  await flows();
-  return flows;
 }
 
 const listGroups = (client: Millrace, count: number) => async (): Promise<void> =>
@@ -176,7 +188,7 @@ export const rows: Readonly<Record<string, Row>> = {
         rig.client.queue(definitionOf(index)),
       );
       const works = await readers(
-        count,
+        { count },
         (index, arrived) => workers.queue(definitionOf(index)).work(arrived),
         () => each(count, 100, async (index) => queues[index]?.add(index)),
       );
@@ -185,11 +197,14 @@ export const rows: Readonly<Record<string, Row>> = {
   },
   groups: {
     limit: 5_000,
+    // A member has connections of its own.
+    flags: ["--set", "connections.max=15000"],
     async fill(rig, count) {
       await rig.client.admin().createTopic("events", { partitions: 1 });
       const clients = Array.from({ length: Math.ceil(count / 50) }, () => rig.connect());
       const works = await readers(
-        count,
+        // One process stands in for all applications, and cannot open all their connections in time.
+        { count, atOnce: 250 },
         async (index, arrived) =>
           clients[index % clients.length]
             ?.consumer({ group: `group-${index}`, topics: "events", from: "earliest" })
@@ -341,7 +356,7 @@ export const rows: Readonly<Record<string, Row>> = {
       const keysOf = (reader: number): string[] =>
         Array.from({ length: 1_000 }, (_, at) => `${reader}-${at}`);
       const works = await readers(
-        count / 1_000,
+        { count: count / 1_000 },
         async (index, arrived) =>
           clients[index % clients.length]
             ?.consumer({ topics: "accounts", keys: keysOf(index), from: "earliest" })
