@@ -72,6 +72,8 @@ export interface StoredTables<Row> extends DeclaredTable {
   of(id: string): Rows<Row>;
   /** Returns the ids that have rows. */
   ids(image: MetadataImage): string[];
+  /** Returns the rows of all ids, in one pass over the metadata. */
+  tables(image: MetadataImage): ReadonlyMap<string, Row>[];
   /** Returns the id of the table that the record changes. */
   idOf(record: MetadataRecord): string | undefined;
 }
@@ -103,6 +105,15 @@ export function storedTables<Row>(
       [...configs.keys()]
         .filter((key) => key.startsWith(keyPrefix))
         .map((key) => key.slice(keyPrefix.length)),
+    tables({ configs }) {
+      const found: ReadonlyMap<string, Row>[] = [];
+      for (const [key, texts] of configs) {
+        if (key.startsWith(keyPrefix)) {
+          found.push(parseAll(texts));
+        }
+      }
+      return found;
+    },
     idOf,
   };
 }

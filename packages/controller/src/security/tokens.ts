@@ -69,7 +69,10 @@ export const findToken = (image: MetadataImage, tokenId: string): Token | undefi
 
 /** All, also those that have ended. */
 export const tokens = (image: MetadataImage): Token[] =>
-  tokenTables.ids(image).flatMap((tokenId) => tokenOf(image, tokenId) ?? []);
+  tokenTables
+    .tables(image)
+    .map((rows) => rows.get(KEY))
+    .filter((token) => token !== undefined);
 
 /** Whether a token is gone because of it. */
 export const endsToken = (record: MetadataRecord): boolean =>

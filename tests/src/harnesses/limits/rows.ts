@@ -370,11 +370,12 @@ export const rows: Readonly<Record<string, Row>> = {
     },
   },
   tokens: {
-    limit: 10_000,
+    // No user may have more than are left for the others, so ten users reach this many of the 10,000.
+    limit: 9_000,
     async fill({ client }, count) {
       const { tokens, users } = client.admin();
-      await each(2, 1, (index) => users.create(`user-${index}`, "a password for this run"));
-      await each(count, 50, (index) => tokens.create({ owner: `user-${index % 2}` }));
+      await each(10, 1, (index) => users.create(`user-${index}`, "a password for this run"));
+      await each(count, 50, (index) => tokens.create({ owner: `user-${index % 10}` }));
       return { list: async () => expectCount("tokens", (await tokens.list()).length, count) };
     },
   },
