@@ -158,8 +158,7 @@ async function assemble(
     readProcess: options.readProcess,
     processLimits: options.processLimits,
   };
-  const starting = Broker.start(changeBroker(parts));
-  const broker = await unlessFailed(failed, starting, (late) => late.stop());
+  const broker = await unlessFailed(failed, Broker.start(changeBroker(parts)), (it) => it.stop());
   let timeoutMs: number | undefined;
   closings.push(() => broker.stop({ timeoutMs }));
   await options.siblings?.whenStarted();

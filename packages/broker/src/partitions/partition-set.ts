@@ -435,20 +435,20 @@ export class PartitionSet {
     for (const name of reconfigured) {
       this.#reconfigure(name);
     }
-    this.#announceChanges();
+    this.#announceChanges(records);
+  }
+
+  /** Runs after a whole batch of records, so that new work sees all of them applied. */
+  #announceChanges(records: readonly MetadataRecord[]): void {
+    for (const partition of this.#changed) {
+      this.#changed.delete(partition);
+      this.#followLeadership(partition);
+    }
     // The listeners' work grows with the metadata, and there may be very many groups and queues.
     if (!records.every((record) => groupConfigs.owns(record) || queueObjects.owns(record))) {
       for (const listener of this.#configListeners) {
         listener();
       }
-    }
-  }
-
-  /** Runs after a whole batch of records, so that new work sees all of them applied. */
-  #announceChanges(): void {
-    for (const partition of this.#changed) {
-      this.#changed.delete(partition);
-      this.#followLeadership(partition);
     }
   }
 

@@ -72,14 +72,7 @@ export async function register(options: MonitoredOptions): Promise<Registered> {
   });
   options.diskWatch?.reportTo(trial);
   const extensions: Extensions = {};
-  const capacity = new Capacity({
-    limits: options.processLimits,
-    // One log is the metadata's.
-    replicaCount: () => logs.logCount - 1,
-    connectionCount: () => options.listener.connectionCount,
-    indexBytes: () => extensions.schedule?.indexBytes() ?? 0,
-  });
-  controller.reportRoom?.(() => capacity.room);
+  const capacity = createCapacity(options, extensions);
   const fitness = new OwnFitness({
     capacity,
     runtime,
@@ -137,13 +130,26 @@ export async function register(options: MonitoredOptions): Promise<Registered> {
       return config.topicDefaults;
     },
   });
+  return { capacity, extensions, fitness, partitions, registration };
+}
+
+function createCapacity(options: MonitoredOptions, extensions: Extensions): Capacity {
+  const { controller, listener, logs, runtime } = options;
+  const capacity = new Capacity({
+    limits: options.processLimits,
+    // One log is the metadata's.
+    replicaCount: () => logs.logCount - 1,
+    connectionCount: () => listener.connectionCount,
+    indexBytes: () => extensions.schedule?.indexBytes() ?? 0,
+  });
+  controller.reportRoom?.(() => capacity.room);
   if (capacity.shares.files > 1) {
     runtime.logger.warn(
       { openFilesMax: capacity.openFilesMax, logs: logs.logCount },
       "this broker has more partitions than its limit of open files allows, so writes and connections may fail: raise that limit, or delete topics",
     );
   }
-  return { capacity, extensions, fitness, partitions, registration };
+  return capacity;
 }
 
 export function createServices(
@@ -161,27 +167,18 @@ export function createServices(
   const responses = new ByteBudget(config["queued.max.response.bytes"]);
   const freshMetadata = new FreshMetadata(runtime.clock, controller);
   const audit = new Audit({ ...options, nodeId: logs.nodeId, partitions, nodes });
-  const shards = new ShardHosts({ runtime, controller, partitions, nodes });
-  const groups = new GroupCoordinators({
-    runtime,
-    controller,
-    partitions,
-    config,
-    nodes,
-    shards,
-    capacity,
-  });
+  const core = { runtime, controller, partitions, nodes };
+  const shards = new ShardHosts(core);
+  const groups = new GroupCoordinators({ ...core, capacity, config, shards });
   const services: BrokerServices = {
-    runtime,
+    ...core,
     nodeId: logs.nodeId,
     clusterId: logs.clusterId,
     softwareVersion: options.softwareVersion,
     limits: { ...workLimits, ...options.limits },
     capacity,
     config,
-    controller,
     freshMetadata,
-    partitions,
     registration,
     fitness,
     leaderCheck: new LeaderCheck({
@@ -229,7 +226,6 @@ export function createServices(
     logins: new Logins({ ...options, figures, freshMetadata, watch: audit }),
     audit,
     clusterSecret: options.clusterSecret,
-    nodes,
     controllerLink: options.controllerLink,
     brokerWatch: options.controllerLink && new BrokerWatch({ runtime, controller }),
     maxFrameBytes: hooks.maxFrameBytes,

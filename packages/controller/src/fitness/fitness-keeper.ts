@@ -11,7 +11,7 @@
 // because an older leader would keep proposing an unfit broker for its ISR.
 
 import { type NodeId, reasonOf } from "@millrace/protocol";
-import type { BrokerCondition, BrokerRoom, BrokerFault } from "@millrace/protocol/internal";
+import type { BrokerCondition, BrokerFault, BrokerRoom } from "@millrace/protocol/internal";
 import type { Clock, Logger } from "@millrace/runtime";
 import type { SetFaultRequest } from "../commands/brokers/broker-fitness.js";
 import type { BrokerHeartbeatRequest } from "../commands/brokers/broker-session.js";

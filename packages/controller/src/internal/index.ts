@@ -71,6 +71,7 @@ export {
   configuredGroups,
   groupConfig,
   groupConfigKeys,
+  groupConfigs,
   isKafkaGroupKey,
   type KafkaGroupKey,
   LIMITED_TOPIC_KEY,
@@ -78,7 +79,6 @@ export {
   partitionNeedOf,
   queueSettingOf,
   resetDurationMs,
-  groupConfigs,
 } from "../image/group-config.js";
 export { configResourceKey, emptyImage, storedSettings } from "../image/metadata-image.js";
 export { MIRROR_CUTS_TOPIC, SCHEMAS_TOPIC } from "../image/metadata-topic.js";

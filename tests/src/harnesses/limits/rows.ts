@@ -58,9 +58,16 @@ function expectCount(what: string, found: number, count: number): void {
   }
 }
 
-/** For work that runs until its client closes. A row notices its failure by what stays undone. */
+const toldCodes = new Set<string | undefined>(["CLOSED"]);
+
+/** For work that runs until its client closes. It prints each kind of failure once. */
 function inBackground(work: Promise<unknown>): void {
-  work.catch((error: { code?: string }) => error.code === "CLOSED" || console.error(error));
+  work.catch((error: { code?: string }) => {
+    if (!toldCodes.has(error.code)) {
+      toldCodes.add(error.code);
+      console.error(error);
+    }
+  });
 }
 
 const hang: JobHandler<number> = (_job, { signal }) => once(signal as AbortSignal, "abort");

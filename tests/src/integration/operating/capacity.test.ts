@@ -6,8 +6,8 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { Rig } from "../../harnesses/rig/rig.js";
 import { millrace } from "../../support/cli/millrace.js";
 import { scratchFolder } from "../../support/command/scratch.js";
-import { RawClient } from "../../support/wire/raw-client.js";
 import { BrokerProcess } from "../../support/process/broker-process.js";
+import { RawClient } from "../../support/wire/raw-client.js";
 
 const TIMEOUT_MS = 240_000;
 const SOON = { timeout: 60_000, interval: 1_000 };

@@ -44,15 +44,10 @@ export function alterGroupConfig(
     return refusal("INVALID_REQUEST", `a group id has 1 to ${GROUP_ID_LENGTH_MAX} characters`);
   }
   const before = groupConfig(image, groupId);
-  if (before === undefined && image.configs.size >= RESOURCES_MAX) {
-    return refusal("POLICY_VIOLATION", "too many groups have configurations; delete some entries");
-  }
-  const isFull = (nodeId: NodeId): boolean => doubts?.roomOf?.(nodeId)?.isMemoryFull === true;
-  const isOneOfMany = before === undefined && image.configs.size >= RESOURCES_ALWAYS;
-  const full = isOneOfMany ? [...image.brokers.keys()].find(isFull) : undefined;
-  if (full !== undefined && changes.some(({ value }) => value !== null)) {
-    const message = `the memory of broker ${full} is nearly full, so no further group gets settings: give it more memory, or delete unused queues`;
-    return refusal("POLICY_VIOLATION", message);
+  const isNew = before === undefined && changes.some(({ value }) => value !== null);
+  const shortage = isNew ? roomProblem(image, doubts) : undefined;
+  if (shortage !== undefined) {
+    return refusal("POLICY_VIOLATION", shortage);
   }
   const records: MetadataRecord[] = [];
   for (const { key, value } of changes) {
@@ -72,6 +67,18 @@ export function alterGroupConfig(
   return problem === undefined
     ? { ok: true, records: validateOnly ? [] : records, response: {} }
     : refusal("INVALID_CONFIG", problem);
+}
+
+/** Returns why no further group can get settings. */
+function roomProblem(image: MetadataImage, doubts: CommandContext["doubts"]): string | undefined {
+  if (image.configs.size >= RESOURCES_MAX) {
+    return "too many groups have configurations; delete some entries";
+  }
+  const isFull = (nodeId: NodeId): boolean => doubts?.roomOf?.(nodeId)?.isMemoryFull === true;
+  const full = [...image.brokers.keys()].find(isFull);
+  return full === undefined || image.configs.size < RESOURCES_ALWAYS
+    ? undefined
+    : `the memory of broker ${full} is nearly full, so no further group gets settings: give it more memory, or delete unused queues`;
 }
 
 /** Only the leader of a single partition sees all running jobs. A limit can always be removed. */

@@ -1,6 +1,6 @@
 // Adding partitions to topics. There is no way back: records of a removed partition would be lost.
 
-import { type MetadataImage, topicConfig } from "../../image/metadata-image.js";
+import { type MetadataImage, type TopicImage, topicConfig } from "../../image/metadata-image.js";
 import type { MetadataRecord } from "../../image/metadata-record.js";
 import { readOnlyReason } from "../../mirrors/mirror-entries.js";
 import { needsOf } from "../../partitions/capabilities.js";
@@ -75,18 +75,13 @@ export function createPartitions(
     const factor = partitions[0] === undefined ? 1 : goalOf(partitions[0]).length;
     const needs = needsOf(topicConfig(image, name));
     const replicationFactor = Math.min(factor, replicasMax(image));
-    const problem = topic.isInternal
-      ? failure("POLICY_VIOLATION", `${name} is an internal topic`)
-      : added <= 0
-        ? failure(
-            "INVALID_PARTITIONS",
-            `topic ${name} has ${partitions.length} partitions; their number can only grow, not become ${totalCount}`,
-          )
-        : (partitionCountProblem(totalCount, partitionCount - partitions.length, context.policy) ??
-          limitProblem(name) ??
-          keyIndexProblem(image, name) ??
-          replicasProblem(image, { added, replicas, factor }) ??
-          servingProblem(image, { replicas, replicationFactor }, needs));
+    const problem =
+      growthProblem(topic, totalCount) ??
+      partitionCountProblem(totalCount, partitionCount - partitions.length, context.policy) ??
+      limitProblem(name) ??
+      keyIndexProblem(image, name) ??
+      replicasProblem(image, { added, replicas, factor }) ??
+      servingProblem(image, { replicas, replicationFactor }, needs);
     if (problem !== undefined) {
       return { ...problem, name, topicId };
     }
@@ -109,6 +104,21 @@ export function createPartitions(
     return { ...success, name, topicId };
   });
   return { ok: true, records, response };
+}
+
+function growthProblem(
+  { isInternal, name, partitions }: TopicImage,
+  totalCount: number,
+): ItemResult | undefined {
+  if (isInternal) {
+    return failure("POLICY_VIOLATION", `${name} is an internal topic`);
+  }
+  return totalCount > partitions.length
+    ? undefined
+    : failure(
+        "INVALID_PARTITIONS",
+        `topic ${name} has ${partitions.length} partitions; their number can only grow, not become ${totalCount}`,
+      );
 }
 
 function replicasProblem(
