@@ -102,13 +102,13 @@ it("does not trust an index of records that the log has lost", () =>
     const queue = scene.client.queue(reminders);
     const { disk } = scene.world.prod.machines[0];
     await addAll(queue, ids.slice(0, 100));
-    let copy;
+    let copy = [];
     await restart(scene, () => {
       copy = contentsOf(disk, disk.paths());
     });
     await Promise.all(ids.slice(0, 20).map((id) => queue.cancel(id)));
     await addAll(queue, ids.slice(100));
-    let later;
+    let later = [];
     await restart(scene, () => {
       later = contentsOf(disk, filesOn(disk));
       for (const path of disk.paths()) {
