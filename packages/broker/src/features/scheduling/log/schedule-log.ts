@@ -159,9 +159,8 @@ export class ScheduleLog {
     const found = new Map<Offset, T>();
     const nextSlice = timeSlices(this.#runtime.clock, SLICE_MS);
     for (const offset of offsets.toSorted((a, b) => a - b)) {
-      const pause = nextSlice();
-      if (pause !== undefined) {
-        await pause;
+      if (!cursor.has(offset)) {
+        await nextSlice();
       }
       const record = (await cursor.get(offset, COMMITTED)).record(offset);
       if (record !== undefined) {
