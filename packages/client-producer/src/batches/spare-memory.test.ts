@@ -1,13 +1,13 @@
 import { expect, it } from "vitest";
 import { BatchBuffers } from "./batch-buffers.js";
-import { SpareMemory } from "./spare-memory.js";
+import { BUSY_KEPT_SHARE, SpareMemory } from "./spare-memory.js";
 
 const KIB = 1024;
 const BATCH_BYTES = 64 * KIB;
 
 function create() {
   const space = { capacityBytes: 1024 * KIB, usedBytes: 0 };
-  const buffers = new BatchBuffers(space.capacityBytes);
+  const buffers = new BatchBuffers(space.capacityBytes * BUSY_KEPT_SHARE);
   const timers = new Set<() => void>();
   const clock = {
     setTimer: (_: number, ring: () => void) => {
@@ -48,6 +48,12 @@ it("needs no fresh memory for bursts of half the buffer", () => {
     passSecond();
   }
   expect(used.size).toBe(8);
+});
+
+it("keeps half the buffer after a burst that filled it", () => {
+  const { buffers, burst } = create();
+  burst(16);
+  expect(buffers.keptBytes).toBe(512 * KIB);
 });
 
 it.each([0, 1])("returns to a quarter of the buffer at %i batches a second", (batchCount) => {

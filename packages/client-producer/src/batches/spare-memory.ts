@@ -7,7 +7,7 @@ import type { BatchBuffers } from "./batch-buffers.js";
 /** This part of `bufferBytes` may always be kept beside the records. */
 const KEPT_SHARE = 0.25;
 /** A busy producer keeps up to this part, as far as records leave it free. More would raise the peak. */
-export const BUSY_KEPT_SHARE = 0.75;
+export const BUSY_KEPT_SHARE = 0.5;
 /** Memory beyond that share is dropped when no batch has needed it for this long. */
 const IDLE_MS = 1_000;
 
