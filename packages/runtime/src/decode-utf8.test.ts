@@ -28,3 +28,9 @@ it.each([
     { numRuns: 500 },
   );
 });
+
+it("throws for memory that was transferred to another thread", () => {
+  const bytes = new TextEncoder().encode("some text");
+  structuredClone(bytes.buffer, { transfer: [bytes.buffer] });
+  expect(() => decodeUtf8(bytes, 5, 9)).toThrow(/detached/);
+});

@@ -14,7 +14,9 @@ export function fastestDecode(slice: Slice | undefined): Decode {
   if (slice === undefined) {
     return portable;
   }
-  const native: Decode = (bytes, start, end) => slice.call(bytes, start, end);
+  // Transferred memory has no bytes. `slice` would return "" for it, where a view throws.
+  const native: Decode = (bytes, start, end) =>
+    bytes.length === 0 ? portable(bytes, start, end) : slice.call(bytes, start, end);
   try {
     // An imitation must agree on a byte order mark, a surrogate and an unfinished character.
     const probe = Uint8Array.of(0, 0xef, 0xbb, 0xbf, 0xed, 0xa0, 0x80, 0xf0, 0x9f, 0x98, 0x80);
