@@ -22,29 +22,8 @@ class Context extends AsyncResource {
 const inOwnResource = <T>(work: () => T): T =>
   new Context(RESOURCE_TYPE, NO_TRIGGER).runInAsyncScope(work);
 
-/** Earlier releases are not asked, because the question would slow down all their promises for good. */
-const FIRST_NODE_WITH_FRAMES = 24;
-
-/** Returns whether a scope ends the effect of `enterWith`. `--no-async-context-frame` prevents that. */
-function scopesRestoreStores(): boolean {
-  if (Number.parseInt(process.versions.node, 10) < FIRST_NODE_WITH_FRAMES) {
-    return false;
-  }
-  const storage = new AsyncLocalStorage<true>();
-  const probe = new Context(RESOURCE_TYPE);
-  probe.runInAsyncScope(() => storage.enterWith(true));
-  const isRestored = probe.runInAsyncScope(() => storage.getStore()) === undefined;
-  storage.disable();
-  return isRestored;
-}
-
-const sharesResource = scopesRestoreStores();
-
 function capture(): InContext {
   const captured = new Context(RESOURCE_TYPE);
-  if (sharesResource) {
-    return <T>(work: () => T): T => captured.runInAsyncScope(work);
-  }
   return <T>(work: () => T): T => captured.runInAsyncScope(inOwnResource<T>, undefined, work);
 }
 
