@@ -41,6 +41,8 @@ export interface ClusterMetadata {
   onController(listener: (controllerId: NodeId) => void): () => void;
   /** @internal Lets commands ask what this node's broker can hold. */
   readonly reportRoom?: (read: () => BrokerRoom | undefined) => void;
+  /** @internal On the controller, returns what a broker has said that it can hold. */
+  readonly roomOf?: (nodeId: NodeId) => BrokerRoom | undefined;
   /** The controller does not answer this node: another one may have taken over. */
   doubtController(): void;
   /**

@@ -66,6 +66,8 @@ export class Controller implements ClusterMetadata {
   });
   /** @internal */
   readonly reportRoom: NonNullable<ClusterMetadata["reportRoom"]>;
+  /** @internal */
+  readonly roomOf: NonNullable<ClusterMetadata["roomOf"]>;
   readonly #options: ControllerOptions;
   readonly #store: MetadataStore;
   readonly #quorum: Quorum;
@@ -118,6 +120,7 @@ export class Controller implements ClusterMetadata {
     this.reportRoom = (read) => {
       fitness.readOwnRoom = read;
     };
+    this.roomOf = (nodeId) => fitness.roomOf(nodeId);
     this.#leader = new MetadataLeader({
       ...common,
       quorum,

@@ -37,7 +37,10 @@ const SLICE_MS = 5;
 export interface BalancerOptions {
   readonly clock: Pick<Clock, "defer" | "monotonicMs">;
   readonly logger: Logger;
-  readonly metadata: Pick<ClusterMetadata, "controllerId" | "image" | "nodeId" | "submit">;
+  readonly metadata: Pick<
+    ClusterMetadata,
+    "controllerId" | "image" | "nodeId" | "roomOf" | "submit"
+  >;
   readonly askDisk: (nodeId: NodeId) => Promise<DiskReport>;
 }
 
@@ -213,7 +216,7 @@ export class Balancer {
     const { clock, metadata } = this.#options;
     const { image } = metadata;
     const states = this.#history.states(image, clock.monotonicMs(), skipsSettling);
-    return { image, states, reports: this.#reports };
+    return { image, states, reports: this.#reports, roomOf: metadata.roomOf };
   }
 
   async #planFor(input: PlanInput): Promise<Plan> {

@@ -16,7 +16,13 @@ import {
 } from "../partitions/disk-room.js";
 import { goalOf } from "../partitions/partition-state.js";
 import { pinnedPartitions } from "../partitions/pins.js";
-import { keepsSpread, type Location, locationOf, machineOf } from "../partitions/placement.js";
+import {
+  keepsSpread,
+  type Location,
+  locationOf,
+  machineOf,
+  type RoomOf,
+} from "../partitions/placement.js";
 
 /** Work that yields wherever its caller may pause it. */
 export type Steps<Result = void> = Generator<void, Result, undefined>;
@@ -39,6 +45,8 @@ export interface LayoutInput {
   readonly image: MetadataImage;
   readonly states: BrokerStates;
   readonly reports: DiskReports;
+  /** Returns what a broker can hold. Default: any number of replicas. */
+  readonly roomOf?: RoomOf | undefined;
   /** Only this topic counts. Default: all. */
   readonly topicId?: TopicId | undefined;
 }
@@ -53,6 +61,7 @@ export interface LayoutBroker extends Location {
   /** Undefined without a report. */
   readonly disk: Disk | undefined;
   readonly replicas: Set<LayoutPartition>;
+  readonly replicasMax: number;
   /** The partitions that prefer it as their leader. */
   readonly leaders: Set<LayoutPartition>;
   bytes: number;
@@ -94,7 +103,7 @@ export class Layout {
   readonly #byId: ReadonlyMap<NodeId, LayoutBroker>;
   readonly #reports: DiskReports;
 
-  private constructor({ image, reports, states, topicId }: LayoutInput) {
+  private constructor({ image, reports, roomOf, states, topicId }: LayoutInput) {
     this.#reports = reports;
     // The limit restrains the balancer, and not an operator who spreads a topic.
     this.diskMaxPercent = topicId !== undefined ? 100 : diskMaxPercent(image);
@@ -109,6 +118,7 @@ export class Layout {
         hasStore: hasStore(image, broker),
         disk: disks.of(machineOf(broker), reports.get(broker.nodeId)),
         replicas: new Set(),
+        replicasMax: roomOf?.(broker.nodeId)?.replicasMax ?? Number.POSITIVE_INFINITY,
         leaders: new Set(),
         bytes: 0,
         ...locationOf(broker),
@@ -153,7 +163,7 @@ export class Layout {
     return layout;
   }
 
-  /** Whether the target can serve the replica, and its disk stays below `maxPercent` with it. */
+  /** Whether the target can serve and hold the replica, and its disk stays below `maxPercent` with it. */
   fits(
     { bytes, topic }: LayoutPartition,
     { source, target }: Transfer,
@@ -161,6 +171,7 @@ export class Layout {
   ): boolean {
     return (
       (target.hasStore || !topic.isTiered) &&
+      target.replicas.size < target.replicasMax &&
       hasRoom({ bytes, from: source.disk, to: target.disk }, maxPercent)
     );
   }

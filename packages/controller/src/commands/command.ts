@@ -78,7 +78,7 @@ export interface Doubts {
   /** Whether most voters have stopped responding, so that the controller itself may be cut off. */
   isControllerInDoubt(): boolean;
   /** Returns what the broker can hold; undefined if it has not said. */
-  roomOf?(nodeId: NodeId): BrokerRoom | undefined;
+  readonly roomOf?: (nodeId: NodeId) => BrokerRoom | undefined;
 }
 
 /** A line for the controller's log. */

@@ -30,11 +30,6 @@ export class ReplicaRoom {
     }
   }
 
-  /** Returns the brokers that have no room for another replica. */
-  fullBrokers(): Set<NodeId> {
-    return new Set([...this.#rooms.keys()].filter((nodeId) => this.#problem(nodeId, 1)));
-  }
-
   /** Counts the replicas that the records add, unless they do not all fit. Then it returns why. */
   take(records: readonly MetadataRecord[]): ItemResult | undefined {
     const added = new Map<NodeId, number>();

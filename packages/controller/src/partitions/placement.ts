@@ -3,6 +3,7 @@
 // even, too, and so are those that take over when a broker dies. Pure.
 
 import type { NodeId } from "@millrace/protocol";
+import type { BrokerRoom } from "@millrace/protocol/internal";
 import { hostCount, hostOf } from "../image/hosts.js";
 import type { BrokerImage, MetadataImage, PartitionImage } from "../image/metadata-image.js";
 import { canServe, hasStore, NO_NEEDS, type TopicNeeds } from "./capabilities.js";
@@ -32,6 +33,8 @@ interface CandidateBroker extends Location {
   readonly isActive: boolean;
   /** A broker whose disk is above its limit comes after the others, too. */
   readonly isTight: boolean;
+  /** So does one that has this many replicas. */
+  readonly replicasMax: number;
   readonly hasStore: boolean;
   /** Undefined without a report. */
   readonly disk: Disk | undefined;
@@ -111,13 +114,16 @@ export function replicasProblem(
     : undefined;
 }
 
+/** Returns undefined for a broker that has not reported its room. */
+export type RoomOf = (nodeId: NodeId) => BrokerRoom | undefined;
+
 export interface PlacementOptions {
   /** A broker that gets no replicas. */
   readonly leaving?: NodeId | undefined;
   /** Default: none, so every copy counts as fitting. */
   readonly reports?: DiskReports | undefined;
-  /** Brokers without room for another replica, which come after the others. */
-  readonly full?: ReadonlySet<NodeId> | undefined;
+  /** Returns what a broker can hold. Default: any number of replicas. */
+  readonly roomOf?: RoomOf | undefined;
 }
 
 /** The broker for a further replica, or the reason why there is none. */
@@ -136,7 +142,10 @@ export class Placement {
   #able: readonly CandidateBroker[];
 
   /** @param image its replicas count: a broker that has many gets fewer */
-  constructor(image: MetadataImage, { full, leaving, reports = new Map() }: PlacementOptions = {}) {
+  constructor(
+    image: MetadataImage,
+    { leaving, reports = new Map(), roomOf }: PlacementOptions = {},
+  ) {
     const disks = new Disks();
     this.#reports = reports;
     this.#maxPercent = diskMaxPercent(image);
@@ -149,8 +158,7 @@ export class Placement {
     this.#places = placeableBrokers(image)
       .filter(({ nodeId }) => nodeId !== leaving)
       .sort((one, other) => one.nodeId - other.nodeId)
-      .map((broker) => newPlace(image, broker, this.#disks.get(broker.nodeId)))
-      .map((place) => (full?.has(place.nodeId) === true ? { ...place, isTight: true } : place));
+      .map((broker) => newPlace(image, broker, this.#disks.get(broker.nodeId), roomOf));
     this.#able = this.#places;
     this.#byId = new Map(this.#places.map((place) => [place.nodeId, place]));
     for (const { partitions } of image.brokers.size > 1 ? image.topicsById.values() : []) {
@@ -188,6 +196,7 @@ export class Placement {
     }
     const leader = least(this.#able, [
       (place) => Number(!place.isActive),
+      (place) => Number(isFull(place)),
       (place) => Number(place.isTight),
       (place) => place.topicLeaders,
       (place) => place.topicReplicas,
@@ -281,6 +290,7 @@ export class Placement {
     return least(free, [
       (place) => Number(!place.isActive),
       (place) => sum((other) => Number(other.rack === place.rack)),
+      (place) => Number(isFull(place)),
       (place) => Number(place.isTight),
       (place) => Number(!isRoomy(place)),
       (place) => place.topicReplicas,
@@ -331,12 +341,14 @@ function newPlace(
   image: MetadataImage,
   broker: BrokerImage,
   disk: Disk | undefined,
+  roomOf: RoomOf | undefined,
 ): CandidateBroker {
   return {
     nodeId: broker.nodeId,
     ...locationOf(broker),
     isActive: takesRecords(broker),
     isTight: tightDisks.has(image, String(broker.nodeId)),
+    replicasMax: roomOf?.(broker.nodeId)?.replicasMax ?? Number.POSITIVE_INFINITY,
     hasStore: hasStore(image, broker),
     disk,
     topicReplicas: 0,
@@ -347,6 +359,8 @@ function newPlace(
     heirs: new Map(),
   };
 }
+
+const isFull = (place: CandidateBroker): boolean => place.allReplicas >= place.replicasMax;
 
 /** Nodes at one address probably fail together, so they count as one rack. */
 const addressOf = (url: string | null): string | undefined =>

@@ -160,6 +160,36 @@ describe("partitions that were placed by hand", () => {
   });
 });
 
+describe("a broker with little room", () => {
+  const withSmall = (count, replicasMax) => {
+    const cluster = brokers(count);
+    cluster.rooms.set(1, replicasMax);
+    return cluster;
+  };
+
+  it("gets new partitions until it is full, and the others get the rest", () => {
+    const cluster = withSmall(4, 2).create("t", 10, 2);
+    expect(cluster.counts("replicas")).toEqual([6, 2, 6, 6]);
+  });
+
+  it("does not hold up a drain, or more replicas for a topic", () => {
+    const cluster = withSmall(5, 4).create("t", 10, 2);
+    cluster.run("drainBroker", { nodeId: 4, isDraining: true });
+    cluster.pass(1_000);
+    cluster.run("alterPartitionReassignments", {
+      topics: [{ name: "t", replicationFactor: 3, partitions: [] }],
+    });
+    expect(cluster.counts("replicas")[1]).toBe(4);
+  });
+
+  it("does not hold up a repair", async () => {
+    const cluster = withSmall(4, 6).create("t", 12, 2);
+    cluster.kill(3);
+    await cluster.rest(REPAIR_MS);
+    expect(cluster.counts("replicas")).toEqual([9, 6, 9, 0]);
+  });
+});
+
 describe("repair", () => {
   it("keeps a dead broker's only replicas, and refills it when it returns", async () => {
     const cluster = brokers(4).create("t", 8, 3).create("single", 4, 1);

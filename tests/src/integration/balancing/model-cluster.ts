@@ -19,6 +19,7 @@ import {
   emptyImage,
   settingRecord,
 } from "@millrace/controller/internal";
+import type { BrokerRoom } from "@millrace/protocol/internal";
 import { type Clock, silentLogger } from "@millrace/runtime";
 import { watchRemovals } from "../../support/rules/isr-rule.js";
 
@@ -42,6 +43,8 @@ export class ModelCluster {
   readonly capacities = new Map<string | number, number>();
   /** The size of each partition, by topic. Default 0. */
   readonly sizes = new Map<string, number>();
+  /** The most replicas, by node id. Default: any number. */
+  readonly rooms = new Map<number, number>();
   balancer: Balancer;
   /** The replicas that were copied to another broker. */
   copies = 0;
@@ -50,6 +53,12 @@ export class ModelCluster {
   readonly #clock: SliceClock;
   readonly #checkIsr = watchRemovals(this.image, ({ problem }) => assert.equal(problem, undefined));
   readonly #options = new Map<number, BrokerOptions>();
+  readonly #roomOf = (nodeId: number): BrokerRoom | undefined => {
+    const replicasMax = this.rooms.get(nodeId);
+    return replicasMax === undefined
+      ? undefined
+      : { replicasMax, bound: "files", isMemoryFull: false };
+  };
   #nowMs = 0;
   #offset = 0;
 
@@ -76,6 +85,7 @@ export class ModelCluster {
         controllerId: 0,
         nodeId: 0,
         image: this.image,
+        roomOf: this.#roomOf,
         submit: async (name, request) => this.run(name, request),
       },
       askDisk: async (nodeId) => {
@@ -95,6 +105,12 @@ export class ModelCluster {
       lastChangeOffset: -1,
       randomUuid: () => `id-${this.#offset++}`,
       policy,
+      doubts: {
+        isLinkInDoubt: () => false,
+        isDiskInDoubt: () => false,
+        isControllerInDoubt: () => false,
+        roomOf: this.#roomOf,
+      },
     });
     if (!outcome.ok) {
       throw new Error(`${outcome.error}: ${outcome.message}`);

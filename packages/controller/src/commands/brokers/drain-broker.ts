@@ -9,7 +9,7 @@ import { isDeletingKey } from "../../keys/catalogue.js";
 import { capabilityProblem, needsOf } from "../../partitions/capabilities.js";
 import { undecidedKeys } from "../../partitions/configuration-problems.js";
 import { goalOf } from "../../partitions/partition-state.js";
-import { placeableBrokers } from "../../partitions/placement.js";
+import { type PlacementOptions, placeableBrokers } from "../../partitions/placement.js";
 import { type CommandContext, type CommandOutcome, refusal, unknownBroker } from "../command.js";
 import { ReplicaRoom } from "../replica-room.js";
 import { Reassignment, type WithDisks } from "../replicas/reassign-partitions.js";
@@ -51,14 +51,18 @@ export function drainBroker(
   if (!isDraining) {
     return { ok: true, records: flag, response: { partitions: 0 } };
   }
-  const moved = moveAway(image, { disks, nodeId }, flag);
+  const moved = moveAway(image, { disks, nodeId, roomOf: context.doubts?.roomOf }, flag);
   const shortage = moved.ok ? new ReplicaRoom(image, context).take(moved.records) : undefined;
   return shortage === undefined ? moved : refusal(shortage.error, shortage.message ?? "");
 }
 
 function moveAway(
   image: MetadataImage,
-  { disks, nodeId }: Omit<DrainBrokerRequest, "isDraining">,
+  {
+    disks,
+    nodeId,
+    roomOf,
+  }: Omit<DrainBrokerRequest, "isDraining"> & Pick<PlacementOptions, "roomOf">,
   flag: readonly MetadataRecord[],
 ): CommandOutcome<DrainBrokerResponse> {
   const differing = undecidedKeys(image).find(isDeletingKey);
@@ -68,7 +72,7 @@ function moveAway(
       `a drain could delete records, because the brokers differ in ${differing}: millrace cluster health names the remedy`,
     );
   }
-  const work = new Reassignment(image, { disks, leaving: nodeId });
+  const work = new Reassignment(image, { disks, leaving: nodeId, roomOf });
   let partitions = 0;
   const stuck = new Set<string>();
   for (const topic of image.topicsById.values()) {

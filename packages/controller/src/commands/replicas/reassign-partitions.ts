@@ -21,7 +21,12 @@ import {
   replicationRules,
 } from "../../partitions/partition-state.js";
 import { isPinned, pinRecord } from "../../partitions/pins.js";
-import { Placement, placeableBrokers, replicasProblem } from "../../partitions/placement.js";
+import {
+  Placement,
+  type PlacementOptions,
+  placeableBrokers,
+  replicasProblem,
+} from "../../partitions/placement.js";
 import { without } from "../../partitions/replica-sets.js";
 import {
   type CommandContext,
@@ -69,7 +74,7 @@ export function alterPartitionReassignments(
   request: AlterPartitionReassignmentsRequest,
   context: CommandContext,
 ): CommandOutcome<readonly ReassignedPartition[]> {
-  const work = new Reassignment(image, request);
+  const work = new Reassignment(image, { disks: request.disks, roomOf: context.doubts?.roomOf });
   const records: MetadataRecord[] = [];
   const response = request.topics.flatMap((wanted): ReassignedPartition[] => {
     const { name, replicationFactor } = wanted;
@@ -138,12 +143,12 @@ export class Reassignment {
 
   constructor(
     image: MetadataImage,
-    { disks = [], leaving }: WithDisks & { readonly leaving?: NodeId } = {},
+    { disks = [], ...options }: WithDisks & Omit<PlacementOptions, "reports"> = {},
   ) {
     const reports = new Map(disks.map((disk) => [disk.nodeId, diskReportOf(disk)]));
     this.#image = image;
     this.#rules = replicationRules(image);
-    this.#placement = new Placement(image, { leaving, reports });
+    this.#placement = new Placement(image, { ...options, reports });
   }
 
   #needsOf(topicId: string): TopicNeeds {

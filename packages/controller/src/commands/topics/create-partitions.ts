@@ -53,7 +53,7 @@ export function createPartitions(
   const records: MetadataRecord[] = [];
   const seen = new Set<string>();
   const room = new ReplicaRoom(image, context);
-  const placement = new Placement(image, { full: room.fullBrokers() });
+  const placement = new Placement(image, { roomOf: context.doubts?.roomOf });
   const limitProblem = limitedTopics(image, request);
   let partitionCount = image.partitionCount;
   const response = request.topics.map(({ name, replicas, totalCount }): ExtendedTopic => {

@@ -92,7 +92,7 @@ export function createTopics(
   };
   const duplicates = duplicateNames(request.topics);
   const room = new ReplicaRoom(image, context);
-  const placement = new Placement(image, { full: room.fullBrokers() });
+  const placement = new Placement(image, { roomOf: context.doubts?.roomOf });
   const response = request.topics.map((topic) => {
     const policy = policyFor(image, context.policy, topic);
     const problem = duplicates.has(topic.name)
