@@ -22,9 +22,9 @@ interface Collection {
 function heapLimitBytes(nodes: number): number {
   const flags = [process.env["NODE_OPTIONS"] ?? "", ...process.execArgv].join(" ");
   const given = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
-  // Node gives each process half of the container, although the nodes of one server share it.
-  const sharers = memoryLimitBytes() === undefined ? 1 : nodes;
-  return Number(given) * 2 ** 20 || getHeapStatistics().heap_size_limit / sharers;
+  // Node sizes each process's heap as if it were alone, and gives a small container more than half.
+  const ownHalf = (memoryLimitBytes() ?? Number.POSITIVE_INFINITY) / nodes / 2;
+  return Number(given) * 2 ** 20 || Math.min(getHeapStatistics().heap_size_limit, ownHalf);
 }
 
 const oldBytes = (): number =>

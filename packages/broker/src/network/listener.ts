@@ -100,8 +100,6 @@ const listenerRoutes: readonly Route[] = [...monitoringRoutes, ...dashboardRoute
 
 /** Connections of nodes beyond `connections.max`. */
 const NODE_SLOTS = 1000;
-/** Connections of nodes and logins beyond those that the files and the memory allow for clients. */
-const RESERVED_SLOTS = 32;
 /** The authority of a `Host` header: a name or an address, and a port. */
 const authorityPattern = /^(\[[0-9a-f:.]{2,45}\]|[a-z0-9._-]{1,253})(:\d{1,5})?$/i;
 const KEEP_ALIVE_KEY = "http.keep.alive.timeout.ms";
@@ -237,8 +235,8 @@ export class BrokerListener {
     const index = this.#ports.length;
     const affordableMax = (): number => {
       const onOtherPorts = this.connectionCount - (this.#ports[index]?.connectionCount ?? 0);
-      const max = this.#door?.guards.capacity.connectionsMax ?? Number.POSITIVE_INFINITY;
-      return max + RESERVED_SLOTS - onOtherPorts;
+      const max = this.#door?.guards.capacity.socketsMax ?? Number.POSITIVE_INFINITY;
+      return max - onOtherPorts;
     };
     return runtime.network.listen({
       host,

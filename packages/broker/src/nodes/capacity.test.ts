@@ -67,6 +67,18 @@ it("refuses stored things first, then clients, and always lets some connect", ()
   expect(held.connectionsMax).toBe(256);
 });
 
+it("lets an operator and other nodes connect when many clients have filled the memory", () => {
+  const { capacity, now } = capacityWith({ files: 65_536, liveMib: 90 });
+  now.connections = 5_000;
+  expect(capacity.connectionsMax).toBe(5_256);
+  now.connections = 5_256;
+  expect(capacity.connectionsMax).toBe(5_256);
+  expect(capacity.socketsMax).toBeGreaterThan(60_000);
+
+  now.heap = { ...now.heap, liveBytes: 0 };
+  expect(capacity.connectionsMax).toBeGreaterThan(60_000);
+});
+
 it("counts half of the schedule's index against the heap", () => {
   const { capacity, now } = capacityWith({ liveMib: 20 });
   now.indexMib = 99;

@@ -50,6 +50,8 @@ export interface CapacityOptions {
 export class Capacity {
   readonly #options: CapacityOptions;
   #heap: { readonly reading: HeapReading; readonly replicaCount: number } | undefined;
+  /** The number of connections when the memory became full. */
+  #connectionsWhenFull: number | undefined;
 
   constructor(options: CapacityOptions) {
     this.#options = options;
@@ -58,11 +60,6 @@ export class Capacity {
   /** Infinity if it is unknown. */
   get openFilesMax(): number {
     return this.#options.limits?.openFilesMax() ?? Number.POSITIVE_INFINITY;
-  }
-
-  /** Infinity if the heap is not the broker's own. */
-  get heapLimitBytes(): number {
-    return this.#options.limits?.heap()?.limitBytes ?? Number.POSITIVE_INFINITY;
   }
 
   /** The used part of the room for stored things, for each resource. At 1 the broker refuses them. */
@@ -88,11 +85,19 @@ export class Capacity {
       : undefined;
   }
 
-  /** The most connections of clients, for now. */
+  /** The most connections of clients, for now. A full memory admits those that it had, and some more. */
   get connectionsMax(): number {
-    const isFull = this.memoryProblem("held") !== undefined;
-    const byFiles = this.#sharedFiles - this.#options.replicaCount();
-    return Math.max(seatsMin(this.openFilesMax), isFull ? 0 : byFiles);
+    if (this.memoryProblem("held") === undefined) {
+      this.#connectionsWhenFull = undefined;
+      return this.#seatsByFiles;
+    }
+    this.#connectionsWhenFull ??= this.#options.connectionCount();
+    return Math.min(this.#seatsByFiles, this.#connectionsWhenFull + seatsMin(this.openFilesMax));
+  }
+
+  /** The most connections of all kinds. The memory does not bound them, because other nodes must get in. */
+  get socketsMax(): number {
+    return this.#seatsByFiles + within(32, reservedFiles(this.openFilesMax) / 6, 1_024);
   }
 
   /** Returns why the broker takes nothing more of this kind; undefined if it does. */
@@ -116,6 +121,10 @@ export class Capacity {
   /** Each replica and each connection takes one of these files. */
   get #sharedFiles(): number {
     return this.openFilesMax - reservedFiles(this.openFilesMax);
+  }
+
+  get #seatsByFiles(): number {
+    return Math.max(seatsMin(this.openFilesMax), this.#sharedFiles - this.#options.replicaCount());
   }
 
   get #seatsKept(): number {
