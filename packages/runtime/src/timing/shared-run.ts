@@ -11,6 +11,10 @@ export class SharedRun<Result> {
     this.#work = work;
   }
 
+  get isIdle(): boolean {
+    return this.#running === undefined && this.#next === undefined;
+  }
+
   /** Returns the outcome of a run that begins now or later. */
   run(): Promise<Result> {
     if (this.#running === undefined) {

@@ -10,7 +10,7 @@ import {
 } from "@millrace/protocol";
 import { knownWaits, queueWaits } from "@millrace/protocol/internal";
 import type { Clock } from "@millrace/runtime";
-import { groupBy, jobClock } from "@millrace/runtime/internal";
+import { groupBy, jobClock, SharedRun } from "@millrace/runtime/internal";
 import { openRecords } from "../../../../coordinators/group-lags.js";
 import { BatchCursor } from "../../../../partitions/batch-cursor.js";
 import { COMMITTED, type Isolation, type Partition } from "../../../../partitions/partition.js";
@@ -224,8 +224,32 @@ interface QueueState {
   readonly arePagesFull: boolean;
 }
 
-/** Returns the state in memory while members use it, and else the stored one. */
-export async function currentState(
+/** The loads of queues that are not open, by partition and group. */
+const loads = new WeakMap<Partition, Map<string, SharedRun<QueueState>>>();
+
+/**
+ * Returns the state in memory while members use it, and else the stored one. A load costs as much as
+ * the queue has pages, so concurrent callers share it. They must not change the state's jobs.
+ */
+export function currentState(
+  broker: QueueBroker,
+  groupId: string,
+  partition: Partition,
+): Promise<QueueState> {
+  if (broker.queues.find(groupId, partition)?.window !== undefined) {
+    return readState(broker, groupId, partition);
+  }
+  const ofGroups = loads.get(partition) ?? new Map<string, SharedRun<QueueState>>();
+  const load = ofGroups.get(groupId) ?? new SharedRun(() => readState(broker, groupId, partition));
+  loads.set(partition, ofGroups.set(groupId, load));
+  return load.run().finally(() => {
+    if (load.isIdle && ofGroups.get(groupId) === load) {
+      ofGroups.delete(groupId);
+    }
+  });
+}
+
+async function readState(
   broker: QueueBroker,
   groupId: string,
   partition: Partition,

@@ -47,6 +47,8 @@ interface Wait extends AwaitedJob {
   /** The id under which `#byJobId` has the wait. */
   listedAs: string;
   isChecking: boolean;
+  /** Its leader has not answered a tick's question about it. */
+  isAsked: boolean;
   failingSinceMs: number | undefined;
   pausesMs: number[] | undefined;
 }
@@ -61,8 +63,6 @@ export class WaitSession implements FeedListener {
   /** The waits whose record is unknown or whose check has failed, in the order of their turns. */
   readonly #unwatched = new Set<Wait>();
   readonly #updated = new YoungSet<Wait>();
-  /** The partitions whose leaders have not answered the last tick's question. */
-  readonly #asked = new Set<number>();
   readonly #ended: Response["ended"][number][] = [];
   #endedBytes = 0;
   #checkCount = 0;
@@ -100,6 +100,7 @@ export class WaitSession implements FeedListener {
         listedAs: jobId,
         isSearched: false,
         isChecking: false,
+        isAsked: false,
         feedResult: undefined,
         resultMissingSinceMs: undefined,
         failingSinceMs: undefined,
@@ -306,11 +307,9 @@ export class WaitSession implements FeedListener {
     this.#toWatch = this.#toWatch.length > 0 ? this.#toWatch : [...this.#waits.values()];
     const placed = this.#toWatch
       .splice(-WATCHED_PER_TICK)
-      .filter((wait) => wait.record !== null && this.#has(wait));
+      .filter((wait) => wait.record !== null && !wait.isAsked && this.#has(wait));
     for (const [partition, waits] of groupBy(placed, ({ record }) => record?.partition ?? 0)) {
-      if (!this.#asked.has(partition)) {
-        void this.#watch(partition, waits);
-      }
+      void this.#watch(partition, waits);
     }
     this.#tickLater();
   }
@@ -331,7 +330,9 @@ export class WaitSession implements FeedListener {
   /** Never rejects. */
   async #watch(partition: number, waits: readonly Wait[]): Promise<void> {
     const offsetOf = ({ record }: Wait): number => record?.offset ?? 0;
-    this.#asked.add(partition);
+    for (const wait of waits) {
+      wait.isAsked = true;
+    }
     try {
       for (let at = 0; at < waits.length; at += WATCHED_JOBS_MAX) {
         const some = waits.slice(at, at + WATCHED_JOBS_MAX);
@@ -346,6 +347,8 @@ export class WaitSession implements FeedListener {
         this.#unwatched.add(wait);
       }
     }
-    this.#asked.delete(partition);
+    for (const wait of waits) {
+      wait.isAsked = false;
+    }
   }
 }
