@@ -243,6 +243,17 @@ export async function listQueueSchedules(
   });
 }
 
+/** Resolves to the schedules whose time zone is an abbreviation. Brokers up to 0.9.0 add all others. */
+export async function listAbbreviatedSchedules(
+  context: AdminContext,
+  options: CallOptions<Duration>,
+): Promise<ScheduleListing[]> {
+  const query = { after: "", onlyAbbreviated: true };
+  return await call(context, readCallOptions(context, options, callOptions), async (attempt) =>
+    (await readSchedules(context, query, attempt)).map(listingOf),
+  );
+}
+
 /** Creates, lists and deletes schedules. */
 export class ScheduleAdmin {
   readonly #context: () => AdminContext;

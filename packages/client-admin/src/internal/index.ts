@@ -26,7 +26,7 @@ export type {
 export { hasMetOlderBrokers } from "../features/jobs/older-brokers/find-job.js";
 export { ResultPolls } from "../features/jobs/older-brokers/result-polls.js";
 export { changeRecordOrJob } from "../features/scheduled-changes.js";
-export { listQueueSchedules, RUN_RULES } from "../features/schedules.js";
+export { listAbbreviatedSchedules, listQueueSchedules, RUN_RULES } from "../features/schedules.js";
 export { brokerFactsOf } from "./broker-facts.js";
 export {
   type ClusterFigures,

@@ -75,7 +75,7 @@ export {
   parseStartPosition,
   type StartPosition,
 } from "./start-position.js";
-export { zoneDoubt } from "./time-zone.js";
+export { isZoneAbbreviation, zoneDoubt } from "./time-zone.js";
 export {
   isThenable,
   SLOW_CALLBACK_WARNING_MS,

@@ -58,6 +58,9 @@ export interface ZoneDoubt {
   readonly text: string;
 }
 
+export const isZoneAbbreviation = (timeZone: string): boolean =>
+  readings.has(timeZone.toUpperCase());
+
 /** Returns undefined for a name that means what it says, and for an unknown one. */
 export function zoneDoubt(timeZone: string): ZoneDoubt | undefined {
   const [, sign, hours] = /^etc\/gmt([+-])([1-9]\d?)$/i.exec(timeZone) ?? [];

@@ -339,4 +339,15 @@ describe("with a broker", () => {
     await upsert("--cron", "0 9 * * *", "--time-zone", "Asia/Kolkata");
     expect((await run("cluster", "health")).stdout).not.toMatch(/digest/);
   });
+
+  it("health finds an abbreviated zone behind a thousand other schedules", async () => {
+    const { schedules } = client.admin();
+    const topic = "many-schedules";
+    await client.admin().createTopic(topic);
+    const daily = { topic, cron: "0 9 * * *", value: "x" };
+    const ids = Array.from({ length: 1_000 }, (_, index) => `a-${index}`);
+    await Promise.all(ids.map((id) => schedules.upsert({ ...daily, id })));
+    await schedules.upsert({ ...daily, id: "last", timeZone: "IST" });
+    expect((await run("cluster", "health")).stdout).toMatch(/"last": IST/);
+  });
 });

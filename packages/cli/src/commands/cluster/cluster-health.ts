@@ -8,6 +8,7 @@ import {
   ClusterWatch,
 } from "@millrace/client-admin";
 import {
+  listAbbreviatedSchedules,
   nodeProblems,
   summaryOf,
   type WorkProblem,
@@ -35,7 +36,6 @@ interface HealthOptions extends ClientOptions {
 const CONTROLLER_MS = 2_000;
 /** The command does not wait for the election of a schedule's leader. */
 const SCHEDULES_MS = 5_000;
-const CHECKED_SCHEDULES_MAX = 1_000;
 
 /** One line for each problem, the worst first. */
 export function healthLines(
@@ -128,12 +128,9 @@ async function scheduleProblems(
   signal: AbortSignal,
 ): Promise<readonly WorkProblem[]> {
   try {
-    const { next, schedules } = await new Admin({ client }).schedules.page({
-      limit: CHECKED_SCHEDULES_MAX,
-      signal,
-      timeoutMs: SCHEDULES_MS,
-    });
-    const doubts = schedules.flatMap(({ id, timeZone = "" }): WorkProblem[] => {
+    const timeoutMs = SCHEDULES_MS;
+    const schedules = await listAbbreviatedSchedules({ client, timeoutMs }, { signal, timeoutMs });
+    return schedules.flatMap(({ id, timeZone = "" }): WorkProblem[] => {
       const doubt = zoneDoubt(timeZone);
       return doubt === undefined || doubt.kind === "sign"
         ? []
@@ -145,8 +142,6 @@ async function scheduleProblems(
             },
           ];
     });
-    const message = `Only the time zones of the first ${counted(CHECKED_SCHEDULES_MAX, "schedule")} were checked.`;
-    return next === undefined ? doubts : [...doubts, { kind: "left-out", name: null, message }];
   } catch (error) {
     // A broker without schedules has none to check.
     return isMillraceError(error) && error.code === "UNSUPPORTED_VERSION"

@@ -39,16 +39,20 @@ export const upsertScheduleResponse = map({
   nextAt: safeInteger,
 });
 
-export const listSchedulesRequest = withOptional<"limit" | "onlyUnique" | "topicId">()(
+export const listSchedulesRequest = withOptional<
+  "limit" | "onlyAbbreviated" | "onlyUnique" | "topicId"
+>()(
   map({
     /** A partition of `__millrace_scheduled` that this node leads. */
     partition: count,
     /** The last id of the previous page; empty for the first. */
     after: envelopeName,
-    /** Only this topic's schedules. Brokers up to 0.9.0 ignore this field and the next two. */
+    /** Only this topic's schedules. Brokers up to 0.9.0 ignore this field and the next three. */
     topicId: ifAny(topicId),
     limit: ifAny(integer(1, LISTED_SCHEDULED_MAX)),
     onlyUnique: ifAny(boolean),
+    /** Only the schedules whose time zone is an abbreviation, such as EST. */
+    onlyAbbreviated: ifAny(boolean),
   }),
 );
 

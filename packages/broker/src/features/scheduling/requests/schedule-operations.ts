@@ -1,5 +1,6 @@
 // Upserting, listing and deleting schedules.
 
+import { isZoneAbbreviation } from "@millrace/client-core/internal";
 import { MillraceError, RecordBatchBuilder, type TopicId } from "@millrace/protocol";
 import {
   EXPIRY_HEADER,
@@ -103,9 +104,10 @@ export const listSchedules: NativeOperation<"listSchedules", SchedulingBroker> =
       }
       return names.get(topicId);
     };
-    const isWanted = ({ isUnique, topicId }: ListedSchedule): boolean =>
+    const isWanted = ({ isUnique, recurrence, topicId }: ListedSchedule): boolean =>
       (request.topicId ?? topicId) === topicId &&
       (isUnique || !onlyUnique) &&
+      (request.onlyAbbreviated !== true || isZoneAbbreviation(recurrence.timeZone)) &&
       nameOf(topicId) !== undefined;
     const { hasMore, items } = await inTime(
       broker,
