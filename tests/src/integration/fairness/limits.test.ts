@@ -54,6 +54,32 @@ it("lets the delayed records of one topic use the room of all partitions of the 
     limited({ delayedRecords: 2 }),
   ));
 
+it("refuses delayed records when their index fills the memory, and still delivers and cancels", () => {
+  const heap = { liveBytes: 0, limitBytes: 2 ** 30 };
+  const processLimits = { openFilesMax: () => undefined, heap: () => heap };
+  return World.run(
+    async ({ prod, simulation }) => {
+      await prod.admin.createTopic("mail", { partitions: 1 });
+      const producer = clientOf(prod).producer();
+      const send = () => producer.send({ topic: "mail", value: "", delayMs: 10_000 });
+      const { id } = await send();
+      await Promise.all(numbered(1_100).map(send));
+      // This leaves room for an index of 20 kB, of which half counts.
+      heap.liveBytes = 0.7 * heap.limitBytes - 10_000;
+      await simulation.sleep(1_000);
+      await expect(send()).rejects.toMatchObject({
+        code: "POLICY_VIOLATION",
+        message: expect.stringContaining("memory is nearly full"),
+      });
+      expect(await prod.admin.scheduled.cancel(id)).toBe(true);
+      await simulation.sleep(11_000);
+      expect(await prod.endOffsets("mail")).toEqual([1_100]);
+      await send();
+    },
+    { planted: { changeBroker: (parts) => ({ ...parts, processLimits }) } },
+  );
+});
+
 it("refuses new schedules beyond the limit, and still changes and deletes the others", () =>
   World.run(
     async ({ prod }) => {

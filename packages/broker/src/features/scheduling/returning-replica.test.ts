@@ -2,6 +2,7 @@
 
 import { RecordBatchBuilder } from "@millrace/protocol";
 import { encodeEnvelope, SCHEDULED_TOPIC } from "@millrace/protocol/internal";
+import { withBudgets } from "@millrace/runtime/internal";
 import { expect, it } from "vitest";
 import { createTopic, produce } from "../../testing/simulated-broker.js";
 import { SimulatedCluster } from "../../testing/simulated-cluster.js";
@@ -22,7 +23,7 @@ async function createSchedule({ controller }: SimulatedCluster): Promise<string>
   return controller.image.topicsByName.get(SCHEDULED_TOPIC)?.topicId ?? "";
 }
 
-it("neither repeats a delivered record nor revives a cancelled one when it leads", () =>
+const returnAndLead = () =>
   SimulatedCluster.run(async (cluster) => {
     const { controller, simulation } = cluster;
     const { compute, random } = simulation.node("client").runtime();
@@ -43,6 +44,7 @@ it("neither repeats a delivered record nor revives a cancelled one when it leads
 
     await simulation.sleep(1_000);
     await schedule(10_000, 20_000, 60 * MINUTE_MS, 60 * MINUTE_MS);
+    await simulation.sleep(1_000);
     await cluster.kill(AWAY);
     await simulation.sleep(1_000);
     const cancelled = await (await leader()).request("cancelScheduled", {
@@ -68,4 +70,14 @@ it("neither repeats a delivered record nor revives a cancelled one when it leads
       delivered: 3,
       waiting: [3],
     });
-  }));
+  });
+
+it.each([
+  ["its log", 20_000],
+  ["its saved index", 1],
+])("neither repeats a record nor revives a cancelled one when it leads from %s", (_, saveRecords) =>
+  withBudgets(
+    ({ defaultLimit, name }) => (name === "delay.save.records" ? saveRecords : defaultLimit),
+    returnAndLead,
+  ),
+);
