@@ -117,9 +117,7 @@ export class Controller implements ClusterMetadata {
       setFault: (request) => this.#router.decide("setFault", request),
       handOver: () => quorum.handOver(),
     });
-    this.reportRoom = (read) => {
-      fitness.readOwnRoom = read;
-    };
+    this.reportRoom = (read) => fitness.reportOwnRoom(read);
     this.roomOf = (nodeId) => fitness.roomOf(nodeId);
     this.#leader = new MetadataLeader({
       ...common,

@@ -49,8 +49,7 @@ const UNREMARKABLE: BrokerCondition = {
 
 export class FitnessKeeper {
   readonly history = new BrokerHistory();
-  /** A single broker sends no heartbeats. */
-  readOwnRoom: () => BrokerRoom | undefined = () => undefined;
+  #readOwnRoom: () => BrokerRoom | undefined = () => undefined;
   readonly #options: FitnessKeeperOptions;
   readonly #reports = new Map<NodeId, Report>();
   /** The brokers whose `setFault` has no response yet. */
@@ -100,9 +99,14 @@ export class FitnessKeeper {
     return this.#conditionOf(this.#options.image(), nodeId)?.disk.isInDoubt === true;
   }
 
+  /** This node's room is read directly, because a single broker sends no heartbeats. */
+  reportOwnRoom(read: () => BrokerRoom | undefined): void {
+    this.#readOwnRoom = read;
+  }
+
   roomOf(nodeId: NodeId): BrokerRoom | undefined {
     return nodeId === this.#options.nodeId
-      ? this.readOwnRoom()
+      ? this.#readOwnRoom()
       : this.#conditionOf(this.#options.image(), nodeId)?.room;
   }
 
