@@ -90,7 +90,7 @@ it("reports a program that does not exist, without a stack trace", async () => {
     missing,
   ]);
   expect(code).toBe(66);
-  expect(stderr).toContain(missing);
+  expect(stderr).toContain(`The program ${missing} was not found.`);
   expect(stderr).not.toContain("node:internal");
 });
 

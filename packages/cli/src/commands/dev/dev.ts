@@ -6,9 +6,10 @@ import { Producer } from "@millrace/client-producer";
 import { createPinoLogger, type RunningServer, startServer } from "@millrace/server";
 import { stopChild } from "@millrace/server/internal";
 import spawn from "cross-spawn";
-import { CliError } from "../../cli-error.js";
+import { CliError, systemErrorCode } from "../../cli-error.js";
 import type { Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
+import { exitCodes } from "../../exit-codes.js";
 import { parseCount } from "../../parse.js";
 import { jsonLine } from "../../terminal/json.js";
 import { withAdmin } from "../../with-admin.js";
@@ -170,7 +171,7 @@ function runProgram(program: readonly string[], url: string, stop: AbortSignal):
     });
     const end = (): void => void stopChild(child);
     stop.addEventListener("abort", end, { once: true });
-    child.once("error", reject);
+    child.once("error", (error) => reject(startError(command, error)));
     child.once("exit", (code, signal) => {
       stop.removeEventListener("abort", end);
       if (signal === null || STOP_SIGNALS.includes(signal)) {
@@ -179,6 +180,20 @@ function runProgram(program: readonly string[], url: string, stop: AbortSignal):
         reject(new CliError(`The program ${command} was killed by ${signal}.`));
       }
     });
+  });
+}
+
+/** Explains the two common reasons why a program cannot start. Other errors stay as they are. */
+function startError(command: string, error: Error): Error {
+  const code = systemErrorCode(error);
+  if (code !== "ENOENT" && code !== "EACCES") {
+    return error;
+  }
+  const reason = code === "ENOENT" ? "was not found" : "is not executable";
+  return new CliError(`The program ${command} ${reason}.`, {
+    code,
+    exitCode: exitCodes.NO_INPUT,
+    hint: "Name a command on the PATH or an executable file, and give its arguments as separate words: `millrace dev -- node app.mjs`.",
   });
 }
 
