@@ -187,6 +187,20 @@ export class BatchCursor {
     return this.#loading;
   }
 
+  /** Copies the chunk, because its buffer will be reused, unless it is the batch that was opened last. */
+  #keep(chunk: Uint8Array): StoredBatch[] {
+    const last = lastOpened.get(this.#compute);
+    const [first] = chunk.length === last?.batch.bytes.length ? batchHeaders(chunk) : [];
+    if (first !== undefined && last?.name === nameOf(this.#partition, first.header)) {
+      return [last.batch];
+    }
+    const copy = new Uint8Array(chunk);
+    return Array.from(batchHeaders(copy), ({ header, position }) => ({
+      header,
+      bytes: copy.subarray(position, position + header.sizeBytes),
+    }));
+  }
+
   async #read(offset: Offset, isolation: Isolation): Promise<void> {
     const partition = this.#partition;
     const size =
@@ -195,15 +209,7 @@ export class BatchCursor {
         : { maxBytes: this.#readBytes };
     const range = { ...size, offset, minOneBatch: true, isolation };
     const slice = await partition.read(range);
-    // Copy the chunks, because their buffers will be reused.
-    this.#batches = slice.chunks
-      .map((chunk) => new Uint8Array(chunk))
-      .flatMap((chunk) =>
-        Array.from(batchHeaders(chunk), ({ header, position }) => ({
-          header,
-          bytes: chunk.subarray(position, position + header.sizeBytes),
-        })),
-      );
+    this.#batches = slice.chunks.flatMap((chunk) => this.#keep(chunk));
     slice.release?.();
     if (this.#find(offset) === undefined) {
       const { damage } = partition.log;
