@@ -109,6 +109,10 @@ export function call<T>(
           lookUp,
         });
       } catch (error) {
+        // An attempt whose time ended while it waited for a connection does not say why there is none.
+        if (unreachable !== undefined && isUnsentTimeout(error)) {
+          throw unreachable;
+        }
         unreachable =
           isMillraceError(error) && error.code === "CONNECTION_FAILED" ? error : undefined;
         isRepeated ||= isOutcomeUnknown(error);
@@ -118,6 +122,14 @@ export function call<T>(
     { timeoutMs: remainingMs(), isIdleTimeout, signal, operation: "an admin call" },
   );
   return timer === undefined ? result : result.finally(() => timer.cancel());
+}
+
+function isUnsentTimeout(error: unknown): boolean {
+  return (
+    isMillraceError(error) &&
+    error.code === "CONNECTION_FAILED" &&
+    error.details?.["api"] !== undefined
+  );
 }
 
 function isOutcomeUnknown(error: unknown): boolean {
