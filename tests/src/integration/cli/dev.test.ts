@@ -72,12 +72,12 @@ it("ends with the exit code of a program that ends at once", async () => {
   expect(code).toBe(0);
 });
 
-it("fails when a signal kills the program", async () => {
+it.each(["SIGKILL", "SIGTERM"])("fails when %s kills the program", async (signal) => {
   const { port } = new URL(broker.url);
-  const killed = ["--", process.execPath, "-e", "process.kill(process.pid, 'SIGKILL')"];
+  const killed = ["--", process.execPath, "-e", `process.kill(process.pid, '${signal}')`];
   const { code, stderr } = await millraceProcess(["dev", "--port", port, ...killed]);
   expect(code).toBe(1);
-  expect(stderr).toContain("was killed by SIGKILL");
+  expect(stderr).toContain(`was killed by ${signal}`);
 });
 
 it("reports a program that does not exist, without a stack trace", async () => {

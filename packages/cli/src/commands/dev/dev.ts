@@ -154,8 +154,10 @@ function banner(
   ].join("\n");
 }
 
-/** These ask a program to stop. A terminal may send one to the program before this process sees it. */
-const STOP_SIGNALS: readonly NodeJS.Signals[] = ["SIGHUP", "SIGINT", "SIGTERM"];
+/** A terminal may send one of these to the program before this process sees it. */
+const TERMINAL_SIGNALS: readonly NodeJS.Signals[] = ["SIGHUP", "SIGINT"];
+/** A supervisor that stops both processes sends its SIGTERM to this one within this time. */
+const SAME_STOP_MS = 200;
 
 /**
  * Runs the program with the broker's address in its environment, and resolves with its exit code.
@@ -174,10 +176,14 @@ function runProgram(program: readonly string[], url: string, stop: AbortSignal):
     child.once("error", (error) => reject(startError(command, error)));
     child.once("exit", (code, signal) => {
       stop.removeEventListener("abort", end);
-      if (signal === null || STOP_SIGNALS.includes(signal)) {
-        resolve(code ?? 0);
-      } else {
+      const fail = (): void =>
         reject(new CliError(`The program ${command} was killed by ${signal}.`));
+      if (signal === null || TERMINAL_SIGNALS.includes(signal)) {
+        resolve(code ?? 0);
+      } else if (signal === "SIGTERM") {
+        setTimeout(() => (stop.aborted ? resolve(0) : fail()), stop.aborted ? 0 : SAME_STOP_MS);
+      } else {
+        fail();
       }
     });
   });
