@@ -25,7 +25,6 @@ import {
 } from "./batches/delivery-errors.js";
 import { Freezes } from "./batches/freezes.js";
 import type { ProducerBatch } from "./batches/producer-batch.js";
-import { BUSY_KEPT_SHARE, SpareMemory } from "./batches/spare-memory.js";
 import type { CloseOptions } from "./close-options.js";
 import type { ClusterPort } from "./cluster-port.js";
 import { BufferSpace } from "./intake/buffer-space.js";
@@ -65,6 +64,9 @@ export interface SendOptions {
   readonly signal?: AbortSignalLike | undefined;
 }
 
+/** This part of `bufferBytes` may be held, beside it, as memory for the next batches. */
+const KEPT_BUFFERS_SHARE = 0.25;
+
 // These overloads give a wrong call one error, at the wrong field: of four or more, TypeScript reports
 // only the one that it tried last. It tries an earlier declaration's last, and still takes
 // `Parameters` and `ReturnType` from the class.
@@ -93,7 +95,6 @@ export class Producer implements AsyncDisposable {
   readonly #accumulator: Accumulator;
   readonly #space: BufferSpace;
   readonly #buffers: BatchBuffers;
-  readonly #spare: SpareMemory;
   readonly #partitioner: Partitioner;
   readonly #intake: RecordIntake;
   readonly #sender: Sender;
@@ -121,12 +122,7 @@ export class Producer implements AsyncDisposable {
     this.#space = new BufferSpace(this.#config.bufferBytes, (topic, partition, enough) =>
       this.#accumulator.heldBytes(topic, partition, enough),
     );
-    this.#buffers = new BatchBuffers(this.#config.bufferBytes * BUSY_KEPT_SHARE);
-    this.#spare = new SpareMemory({
-      buffers: this.#buffers,
-      space: this.#space,
-      clock: runtime.clock,
-    });
+    this.#buffers = new BatchBuffers(this.#config.bufferBytes * KEPT_BUFFERS_SHARE);
     const report = (batch: ProducerBatch): void => this.#batchSettled(batch);
     this.#accumulator = new Accumulator({
       isIdempotent: this.#config.idempotent,
@@ -283,7 +279,6 @@ export class Producer implements AsyncDisposable {
       }),
     );
     this.#sender.stop();
-    this.#spare.close();
     if (this.#ownsClient) {
       await this.#client.close();
     }
@@ -425,7 +420,6 @@ export class Producer implements AsyncDisposable {
       });
     }
     batch.releaseBuffers(this.#buffers);
-    this.#spare.batchEnded();
   }
 }
 

@@ -25,6 +25,11 @@ const PACED_WARM_UP_SECONDS = { first: 15, short: 5, later: 1 };
 const PACED_WARM_UP_RATE = 5_000;
 /** A server that was idle during the others' turns needs a few seconds to reach its full rate again. */
 const SATURATED_LEAD_IN_SECONDS = 4;
+/**
+ * A load rests only because the others take their turns. V8 would shrink its heap then, and run six
+ * times as many full collections for up to ten seconds afterwards. Java's client has a minimum heap.
+ */
+const SUSTAINED_NODE_FLAGS = ["--no-memory-reducer"];
 const SHORT_WARM_UP_SECONDS = { java: 60, other: 10 };
 
 interface Parts {
@@ -58,7 +63,11 @@ export class Subject {
     const load = startLoad(
       isJava
         ? ["java", ...clientJvm, "-cp", kafkaClassPath(), "Load"]
-        : [node, join(builtDirectory, "sustained", `${contender.load}.js`)],
+        : [
+            node,
+            ...SUSTAINED_NODE_FLAGS,
+            join(builtDirectory, "sustained", `${contender.load}.js`),
+          ],
       {
         ...shape,
         partitions: options.partitions,

@@ -31,8 +31,6 @@ export class BatchBuffers {
   readonly #maxBytes: number;
   readonly #shelves = new YoungMap<number, Shelf>();
   #givenCount = 0;
-  /** `#givenCount` at the previous call of `dropUnusedDownTo`. */
-  #givenAtDrop = 0;
   #keptCount = 0;
   #keptBytes = 0;
 
@@ -79,36 +77,18 @@ export class BatchBuffers {
     shelf.ages.push(this.#givenCount++);
     this.#keptCount++;
     this.#keptBytes += buffer.length;
-    this.shrinkTo(this.#maxBytes);
-  }
-
-  /** Drops the oldest buffers until at most `bytes` are kept. */
-  shrinkTo(bytes: number): void {
-    while (this.#keptBytes > bytes || this.#keptCount > KEPT_COUNT_MAX) {
+    while (this.#keptBytes > this.#maxBytes || this.#keptCount > KEPT_COUNT_MAX) {
       this.#dropOldest();
     }
   }
 
-  /** Drops the buffers that have been free since the previous call, while more than `bytes` are kept. */
-  dropUnusedDownTo(bytes: number): void {
-    while (this.#keptBytes > bytes && (this.#oldestShelf()?.ages[0] ?? 0) < this.#givenAtDrop) {
-      this.#dropOldest();
-    }
-    this.#givenAtDrop = this.#givenCount;
-  }
-
-  #oldestShelf(): Shelf | undefined {
+  #dropOldest(): void {
     let oldest: Shelf | undefined;
     for (const shelf of this.#shelves.values()) {
       if ((shelf.ages[0] ?? this.#givenCount) < (oldest?.ages[0] ?? this.#givenCount)) {
         oldest = shelf;
       }
     }
-    return oldest;
-  }
-
-  #dropOldest(): void {
-    const oldest = this.#oldestShelf();
     oldest?.ages.shift();
     this.#keptBytes -= oldest?.buffers.shift()?.length ?? 0;
     this.#keptCount--;
