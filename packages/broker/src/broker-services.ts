@@ -49,7 +49,7 @@ export interface BrokerServices {
   readonly softwareVersion: string;
   readonly config: BrokerConfig;
   readonly limits: WorkLimits;
-  /** What the files and the memory of the process still allow. */
+  /** The room that the process's limits of files and memory leave. */
   readonly capacity: Capacity;
   readonly controller: ClusterMetadata;
   readonly freshMetadata: FreshMetadata;

@@ -1,10 +1,10 @@
-// What this broker can still take, by the limits of its process: open files and the heap. It refuses
+// The room that this broker has left, by the limits of its process: open files and the heap. It refuses
 // more while it still has enough of both to serve what it has, and to start again with it.
 
 import type { BrokerRoom } from "@millrace/protocol/internal";
 
 export interface HeapReading {
-  /** What the last full garbage collection has left. */
+  /** The heap's size after the last full garbage collection. */
   readonly liveBytes: number;
   /** The process ends at this size. */
   readonly limitBytes: number;

@@ -42,7 +42,7 @@ export interface Leaders {
   maxRequestBytes(nodeId: number): number;
 }
 
-/** What the records of one call share on their way into the batches of a topic. */
+/** The values that the records of one call share on their way into the batches of a topic. */
 export interface Destination extends AppendLimits {
   readonly topic: string;
   readonly queues: (PartitionQueue | undefined)[];

@@ -76,7 +76,12 @@ export class RegistryHost {
       config: { "max.message.bytes": String(BATCH_BYTES_MAX) },
       // Up to 0.8.0, a deletion superseded the record with the range of ids, and did not repeat it.
       replaysAll: true,
-      machines: (shard) => ({ registry: new Registry(shard, broker.runtime) }),
+      machines: (shard, leaderEpoch) => {
+        if (leaderEpoch > 0) {
+          leases.takeOver();
+        }
+        return { registry: new Registry(shard, broker.runtime) };
+      },
       commands: {
         request: command,
         response: () => response,

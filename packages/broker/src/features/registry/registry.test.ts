@@ -174,6 +174,26 @@ describe("the schema registry", () => {
       expect(await send("POST /subjects/outer/versions", avro([b]))).toEqual({ id: 3 });
     }));
 
+  it("answers a permanent deletion only after a lease from before its restart has ended", () =>
+    withRegistry(async ({ send, running, world }) => {
+      const { clock } = world.clientRuntime;
+      const timeOfDeletion = async (subject) => {
+        await send(`DELETE /subjects/${subject}`);
+        expect(await send(`DELETE /subjects/${subject}?permanent=true`)).toEqual([1]);
+        return clock.monotonicMs();
+      };
+      await send("POST /subjects/unused/versions", avro([a]));
+      await send("POST /subjects/leased/versions", avro([b]));
+      const startMs = clock.monotonicMs();
+      await send("GET /subjects/leased/versions/1?leaseMs=5000");
+      expect((await timeOfDeletion("unused")) - startMs).toBeLessThan(1_000);
+      await running.stop();
+      const again = await world.start();
+      await world.simulation.sleep(1_000);
+      expect((await timeOfDeletion("leased")) - startMs).toBeGreaterThanOrEqual(5_000);
+      await again.stop();
+    }));
+
   it("obeys modes", () =>
     withRegistry(async ({ send }) => {
       await send("PUT /mode", { mode: "IMPORT" });

@@ -6,14 +6,21 @@ import type { RegistryRequest, RegistryResponse } from "@millrace/schema-registr
 
 const LEASE_MS_MAX = 5_000;
 
-/** The leases that one leader has granted. A new leader knows none of them. */
+/** The leases that this broker has granted, and those that a former leader may have. */
 export class VersionLeases {
   readonly #clock: Clock;
   /** The end of each subject's last lease, in the order of the requests. */
   readonly #endsMs = new Map<string, number>();
+  /** A former leader's leases are unknown, so any subject may have one until then. */
+  #inheritedEndMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock) {
     this.#clock = clock;
+  }
+
+  /** Call it when this broker succeeds another leader, or its own former process. */
+  takeOver(): void {
+    this.#inheritedEndMs = this.#clock.monotonicMs() + LEASE_MS_MAX;
   }
 
   async around(
@@ -28,7 +35,8 @@ export class VersionLeases {
     const response = await execute();
     const isPermanent = parameters.get("permanent")?.toLowerCase() === "true";
     if (isPermanent && operation.startsWith("delete") && response.errorCode === 0) {
-      const leftMs = (this.#endsMs.get(subject) ?? -Infinity) - this.#clock.monotonicMs();
+      const endMs = Math.max(this.#inheritedEndMs, this.#endsMs.get(subject) ?? -Infinity);
+      const leftMs = endMs - this.#clock.monotonicMs();
       if (leftMs > 0) {
         await this.#clock.sleep(leftMs);
       }

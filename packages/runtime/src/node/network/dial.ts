@@ -85,7 +85,7 @@ function readRefusal(
 
 /**
  * Node reads a socket 32 times in one turn of the event loop, so with this size a whole fetch response
- * arrives in one. A listener reads less, because its peers are strangers and take turns.
+ * arrives in one. A listener reads less, because its clients take turns.
  */
 const READ_BYTES = 256 * 1024;
 
