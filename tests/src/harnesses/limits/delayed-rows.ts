@@ -5,33 +5,36 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type Envelope, labelOf } from "@millrace/protocol/internal";
 import { defineQueue } from "millrace";
 import { untilPasses } from "../../support/process/until.js";
-import type { Row } from "./rows.js";
+import { expectCount, inBackground, PATIENCE, type Row } from "./row.js";
 import { storeEnvelopes } from "./stored-schedule.js";
 
 const DAY_MS = 86_400_000;
-const PATIENCE = { pollMs: 500, timeoutMs: 900_000 };
 /** The time for the followers' indexes, and for the last save of each. */
 const SETTLE_MS = 3_000;
+const PROBE_MS = 250;
 
 const reminders = defineQueue("reminders", { partitions: 1 });
 const mails = defineQueue("mails", { partitions: 1 });
 const idOf = (index: number): string => `user-${index}`;
 
-/** The envelopes are due in a random order, between one and 300 days from now. */
+const withinTheYear = (): number => Date.now() + Math.floor(DAY_MS * (1 + 299 * Math.random()));
+
 const stored =
-  (labelFor: (index: number) => Envelope["label"]): NonNullable<Row["store"]> =>
+  (
+    labelFor: (index: number) => Envelope["label"],
+    dueAtMs = withinTheYear,
+  ): NonNullable<Row["store"]> =>
   async ({ client }, count) => {
     const queue = client.queue(reminders);
     await queue.add(0, { id: "first", delayMs: DAY_MS });
     await queue.cancel("first");
     await client.queue(mails).add(0);
     const { topicId } = await client.admin().describeTopic(reminders.name);
-    const nowMs = Date.now();
     const envelopeOf = (index: number): Envelope => ({
       topicId,
       partition: 0,
       isDelay: false,
-      timeMs: nowMs + Math.floor(DAY_MS * (1 + 299 * Math.random())),
+      timeMs: dueAtMs(),
       key: null,
       value: Buffer.from(String(index)),
       label: labelFor(index),
@@ -53,7 +56,7 @@ const delayedJobs = (hasIds: boolean): Row => ({
     const works = async (): Promise<void> => {
       await client.queue(mails).counts();
       const { delayed } = await queue.counts();
-      demand(delayed === count, `there are ${delayed} delayed jobs, and not ${count}`);
+      expectCount("delayed jobs", delayed, count);
       if (hasIds) {
         const { state } = await queue.job(idOf(count >> 1));
         demand(state === "delayed", `a delayed job is ${state}`);
@@ -71,13 +74,59 @@ const delayedJobs = (hasIds: boolean): Row => ({
 });
 
 const recurrence = { cron: "0 8 * * *", timeZone: "Europe/Berlin", everyMs: 0 };
+const scheduleLabel = (index: number): Envelope["label"] => ({
+  ...labelOf("schedule", idOf(index)),
+  recurrence,
+});
+
+/** All schedules are due at one moment, and another queue has a delayed job each quarter second from then on. */
+function dueSchedules(): Row {
+  let dueAtMs = 0;
+  return {
+    limit: 1_000_000,
+    store(rig, count) {
+      // The time to write them, and to start with them.
+      dueAtMs = Date.now() + 8_000 + Math.ceil(count / 12);
+      return stored(scheduleLabel, () => dueAtMs)(rig, count);
+    },
+    async fill({ client }, count) {
+      const [queue, other] = [client.queue(reminders), client.queue(mails)];
+      await untilPasses(() => queue.schedules(), PATIENCE);
+      let latestMs = 0;
+      inBackground(
+        other.work(({ data }) => {
+          latestMs = Math.max(latestMs, data === 0 ? 0 : Date.now() - Number(data));
+        }),
+      );
+      demand(Date.now() < dueAtMs, "the brokers have started too late");
+      await sleep(dueAtMs - Date.now());
+      const runs = async (): Promise<number> =>
+        (await client.admin().listOffsets(reminders.name, "latest"))[0]?.offset ?? 0;
+      while ((await runs()) < count) {
+        const atMs = Date.now() + PROBE_MS;
+        await other.add(atMs, { id: `mail-${atMs}`, delayMs: PROBE_MS });
+        await sleep(Math.max(0, atMs - Date.now()));
+      }
+      const allMs = Date.now() - dueAtMs;
+      await sleep(SETTLE_MS);
+      const { delayed, waiting } = await other.counts();
+      expectCount("undelivered jobs of the other queue", delayed + waiting, 0);
+      const remark = `all ran in ${allMs} ms, and the other queue was at most ${latestMs} ms late`;
+      const list = async (): Promise<void> => {
+        await queue.schedules();
+        expectCount("runs", await runs(), count);
+      };
+      return { list, remark };
+    },
+  };
+}
 
 export const delayedRows: Readonly<Record<string, Row>> = {
   "delayed-jobs-with-ids": delayedJobs(true),
   "delayed-jobs": delayedJobs(false),
   schedules: {
     limit: 1_000_000,
-    store: stored((index) => ({ ...labelOf("schedule", idOf(index)), recurrence })),
+    store: stored(scheduleLabel),
     async fill({ client }) {
       const queue = client.queue(reminders);
       const list = async (): Promise<void> => {
@@ -90,4 +139,5 @@ export const delayedRows: Readonly<Record<string, Row>> = {
       return { list };
     },
   },
+  "due-schedules": dueSchedules(),
 };

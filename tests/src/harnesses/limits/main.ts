@@ -6,11 +6,13 @@
 
 import { commandOptions } from "../../support/command/options.js";
 import { delayedRows } from "./delayed-rows.js";
+import { jobRows } from "./job-rows.js";
 import { measure } from "./measure.js";
-import { rows as otherRows, type Row } from "./rows.js";
+import type { Row } from "./row.js";
+import { rows as otherRows } from "./rows.js";
 import { problemsOf, type Run } from "./verdict.js";
 
-const rows = { ...otherRows, ...delayedRows };
+const rows = { ...otherRows, ...jobRows, ...delayedRows };
 
 const values = commandOptions("limits", "Do the brokers hold what the manual's limits allow?", {
   rows: { kind: "list", of: Object.keys(rows), help: "the rows to run; by default all" },
@@ -69,7 +71,7 @@ async function runRow(name: string, row: Row, brokers: number): Promise<boolean>
     msPerItem = (performance.now() - startedAtMs) / count;
     const problems = problemsOf(run, smaller);
     const times = [run.fillMs, run.listMs, run.healthMs, run.recoveryMs, run.recoveryWallMs];
-    const verdict = problems.join("; ") || "ok";
+    const verdict = [problems.join("; ") || "ok", run.remark].filter(Boolean).join("; ");
     print([name, brokers, count, run.heldMb, run.peakMb, run.turnMs, ...times, verdict]);
     isSound &&= problems.length === 0;
     smaller = run;

@@ -7,7 +7,7 @@ import { cpuSeconds, peakBytes } from "../../support/figures/proc.js";
 import { Inspector, withInspector } from "../../support/process/inspector.js";
 import { untilPasses } from "../../support/process/until.js";
 import { Rig } from "../rig/rig.js";
-import type { Row } from "./rows.js";
+import type { Row } from "./row.js";
 
 const MEGABYTE = 1_000_000;
 const RECOVERY_TIMEOUT_MS = 180_000;
@@ -29,6 +29,7 @@ export interface Costs {
   /** From a kill until the items work again: a single broker's restart, or a cluster's failover. */
   readonly recoveryMs: number;
   readonly recoveryWallMs: number;
+  readonly remark?: string | undefined;
 }
 
 /** Reads the figures of the running brokers. */
@@ -117,7 +118,7 @@ export async function measure(row: Row, count: number, brokers: number): Promise
   }
   const filling = row.fill(rig, count);
   const fillMs = await gauges.costOf("fill", () => filling);
-  const { list, works = list } = await filling;
+  const { list, remark, works = list } = await filling;
   const listMs = await gauges.costOf("list", list);
   const healthMs = await gauges.costOf("health", () => checkHealth(rig.url));
   const heldMb = ((await gauges.heldBytes()) - emptyBytes) / MEGABYTE;
@@ -138,5 +139,15 @@ export async function measure(row: Row, count: number, brokers: number): Promise
   });
   const recoveryWallMs = performance.now() - killedAtMs;
   const peakMb = Math.max(filledPeakBytes, gauges.peakBytes()) / MEGABYTE;
-  return { heldMb, peakMb, ...gauges.turn, fillMs, listMs, healthMs, recoveryMs, recoveryWallMs };
+  return {
+    heldMb,
+    peakMb,
+    ...gauges.turn,
+    fillMs,
+    listMs,
+    healthMs,
+    recoveryMs,
+    recoveryWallMs,
+    remark,
+  };
 }

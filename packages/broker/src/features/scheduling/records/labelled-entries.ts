@@ -15,7 +15,7 @@ import type { Section, SectionContent } from "../waiting/section.js";
 
 const ROUND_ENTRIES = 10_000;
 /** Requests wait for a round, so it runs only this many schedules. */
-const ROUND_SCHEDULES = new Budget("delay.round.schedules", 512);
+const ROUND_SCHEDULES = new Budget("delay.round.schedules", 128);
 const ROUND_SCHEDULE_BYTES = 8 * 1024 * 1024;
 
 export class LabelledEntries implements Upkeep {
