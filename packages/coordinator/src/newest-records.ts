@@ -28,8 +28,8 @@ export class NewestRecords {
   /** In the order of the log. */
   readonly #records = new Map<Identity, StoredRecord>();
 
-  /** Takes the next batches of the log. It copies what it keeps of them. */
-  add(batches: Iterable<OpenedBatch>): void {
+  /** Takes the next batches of the log, and yields between its steps. It copies what it keeps of them. */
+  *add(batches: Iterable<OpenedBatch>): Generator<void, void, undefined> {
     const newest = new Map<Identity, Found>();
     for (const batch of batches) {
       for (const record = new RecordWalker(batch.header, batch.payload); record.next(); ) {
@@ -37,9 +37,11 @@ export class NewestRecords {
         const found = { batch, keyLength, keyStart, offset, timestamp, valueLength, valueStart };
         setLast(newest, identityOf(record), found);
       }
+      yield;
     }
     for (const [identity, found] of newest) {
       setLast(this.#records, identity, copyOf(found));
+      yield;
     }
   }
 

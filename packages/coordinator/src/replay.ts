@@ -8,7 +8,7 @@ import {
   RECORD_BATCH_HEADER_BYTES,
 } from "@millrace/protocol";
 import type { Clock, Compute } from "@millrace/runtime";
-import { timeSlices } from "@millrace/runtime/internal";
+import { inSlices, timeSlices } from "@millrace/runtime/internal";
 import { NewestRecords, type OpenedBatch, type StoredRecord } from "./newest-records.js";
 
 export type { StoredRecord };
@@ -51,8 +51,7 @@ export async function replay(options: ReplayOptions): Promise<void> {
   async function* newest(): AsyncGenerator<Iterable<StoredRecord>> {
     const records = new NewestRecords();
     for await (const bytes of batches) {
-      records.add(openBatches(bytes, compute));
-      await nextTurn();
+      await inSlices(records.add(openBatches(bytes, compute)), nextTurn);
       if (isStopped()) {
         return;
       }

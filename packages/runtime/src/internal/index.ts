@@ -33,7 +33,7 @@ export {
   type Work,
   withStallMonitor,
 } from "../timing/stall-monitor.js";
-export { timeSlices, yieldToEventLoop } from "../timing/time-slices.js";
+export { inSlices, timeSlices, yieldToEventLoop } from "../timing/time-slices.js";
 export { raceTimeout, settlesWithin } from "../timing/timeouts.js";
 export { counted } from "../util/counted.js";
 export { firstIndexWhere } from "../util/first-index.js";

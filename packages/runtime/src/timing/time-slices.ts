@@ -23,3 +23,19 @@ export function timeSlices(
   return (mustYield) =>
     mustYield || clock.monotonicMs() - sinceMs >= sliceMs ? yieldTurn() : undefined;
 }
+
+/** Runs a generator to its end, and resolves to its result. Each `yield` may end a slice. */
+export async function inSlices<Result>(
+  steps: Generator<void, Result, undefined>,
+  nextSlice: () => Promise<void> | undefined,
+): Promise<Result> {
+  for (let step = steps.next(); ; step = steps.next()) {
+    if (step.done === true) {
+      return step.value;
+    }
+    const turn = nextSlice();
+    if (turn !== undefined) {
+      await turn;
+    }
+  }
+}

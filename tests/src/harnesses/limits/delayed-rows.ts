@@ -75,7 +75,7 @@ const delayedJobs = (hasIds: boolean): Row => ({
 
 const recurrence = { cron: "0 8 * * *", timeZone: "Europe/Berlin", everyMs: 0 };
 const scheduleLabel = (index: number): Envelope["label"] => ({
-  ...labelOf("schedule", idOf(index)),
+  ...labelOf("schedule", `${reminders.name}:${idOf(index)}`),
   recurrence,
 });
 

@@ -131,7 +131,8 @@ export const rows: Readonly<Record<string, Row>> = {
     },
   },
   "queue-settings": {
-    limit: 200_000,
+    // Internal topics have settings too.
+    limit: 199_900,
     async fill({ client }, count) {
       const { queues } = client.admin();
       await each(count, 200, (index) => queues.pause(`queue-${index}`));

@@ -37,7 +37,7 @@ import type { OpenQueue, QueueResources } from "../open-queue.js";
 import type { QueueGate } from "../settings/queue-gate.js";
 import type { QueueDefaults } from "../settings/queue-settings.js";
 import type { PagePermits } from "../storage/page-permit.js";
-import { windowOf } from "../storage/queue-progress.js";
+import { loadWindow } from "../storage/queue-progress.js";
 import { LEASE_MS } from "../storage/queue-store.js";
 import { ClaimPeriod, FIND_LEADER_MS } from "./claim-period.js";
 import { Invitations } from "./invitations.js";
@@ -319,13 +319,13 @@ export class QueuePartition implements HeldQueue {
       const offset = await settings.startOffset(partition, stored.defaults, runtime.clock.nowMs());
       stored = await store.claim({ offset, progress: null });
     }
+    const { defaults, position } = stored;
+    const window = await loadWindow<QueueHolder>(position, runtime.clock, () =>
+      this.#warn(PAGES_LOST, position.offset),
+    );
     if (this.#state.name === "closed") {
       throw this.#state.reason;
     }
-    const { defaults, position } = stored;
-    const window = windowOf<QueueHolder>(position, jobClock(runtime.clock), () =>
-      this.#warn(PAGES_LOST, position.offset),
-    );
     window.capacity = this.#options.capacity;
     this.#state = { name: "open", parts: this.#partsOf(window, defaults) };
     const { logEndOffset } = partition.log;

@@ -51,7 +51,7 @@ const pageNumberOf = (offset: Offset): number => Math.floor(offset / PAGE_OFFSET
 export class ParkedJobs extends ChangedPages {
   readonly subqueues: Subqueues = new Subqueues();
   /** In the order of their numbers. */
-  #pages: JobPage[];
+  #pages: JobPage[] = [];
   /** The time at which the clock of the pages showed 0. */
   #originMs: number;
   #count = 0;
@@ -59,14 +59,21 @@ export class ParkedJobs extends ChangedPages {
   /** By the clock of the pages; undefined after the earliest job has left. */
   #earliestMs: number | undefined;
 
+  /** @param pages in the order of their numbers */
   constructor(pages: readonly QueuePage[] = [], originMs = 0) {
     super();
-    this.#pages = pages.map(openPage).sort((one, other) => one.number - other.number);
     this.#originMs = originMs;
-    for (const page of this.#pages) {
-      this.#tally(page, 1);
-      this.subqueues.tally(page, 1);
+    for (const page of pages) {
+      this.load(page);
     }
+  }
+
+  /** Adds a stored page. Call it before any change, and in the order of the pages' numbers. */
+  load(stored: QueuePage): void {
+    const page = openPage(stored);
+    this.#pages.push(page);
+    this.#tally(page, 1);
+    this.subqueues.tally(page, 1);
   }
 
   get count(): number {

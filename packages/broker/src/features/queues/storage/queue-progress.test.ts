@@ -1,6 +1,8 @@
 import { describe, expect, it } from "vitest";
+import { pageWith } from "../jobs/job-page.js";
+import { ParkedJobs } from "../jobs/parked-jobs.js";
 import { QueueWindow, UNFINISHED_MAX } from "../jobs/queue-window.js";
-import { positionOf, windowOf } from "./queue-progress.js";
+import { loadWindow, positionOf, windowOf } from "./queue-progress.js";
 
 const clockAt = (nowMs: number, monotonicMs: number) => ({
   nowMs: () => nowMs,
@@ -28,6 +30,20 @@ describe("a queue's stored progress", () => {
       [16, 16, 3, 104_000],
       [17, 17, 1, 99_000],
     ]);
+  });
+
+  it("lets other work run while it loads many pages, in any order", async () => {
+    const pages = Array.from({ length: 100 }, (_, number) =>
+      pageWith(number, [{ offset: 256 * number, attempts: 1, interruptions: 0, dueMs: 1e6 }]),
+    );
+    const window = new QueueWindow<string>(25_600, [], undefined, new ParkedJobs(pages));
+    const position = { ...positionOf(window, clockAt(1e12, 0)), pages: pages.toReversed() };
+    let [readings, turns] = [0, 0];
+    const defer = (goOn) => setImmediate(goOn, turns++);
+    const clock = { nowMs: () => 1e12, monotonicMs: () => readings++, defer };
+    const { parked } = await loadWindow(position, clock);
+    expect([parked.count, parked.first]).toEqual([100, 0]);
+    expect(turns).toBeGreaterThan(5);
   });
 
   it("fits 64 KiB when every record has its own range, a long gap, many attempts and a long delay", () => {

@@ -10,6 +10,7 @@ import {
 } from "@millrace/protocol";
 import { isFailurePage, type QueuePage, queueProgress } from "@millrace/protocol/internal";
 import type { Clock } from "@millrace/runtime";
+import { inSlices, jobClock, timeSlices } from "@millrace/runtime/internal";
 import { type FailedRun, FailurePages } from "../jobs/failure-pages.js";
 import { ParkedJobs } from "../jobs/parked-jobs.js";
 import { QueueOutcomes } from "../jobs/queue-outcomes.js";
@@ -21,6 +22,7 @@ export type QueuePosition = NonNullable<RequestOf<"queueState">["position"]>;
 type Times = Pick<Clock, "monotonicMs" | "nowMs">;
 
 const NO_REMOVALS = -1;
+const SLICE_MS = 10;
 
 interface StoredRun {
   readonly gap: number;
@@ -136,12 +138,35 @@ export function windowOf<Holder>(
   clock: Times,
   onLostPages?: () => void,
 ): QueueWindow<Holder> {
+  const steps = stepsToWindow<Holder>(position, clock, onLostPages);
+  for (let step = steps.next(); ; step = steps.next()) {
+    if (step.done === true) {
+      return step.value;
+    }
+  }
+}
+
+/** As `windowOf`, but other work runs meanwhile. Three million parked jobs take half a second. */
+export function loadWindow<Holder>(
+  position: QueuePosition,
+  clock: Clock,
+  onLostPages?: () => void,
+): Promise<QueueWindow<Holder>> {
+  const steps = stepsToWindow<Holder>(position, jobClock(clock), onLostPages);
+  return inSlices(steps, timeSlices(clock, SLICE_MS));
+}
+
+function* stepsToWindow<Holder>(
+  position: QueuePosition,
+  clock: Times,
+  onLostPages: (() => void) | undefined,
+): Generator<void, QueueWindow<Holder>, undefined> {
   const { offset, pages: allPages = [], progress } = position;
   const pages = allPages.filter((page) => !isFailurePage(page));
   const stored = progress === null ? undefined : decoded(progress);
   const jobPages = pages.filter((page) => !isRemovalPage(page));
   let areLost = false;
-  const window = windowOfJobs<Holder>({ offset, stored, pages: jobPages }, clock, () => {
+  const window = yield* windowOfJobs<Holder>({ offset, stored, pages: jobPages }, clock, () => {
     areLost = true;
     onLostPages?.();
   });
@@ -167,16 +192,20 @@ interface StoredJobs {
   readonly pages: readonly QueuePage[];
 }
 
-function windowOfJobs<Holder>(
+function* windowOfJobs<Holder>(
   { offset, pages, stored }: StoredJobs,
   clock: Times,
   onLostPages: () => void,
-): QueueWindow<Holder> {
+): Generator<void, QueueWindow<Holder>, undefined> {
   const paged = stored?.paged;
   if (stored === undefined || paged === undefined) {
     return windowOfRanges(offset, stored, clock, withoutJobs(pages));
   }
-  const parked = new ParkedJobs(pages, monotonicOf(stored.atMs, clock) - paged.timeMs);
+  const parked = new ParkedJobs([], monotonicOf(stored.atMs, clock) - paged.timeMs);
+  for (const page of pages.toSorted((one, other) => one.number - other.number)) {
+    parked.load(page);
+    yield;
+  }
   if (pages.length === 0 || parked.checksum !== paged.checksum) {
     onLostPages();
     return windowOfRanges(offset, undefined, clock, withoutJobs(pages));

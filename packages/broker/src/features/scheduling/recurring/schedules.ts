@@ -20,7 +20,7 @@ import {
   SCHEDULE_ID_HEADER,
   SCHEDULE_TIME_HEADER,
 } from "@millrace/protocol/internal";
-import { timeSlices } from "@millrace/runtime/internal";
+import { inSlices, timeSlices } from "@millrace/runtime/internal";
 import { sameBytes } from "../../../util/same-bytes.js";
 import type { SchedulerContext } from "../context.js";
 import type { Names } from "../labels/names.js";
@@ -119,7 +119,13 @@ export class Schedules {
     limit: number,
     isWanted: (schedule: ListedSchedule) => boolean,
   ): Promise<{ readonly items: ListedSchedule[]; readonly hasMore: boolean }> {
-    return this.#rounds.read(() => this.#context.index.schedulesById.page(after, limit, isWanted));
+    const { clock } = this.#context.services.runtime;
+    return this.#rounds.read(() =>
+      inSlices(
+        this.#context.index.schedulesById.page(after, limit, isWanted),
+        timeSlices(clock, SLICE_MS),
+      ),
+    );
   }
 
   /**

@@ -1,7 +1,10 @@
+import { inSlices } from "@millrace/runtime/internal";
 import { expect, it } from "vitest";
 import { OrderedSchedules } from "./ordered-schedules.js";
 
-it("lists all pages in order, with about one visit of each schedule", () => {
+const atOnce = (steps) => inSlices(steps, () => undefined);
+
+it("lists all pages in order, with about one visit of each schedule", async () => {
   const ordered = new OrderedSchedules();
   const all = Array.from({ length: 6_000 }, (_, offset) => ({
     id: `id-${(offset * 7_919) % 6_000}`,
@@ -16,7 +19,7 @@ it("lists all pages in order, with about one visit of each schedule", () => {
   const ids = [];
   let visits = 0;
   for (let hasMore = true; hasMore; ) {
-    const page = ordered.page(ids.at(-1) ?? "", 100, () => ++visits > 0);
+    const page = await atOnce(ordered.page(ids.at(-1) ?? "", 100, () => ++visits > 0));
     ids.push(...page.items.map(({ id }) => id));
     ({ hasMore } = page);
   }
@@ -30,11 +33,31 @@ it.each([
   ["", 3, ["a", "b", "b"], true],
   ["a", 1, ["b", "b"], true],
   ["b", 1, ["c"], false],
-])("ends a page between two ids: after %j, at most %i", (after, limit, ids, hasMore) => {
+])("ends a page between two ids: after %j, at most %i", async (after, limit, ids, hasMore) => {
   const ordered = new OrderedSchedules();
   for (const [offset, id] of ["b", "c", "a", "b"].entries()) {
     ordered.add({ id, offset });
   }
-  const page = ordered.page(after, limit, () => true);
+  const page = await atOnce(ordered.page(after, limit, () => true));
   expect([page.items.map(({ id }) => id), page.hasMore]).toEqual([ids, hasMore]);
+});
+
+it("pauses in a long search, and misses nothing when schedules leave meanwhile", async () => {
+  const ordered = new OrderedSchedules();
+  const all = Array.from({ length: 9_000 }, (_, offset) => ({ id: `${1e4 + offset}`, offset }));
+  for (const item of all) {
+    ordered.add(item);
+  }
+  const isRare = ({ offset }) => offset % 1_000 === 999;
+  const leaving = all.filter((item) => !isRare(item));
+  let [visits, mostVisits] = [0, 0];
+  const steps = ordered.page("", 100, (item) => ++visits > 0 && isRare(item));
+  const page = await inSlices(steps, () => {
+    [mostVisits, visits] = [Math.max(mostVisits, visits), 0];
+    for (const item of leaving.splice(0, 300)) {
+      ordered.delete(item);
+    }
+  });
+  expect(page.items).toEqual(all.filter(isRare));
+  expect(Math.max(mostVisits, visits)).toBeLessThanOrEqual(1_024);
 });

@@ -42,16 +42,18 @@ export class OrderedSchedules<Item extends Keyed> {
   /**
    * Returns up to `limit` wanted items whose ids follow `after`. A mirror's copy may share its id with
    * a local schedule, so a page ends between two ids, and has at least one.
+   * It yields after each chunk, because few items may be wanted.
    */
-  page(
+  *page(
     after: string,
     limit: number,
     isWanted: (item: Item) => boolean,
-  ): { readonly items: Item[]; readonly hasMore: boolean } {
+  ): Generator<void, { readonly items: Item[]; readonly hasMore: boolean }, undefined> {
     const items: Item[] = [];
-    const [first, index] = this.#placeOf({ id: after, offset: Number.POSITIVE_INFINITY });
-    for (const [at, chunk] of this.#chunks.slice(first).entries()) {
-      for (const item of at === 0 ? chunk.slice(index) : chunk) {
+    for (let from: Keyed = { id: after, offset: Number.POSITIVE_INFINITY }; ; yield) {
+      const [at, index] = this.#placeOf(from);
+      const rest = this.#chunks[at]?.slice(index) ?? [];
+      for (const item of rest) {
         if (!isWanted(item)) {
           continue;
         }
@@ -60,8 +62,12 @@ export class OrderedSchedules<Item extends Keyed> {
         }
         items.push(item);
       }
+      const last = rest.at(-1);
+      if (last === undefined) {
+        return { items, hasMore: false };
+      }
+      from = { id: last.id, offset: last.offset + 1 };
     }
-    return { items, hasMore: false };
   }
 
   /** Returns the chunk and the index at which the key is, or belongs. */

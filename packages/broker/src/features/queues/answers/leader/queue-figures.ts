@@ -27,7 +27,7 @@ import { coveredTopics, definedTopicOf } from "../../settings/queue-object.js";
 import { type QueueDefaults, QueueSettings } from "../../settings/queue-settings.js";
 import { countBacklogGaps, type GapCount } from "../../storage/backlog-gaps.js";
 import { FigureReads } from "../../storage/figure-reads.js";
-import { windowOf } from "../../storage/queue-progress.js";
+import { loadWindow } from "../../storage/queue-progress.js";
 import { QueueStore } from "../../storage/queue-store.js";
 import { countGapsAmong, unreadOffsets } from "../../storage/unread-gaps.js";
 import { stateWaits } from "./leader-waits.js";
@@ -277,8 +277,8 @@ async function readState(
     const start = await settings.startOffset(partition, defaults, broker.runtime.clock.nowMs());
     return { defaults, window: new QueueWindow(start), arePagesFull };
   }
-  const clock = jobClock(broker.runtime.clock);
-  const window = position === null ? undefined : windowOf<QueueHolder>(position, clock);
+  const { clock } = broker.runtime;
+  const window = position === null ? undefined : await loadWindow<QueueHolder>(position, clock);
   window?.dropBefore(partition.logStartOffset);
   return { defaults, window, arePagesFull };
 }
