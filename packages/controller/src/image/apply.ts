@@ -11,6 +11,7 @@ import {
 } from "./metadata-image.js";
 import type { MetadataRecord, MetadataRecordBody } from "./metadata-record.js";
 import { assertKnownVersion, METADATA_VERSION_FEATURE } from "./metadata-version.js";
+import { countToken, TOKEN_PREFIX } from "./token-counts.js";
 
 /** Hears how to take back a change that is no entry of the image's maps. */
 export type OnUndo = (undo: () => void) => void;
@@ -174,6 +175,10 @@ function applyConfig(
   const config = isNew ? (before as Map<string, string>) : new Map(before);
   const valueBefore = config.get(key) ?? null;
   setOrDelete(config, key, value);
+  if (resourceType === "cluster" && resourceName.startsWith(TOKEN_PREFIX)) {
+    countToken(image, valueBefore, -1);
+    countToken(image, value, 1);
+  }
   if (isNew) {
     onUndo(() => setOrDelete(config, key, valueBefore));
   } else {

@@ -15,8 +15,8 @@ export interface FrozenImage {
     readonly topic: TopicName;
     readonly partitions: readonly PartitionImage[];
   }[];
-  /** Resource key, key, value. */
-  readonly configs: readonly (readonly [string, string, string])[];
+  /** Each resource's key, and its entries. */
+  readonly configs: readonly (readonly [string, ReadonlyMap<string, string>])[];
   readonly firstProducerId: number;
   readonly nextProducerId: number;
   readonly voters: MetadataImage["voters"];
@@ -31,9 +31,7 @@ export function freezeImage(image: MetadataImage): FrozenImage {
       topic,
       partitions: [...topic.partitions],
     })),
-    configs: [...image.configs].flatMap(([resource, entries]) =>
-      Array.from(entries, ([key, value]) => [resource, key, value] as const),
-    ),
+    configs: [...image.configs],
     firstProducerId: image.firstProducerId,
     nextProducerId: image.nextProducerId,
     voters: image.voters,
@@ -68,8 +66,10 @@ export function* imageRecords(
       yield { kind: "partition", body };
     }
   }
-  for (const [resource, key, value] of image.configs) {
-    yield { kind: "config", body: { ...configResourceOf(resource), key, value } };
+  for (const [resource, entries] of image.configs) {
+    for (const [key, value] of entries) {
+      yield { kind: "config", body: { ...configResourceOf(resource), key, value } };
+    }
   }
   const { firstProducerId, nextProducerId, voters } = image;
   if (nextProducerId > 0) {

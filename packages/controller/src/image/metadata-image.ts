@@ -116,6 +116,8 @@ export interface MetadataImage {
   /** By `configResourceKey`; only what was set. */
   readonly configs: ReadonlyMap<string, ReadonlyMap<string, string>>;
   readonly features: ReadonlyMap<string, number>;
+  /** The tokens of each owner, including expired ones. */
+  readonly tokenCounts: ReadonlyMap<string, number>;
   /** Ids before this one are other clusters'. */
   readonly firstProducerId: ProducerId;
   /** The first producer id that no block holds. */
@@ -140,6 +142,7 @@ export interface MutableMetadataImage extends MetadataImage {
   readonly topicNamesByMetricName: Map<string, string>;
   readonly configs: Map<string, ReadonlyMap<string, string>>;
   readonly features: Map<string, number>;
+  readonly tokenCounts: Map<string, number>;
   firstProducerId: ProducerId;
   nextProducerId: ProducerId;
   partitionCount: number;
@@ -157,6 +160,7 @@ export function emptyImage(newMap: NewMap = () => new Map()): MutableMetadataIma
     topicNamesByMetricName: newMap("topicNamesByMetricName"),
     configs: newMap("configs"),
     features: newMap("features"),
+    tokenCounts: newMap("tokenCounts"),
     firstProducerId: 0,
     nextProducerId: 0,
     partitionCount: 0,
@@ -181,6 +185,9 @@ export function copyImage(image: MetadataImage, newMap: NewMap): MutableMetadata
   }
   for (const [name, level] of image.features) {
     copy.features.set(name, level);
+  }
+  for (const [owner, count] of image.tokenCounts) {
+    copy.tokenCounts.set(owner, count);
   }
   copy.firstProducerId = image.firstProducerId;
   copy.nextProducerId = image.nextProducerId;

@@ -14,6 +14,7 @@ import type { MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { anyText, openEnum } from "../image/stored-entry.js";
 import { json, storedTables } from "../image/stored-table.js";
+import { TOKEN_PREFIX } from "../image/token-counts.js";
 import { subjectRights } from "./acls.js";
 import { type PasswordVerifier, verifierSchema } from "./users.js";
 
@@ -49,7 +50,7 @@ const KEY = "token";
 
 /** By token id. A restore must not revive a revoked token. */
 export const tokenTables = storedTables({
-  prefix: "token:",
+  prefix: TOKEN_PREFIX,
   rows: json(tokenSchema),
   needs: "security",
   subject: "a token",

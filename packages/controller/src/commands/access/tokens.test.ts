@@ -34,6 +34,26 @@ describe("tokens", () => {
     expect(tokens(image).map(({ owner }) => owner)).toEqual(["other"]);
   });
 
+  it("are read a few times for each creation, and swept out when they have expired", () => {
+    const image = emptyImage();
+    expect(alter(image, "shop", "create")).toBe("NONE");
+    const iterate = image.configs[Symbol.iterator].bind(image.configs);
+    let visits = 0;
+    image.configs[Symbol.iterator] = () => {
+      visits += image.configs.size;
+      return iterate();
+    };
+    const create = (count: number, nowMs: number): string => {
+      const request = { tokenId: idOf(count), owner: "shop", lifetimeMs: 1_000, verifier };
+      return run(image, createToken(image, { ...request, rights: null }, { ...context, nowMs }));
+    };
+    for (let count = 0; count < 4_100; count++) {
+      expect(create(count, count < 3_900 ? 0 : 5_000)).toBe("NONE");
+    }
+    expect(visits).toBeLessThan(25 * 4_100);
+    expect([tokens(image).length, [...image.tokenCounts]]).toEqual([200, [["shop", 200]]]);
+  });
+
   it("are left for others, however many one user creates", () => {
     const image = emptyImage();
     let count = 0;

@@ -8,6 +8,8 @@ import { type CommandContext, type CommandOutcome, refusal } from "../command.js
 
 /** Every node keeps all of them in memory. */
 const TOKENS_MAX = 10_000;
+/** Finding the expired tokens reads all. With more than this many, that happens only at its multiples, or for room. */
+const SWEEP_STEP = 200;
 
 export interface CreateTokenRequest {
   readonly tokenId: string;
@@ -49,10 +51,15 @@ export function createToken(
   if (storedVerifier(image, owner) === undefined) {
     return refusal("RESOURCE_NOT_FOUND", `there is no user ${owner}`);
   }
-  const all = tokens(image);
-  const ended = all.filter(({ expiresAtMs }) => expiresAtMs <= nowMs);
-  const ownCount = all.filter((one) => one.owner === owner && one.expiresAtMs > nowMs).length;
-  const freeCount = TOKENS_MAX - (all.length - ended.length);
+  const storedCount = [...image.tokenCounts.values()].reduce((sum, count) => sum + count, 0);
+  const storedOwnCount = image.tokenCounts.get(owner) ?? 0;
+  const sweeps =
+    storedCount < SWEEP_STEP ||
+    storedCount % SWEEP_STEP === 0 ||
+    storedOwnCount >= TOKENS_MAX - storedCount;
+  const ended = sweeps ? tokens(image).filter(({ expiresAtMs }) => expiresAtMs <= nowMs) : [];
+  const ownCount = storedOwnCount - ended.filter((one) => one.owner === owner).length;
+  const freeCount = TOKENS_MAX - (storedCount - ended.length);
   // A single user can have half of all, and always leaves some to others.
   if (ownCount >= freeCount) {
     return refusal(

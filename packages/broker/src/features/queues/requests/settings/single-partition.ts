@@ -4,12 +4,7 @@
 // The same goes for the order of a prioritized queue.
 
 import type { TopicImage } from "@millrace/controller";
-import {
-  configuredGroups,
-  groupConfig,
-  limitedTopicOf,
-  partitionNeedOf,
-} from "@millrace/controller/internal";
+import { groupConfig, limitedTopicOf, partitionNeedOf } from "@millrace/controller/internal";
 import type { QueueBroker } from "../../services.js";
 import { coveredTopics } from "../../settings/queue-object.js";
 import { unlessMissingGroup } from "../../storage/refusals.js";
@@ -65,9 +60,7 @@ export function limitCheck(
     const { image } = controller;
     const isLimited = (id: string): boolean =>
       limitedTopicOf(id, groupConfig(image, id)) !== undefined;
-    const limited = [...configuredGroups(image)].some(isLimited)
-      ? coordinated().filter(isLimited)
-      : [];
+    const limited = coordinated().filter(isLimited);
     const broken: string[] = [];
     for (const groupId of limited) {
       // A coordinator that has just resigned leaves the check to its successor.
