@@ -4,6 +4,7 @@
 // figure, and of the turns' ratios. Linux only.
 
 import { programOptions, refuse } from "@millrace/tests/options";
+import { delayed } from "./compare/delayed.js";
 import { handlers } from "./compare/handlers.js";
 import { rounds } from "./compare/rounds.js";
 import { sendWorkloads } from "./compare/sends.js";
@@ -17,6 +18,7 @@ const workloads: Readonly<Record<string, Workload>> = {
   transactions,
   appends,
   commits,
+  delayed,
   "round-single": rounds("single"),
   "round-spread": rounds("spread"),
   "round-full": rounds("full"),
