@@ -99,6 +99,8 @@ export class QueuePartition implements HeldQueue {
   readonly #unwatch: () => void;
   readonly #opened: Promise<void>;
   #state: State = { name: "loading" };
+  /** The coordinator has sent the state. It says nothing about a later reset. */
+  #hasState = false;
   #claimPeriod: ClaimPeriod | undefined;
   #lingering: Timer | undefined;
   #timer: { readonly timer: Timer; readonly atMs: number } | undefined;
@@ -319,7 +321,10 @@ export class QueuePartition implements HeldQueue {
       const offset = await settings.startOffset(partition, stored.defaults, runtime.clock.nowMs());
       stored = await store.claim({ offset, progress: null });
     }
+    this.#hasState = true;
     const { defaults, position } = stored;
+    // Records that arrive during the load may take the offsets of lost ones, and are new jobs.
+    const { logEndOffset } = partition.log;
     const window = await loadWindow<QueueHolder>(position, runtime.clock, () =>
       this.#warn(PAGES_LOST, position.offset),
     );
@@ -328,7 +333,6 @@ export class QueuePartition implements HeldQueue {
     }
     window.capacity = this.#options.capacity;
     this.#state = { name: "open", parts: this.#partsOf(window, defaults) };
-    const { logEndOffset } = partition.log;
     if (window.next > logEndOffset || window.removed.reaches(logEndOffset)) {
       window.truncateTo(logEndOffset);
       this.#storeLater();
@@ -388,10 +392,10 @@ export class QueuePartition implements HeldQueue {
 
   async #confirm(neededMs: number): Promise<void> {
     const { store } = this.#options;
-    const wasOpen = this.#state.name === "open";
+    const mustAsk = this.#hasState && this.#state.name !== "closed";
     await this.#opened;
     try {
-      if (wasOpen) {
+      if (mustAsk) {
         do {
           await store.confirm();
         } while (store.confirmedAtMs < neededMs);
