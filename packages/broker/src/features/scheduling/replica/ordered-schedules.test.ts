@@ -61,3 +61,28 @@ it("pauses in a long search, and misses nothing when schedules leave meanwhile",
   expect(page.items).toEqual(all.filter(isRare));
   expect(Math.max(mostVisits, visits)).toBeLessThanOrEqual(1_024);
 });
+
+it("lists a schedule once when it is replaced during a pause", async () => {
+  const ordered = new OrderedSchedules();
+  const all = Array.from({ length: 3_000 }, (_, offset) => ({ id: `${1e4 + offset}`, offset }));
+  for (const item of all) {
+    ordered.add(item);
+  }
+  let last;
+  const steps = ordered.page("", 5_000, (item) => Boolean((last = item)));
+  const page = await inSlices(steps, () => {
+    if (last.offset < all.length) {
+      ordered.delete(last);
+      ordered.add({ ...last, offset: last.offset + all.length });
+    }
+  });
+  expect(page.items.length).toBe(all.length);
+});
+
+it("lists all schedules of an id that spans chunks", async () => {
+  const ordered = new OrderedSchedules();
+  for (let offset = 0; offset < 3_000; offset++) {
+    ordered.add({ id: `${1e4 + Math.floor(offset / 3)}`, offset });
+  }
+  expect((await atOnce(ordered.page("", 5_000, () => true))).items.length).toBe(3_000);
+});

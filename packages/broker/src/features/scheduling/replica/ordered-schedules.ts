@@ -50,7 +50,7 @@ export class OrderedSchedules<Item extends Keyed> {
     isWanted: (item: Item) => boolean,
   ): Generator<void, { readonly items: Item[]; readonly hasMore: boolean }, undefined> {
     const items: Item[] = [];
-    for (let from: Keyed = { id: after, offset: Number.POSITIVE_INFINITY }; ; yield) {
+    for (let from: Keyed = { id: after, offset: Number.POSITIVE_INFINITY }; ; ) {
       const [at, index] = this.#placeOf(from);
       const rest = this.#chunks[at]?.slice(index) ?? [];
       for (const item of rest) {
@@ -66,7 +66,12 @@ export class OrderedSchedules<Item extends Keyed> {
       if (last === undefined) {
         return { items, hasMore: false };
       }
-      from = { id: last.id, offset: last.offset + 1 };
+      // It pauses only between two ids, because a schedule that is replaced meanwhile gets a higher offset.
+      const isIdOver = this.#chunks[at + 1]?.[0]?.id !== last.id;
+      from = { id: last.id, offset: isIdOver ? Number.POSITIVE_INFINITY : last.offset + 1 };
+      if (isIdOver) {
+        yield;
+      }
     }
   }
 
