@@ -108,7 +108,7 @@ export const fullSteps = [
   verify("memory", "memory"),
   { ...verify("limits", "limits --percents 1,10"), runsAlone: true },
   verify("year", "year"),
-  npm("previous-tests", "test:previous", "gcc", "helm", "nginx", "python", "strace"),
+  npm("previous-tests", "test:previous", "gcc", "helm", "nginx", "python", "redis", "strace"),
   npm("previous-behaviour", "test:behaviour"),
   npm("mixed-releases", "test:mixed"),
   npm("older-clients", "test:mixed -- --older"),

@@ -103,6 +103,7 @@ function dueSchedules(): Row {
       const runs = async (): Promise<number> =>
         (await client.admin().listOffsets(reminders.name, "latest"))[0]?.offset ?? 0;
       while ((await runs()) < count) {
+        demand(Date.now() < dueAtMs + PATIENCE.timeoutMs, "some schedules have not run");
         const atMs = Date.now() + PROBE_MS;
         await other.add(atMs, { id: `mail-${atMs}`, delayMs: PROBE_MS });
         await sleep(Math.max(0, atMs - Date.now()));

@@ -173,7 +173,9 @@ export const jobRows: Readonly<Record<string, Row>> = {
       return {
         list: async () =>
           expectCount("removals", Number((await queue.job("job-0")).state === "removed"), 1),
-        works: () => queue.counts(),
+        // A new leader may have forgotten the removal, but must not take the job for done.
+        works: async () =>
+          expectCount("done removals", Number((await queue.job("job-0")).state === "done"), 0),
       };
     },
   },
@@ -181,15 +183,20 @@ export const jobRows: Readonly<Record<string, Row>> = {
     // Each client's session counts as 20 more.
     limit: 499_000,
     async fill(rig, count) {
-      const definition = defineQueue("jobs", { partitions: 1, result: json<number>() });
+      const definition = defineQueue("jobs", {
+        partitions: 1,
+        data: json<number>(),
+        result: json<number>(),
+      });
       const queue = rig.client.queue(definition);
       const callers = Array.from({ length: 10 }, () => rig.connect().queue(definition));
       await each(count, 1_000, (index) => queue.add(index, { id: `job-${index}` }));
-      for (let index = 0; index < count; index++) {
-        inBackground((callers[index % callers.length] ?? queue).result(`job-${index}`));
-      }
+      const waits = Array.from({ length: count }, (_, index) =>
+        (callers[index % callers.length] ?? queue).result(`job-${index}`),
+      );
+      waits.forEach(inBackground);
       // A caller's waits are checked in order, so this one ends behind the others' first checks.
-      const works = (): Promise<unknown> =>
+      const areChecked = (): Promise<unknown> =>
         Promise.all(
           callers.map((caller) =>
             caller
@@ -199,7 +206,17 @@ export const jobRows: Readonly<Record<string, Row>> = {
               ),
           ),
         );
-      await works();
+      await areChecked();
+      const works = async (): Promise<void> => {
+        await areChecked();
+        // Only the first job ends.
+        inBackground(
+          queue.work(async (job, context) =>
+            job.data === 0 ? 1 : Number(await hang(job, context)),
+          ),
+        );
+        expectCount("results", await (waits[0] as Promise<number>), 1);
+      };
       return { list: () => queue.jobs({ state: "waiting" }), works };
     },
   },
