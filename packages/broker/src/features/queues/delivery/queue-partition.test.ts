@@ -11,11 +11,11 @@ const newHolder = () => ({ queues: new Map() });
 /** Resolves when a queue with 1,000 delivered jobs has its claim, and has paused its load. */
 async function loadingQueue(logEndOffset) {
   let nowMs = 0;
-  let resume;
+  const pauses = [];
   const clock = {
     nowMs: () => 1e12,
     monotonicMs: () => (nowMs += 20),
-    defer: (goOn) => (resume = goOn),
+    defer: (goOn) => pauses.push(goOn),
     setTimer: () => ({ cancel() {} }),
   };
   const page = pageWith(0, [{ offset: 0, attempts: 1, interruptions: 0, dueMs: 1e6 }]);
@@ -24,7 +24,9 @@ async function loadingQueue(logEndOffset) {
   const store = {
     confirmedAtMs: 0,
     claim: async () => ({ formerLeaderEpoch: 0, defaults: {}, position }),
-    confirm: async () => void (store.confirmedAtMs = nowMs),
+    async confirm() {
+      store.confirmedAtMs = nowMs;
+    },
     write: async () => undefined,
     close() {},
   };
@@ -33,8 +35,8 @@ async function loadingQueue(logEndOffset) {
   const gate = { values: {} };
   const queue = new QueuePartition({ runtime: { clock }, partition, store, gate, onClosed() {} });
   const first = queue.attach(newHolder());
-  await expect.poll(() => resume).toBeDefined();
-  return { queue, store, log, first, resume };
+  await expect.poll(() => pauses.at(-1)).toBeDefined();
+  return { queue, store, log, first, resume: pauses.at(-1) };
 }
 
 describe("a queue that loads its parked jobs", () => {

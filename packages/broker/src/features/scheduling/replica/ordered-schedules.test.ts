@@ -68,9 +68,10 @@ it("lists a schedule once when it is replaced during a pause", async () => {
   for (const item of all) {
     ordered.add(item);
   }
-  let last;
-  const steps = ordered.page("", 5_000, (item) => Boolean((last = item)));
+  const visited = [];
+  const steps = ordered.page("", 5_000, (item) => visited.push(item) > 0);
   const page = await inSlices(steps, () => {
+    const last = visited.at(-1);
     if (last.offset < all.length) {
       ordered.delete(last);
       ordered.add({ ...last, offset: last.offset + all.length });
