@@ -7,7 +7,7 @@ import type { TimerChange } from "@millrace/coordinator";
 import type { NodeId, Offset, WireErrorName } from "@millrace/protocol";
 import type { BrokerRoom } from "@millrace/protocol/internal";
 import type { LogFields } from "@millrace/runtime";
-import type { MetadataImage } from "../image/metadata-image.js";
+import type { MetadataImage, PartitionImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import type { StartUpValues } from "../image/start-up-values.js";
 
@@ -99,6 +99,8 @@ export type CommandOutcome<Response> =
       readonly isDivisible?: boolean;
       readonly timers?: readonly TimerChange<MetadataCommand>[];
       readonly warnings?: readonly CommandWarning[];
+      /** @internal The partitions whose last complete replica is back from a former data directory. */
+      readonly regained?: ReadonlySet<PartitionImage>;
     }
   | { readonly ok: false; readonly error: WireErrorName; readonly message: string };
 

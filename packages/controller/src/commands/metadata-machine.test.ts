@@ -1,7 +1,8 @@
 import { Shard } from "@millrace/coordinator";
 import { createModelRuntime, ModelLog } from "@millrace/coordinator/testing";
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { emptyImage } from "../image/metadata-image.js";
+import { namedLosses } from "../partitions/losses.js";
 import type { MetadataCommand } from "./command.js";
 import { metadataMachine } from "./metadata-machine.js";
 
@@ -59,4 +60,57 @@ it("registers a broker that leads more partitions than one batch can name", asyn
   expect(epochs).toEqual(Array.from({ length: 40 }, () => 1));
   log.changeLeader();
   expect((await lead(log)).image).toEqual(image);
+});
+
+describe("a broker with a single replica that has started on an empty directory", () => {
+  const [OWN, EMPTY] = [3, 4].map((last) => `00000000-0000-4000-8000-00000000000${last}`);
+
+  async function stranded() {
+    const log = new ModelLog();
+    const { image, run } = await lead(log);
+    const brokerEpoch = () => image.brokers.get(1).brokerEpoch;
+    const start = (directoryId, disk = {}) =>
+      run("registerBroker", { ...registration, nodeId: 1, directoryId, ...disk });
+    async function runUntil(metadataOffset) {
+      await run("brokerHeartbeat", { nodeId: 1, brokerEpoch: brokerEpoch(), metadataOffset });
+      await run("fenceBroker", { nodeId: 1, brokerEpoch: brokerEpoch() });
+    }
+    await run("registerBroker", registration);
+    await start(OWN);
+    const topic = { name: "t", partitions: 2, replicationFactor: 1, config: {} };
+    await run("createTopics", { topics: [topic], validateOnly: false });
+    const { partitions, topicId } = image.topicsByName.get("t");
+    const partition = partitions.findIndex(({ leader }) => leader === 1);
+    const logEnds = [{ topicId, partitions: [{ partition, lastEpoch: 0, endOffset: 7 }] }];
+    const own = { previousBrokerEpoch: brokerEpoch(), metadataOffset: 100, logEnds };
+    await runUntil(100);
+    await start(EMPTY);
+    return {
+      leader: () => image.topicsByName.get("t").partitions[partition].leader,
+      reports: () => namedLosses(image).map(({ kind }) => kind),
+      run,
+      async startOnOwn(disk = {}) {
+        await runUntil(200);
+        await start(OWN, { ...own, ...disk });
+      },
+    };
+  }
+
+  it("has lost nothing when it starts on its own one again", async () => {
+    const { leader, reports, startOnOwn } = await stranded();
+    await startOnOwn();
+    expect([leader(), reports()]).toEqual([1, []]);
+  });
+
+  it("reports a loss when it starts on an old copy of its own one", async () => {
+    const { leader, reports, startOnOwn } = await stranded();
+    await startOnOwn({ metadataOffset: 99 });
+    expect([leader(), reports()]).toEqual([1, ["damaged"]]);
+  });
+
+  it("reports an unclean election of the empty replica", async () => {
+    const { leader, reports, run } = await stranded();
+    await run("electLeaders", { electionType: "unclean", topics: null });
+    expect([leader(), reports()]).toEqual([1, ["unclean"]]);
+  });
 });

@@ -106,13 +106,14 @@ export function metadataMachine({
       if (!outcome.ok) {
         return { error: outcome.error, message: outcome.message };
       }
-      const { response, isDivisible, timers, warnings = [] } = outcome;
+      const { response, isDivisible, regained, timers, warnings = [] } = outcome;
       const records = withRequiredVersion(image, outcome.records);
       if ("error" in records) {
         return records;
       }
       // A leader hands over only to a replica that has all of its committed records.
-      const elections = name === "alterPartition" ? [] : [...uncleanElections(image, records)];
+      const elections =
+        name === "alterPartition" ? [] : [...uncleanElections(image, records, regained)];
       for (const election of elections) {
         logger?.warn(
           election,

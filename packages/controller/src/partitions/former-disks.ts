@@ -1,8 +1,8 @@
 // The data directories that brokers have left. A directory may return long after: that of a removed
 // broker must not displace its successor, and a broker's own must bring its partitions back.
 
-import { integer, map, type NodeId } from "@millrace/protocol";
-import type { MetadataImage, PartitionImage } from "../image/metadata-image.js";
+import { integer, map, type NodeId, nullable, optional } from "@millrace/protocol";
+import type { BrokerImage, MetadataImage, PartitionImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { anyText } from "../image/stored-entry.js";
 import { json, storedTable, storedTables } from "../image/stored-table.js";
@@ -20,12 +20,22 @@ export const removedBrokers = storedTable({
 
 /**
  * By node id and partition: a complete replica that stayed on the former directory, when its broker
- * started on another one and the partition had no leader left.
+ * started on another one and the partition had no leader left. `heard` has the last heartbeat from
+ * that directory, by which an old copy of it is recognized. Releases up to 0.9.0 leave it out.
  */
 export const strandedReplicas = storedTables({
   ...former,
   prefix: "stranded-replicas:",
-  rows: json(map({ directoryId: anyText, leaderEpoch: integer() })),
+  rows: json(
+    map({
+      directoryId: anyText,
+      leaderEpoch: integer(),
+      heard: optional(
+        nullable(map({ heardBrokerEpoch: integer(), heardMetadataOffset: integer() })),
+        null,
+      ),
+    }),
+  ),
 });
 
 interface Disk {
@@ -33,16 +43,20 @@ interface Disk {
   readonly directoryId: string;
 }
 
+export type Heard = Pick<BrokerImage, "heardBrokerEpoch" | "heardMetadataOffset">;
+
 const keyOf = ({ partition, topicId }: PartitionId): string => `${topicId}/${partition}`;
 
 /** @param after the partition without that replica */
 export const strandedRecord = (
-  { directoryId, nodeId }: Disk,
+  { directoryId, heardBrokerEpoch, heardMetadataOffset, nodeId }: Disk & Heard,
   after: PartitionImage,
 ): MetadataRecord =>
-  strandedReplicas
-    .of(String(nodeId))
-    .record(keyOf(after), { directoryId, leaderEpoch: after.leaderEpoch });
+  strandedReplicas.of(String(nodeId)).record(keyOf(after), {
+    directoryId,
+    leaderEpoch: after.leaderEpoch,
+    heard: { heardBrokerEpoch, heardMetadataOffset },
+  });
 
 /** Whether the directory still has all committed records, because no replica has led since. */
 export function isStrandedOn(
@@ -55,6 +69,18 @@ export function isStrandedOn(
       ? strandedReplicas.of(String(nodeId)).get(image, keyOf(partition))
       : undefined;
   return row?.directoryId === directoryId && row.leaderEpoch === partition.leaderEpoch;
+}
+
+/** Returns the directory's last heartbeat, if the partition is stranded on it. */
+export function heardFromFormerDisk(
+  image: MetadataImage,
+  disk: Disk,
+  partition: PartitionImage,
+): Heard | undefined {
+  const row = isStrandedOn(image, disk, partition)
+    ? strandedReplicas.of(String(disk.nodeId)).get(image, keyOf(partition))
+    : undefined;
+  return row?.heard ?? undefined;
 }
 
 /** Returns the brokers whose former directory has a complete replica of a leaderless partition. */

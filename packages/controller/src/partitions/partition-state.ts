@@ -82,10 +82,14 @@ export function replicationRules(image: MetadataImage, changed?: BrokerImage): R
 export const allowsUnclean = (config: ReadonlyMap<string, string>): boolean =>
   config.get("unclean.leader.election.enable") === "true";
 
-/** Lists the changes among `records` that make a replica lead which may lack committed records. */
+/**
+ * Lists the changes among `records` that make a replica lead which may lack committed records.
+ * @param regained the partitions whose new leader counted as lost, and has all of them
+ */
 export function* uncleanElections(
   image: MetadataImage,
   records: readonly MetadataRecord[],
+  regained?: ReadonlySet<PartitionImage>,
 ): Iterable<{ readonly topic: string; readonly partition: number; readonly leader: NodeId }> {
   for (const { kind, body } of records) {
     if (kind === "partitionChange" && body.leader >= 0) {
@@ -96,6 +100,7 @@ export function* uncleanElections(
       const isComplete =
         before !== undefined &&
         (completeReplicas(before).includes(leader) ||
+          regained?.has(before) === true ||
           (hasReported(before, leader) && body.reportedLogs !== undefined));
       // A reassignment may hand over to a replica in the same change that adds it to the ISR.
       const hasCaughtUp = body.isr.length > 1 || body.replicas !== null;

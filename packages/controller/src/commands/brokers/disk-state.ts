@@ -9,6 +9,7 @@ import {
   type PartitionImage,
   topicConfig,
 } from "../../image/metadata-image.js";
+import { type Heard, heardFromFormerDisk } from "../../partitions/former-disks.js";
 import type { TopicPolicy } from "../command.js";
 
 export interface PartitionsOfTopic {
@@ -80,11 +81,13 @@ export function returnedLogs(
   image: MetadataImage,
   given: Return,
 ): (partition: PartitionImage) => ReturnedLog {
-  const { disk } = given;
+  const { broker, disk } = given;
   const isMissing = listedIn(disk.missingLogs);
   const isDamaged = listedIn(disk.damagedLogs);
   const endOf = endsIn(disk.logEnds);
-  const isOutdated = wasSetBack(image, given);
+  const known = image.brokers.get(broker.nodeId);
+  const isOutdated = (partition: PartitionImage): boolean =>
+    wasSetBack(disk, heardFromFormerDisk(image, broker, partition) ?? known);
   const isUnsynced = disk.isAfterUncleanStop === true ? flushedByOs(image, given) : () => false;
   const conditionOf = (partition: PartitionImage): LogCondition => {
     if (isMissing(partition)) {
@@ -93,7 +96,7 @@ export function returnedLogs(
     if (isDamaged(partition)) {
       return endOf(partition) === undefined ? "quarantined" : "doubtful";
     }
-    if (isOutdated) {
+    if (isOutdated(partition)) {
       return "outdated";
     }
     return isUnsynced(partition) ? "unsynced" : "whole";
@@ -101,7 +104,7 @@ export function returnedLogs(
   return (partition) => ({
     condition: conditionOf(partition),
     end: endOf(partition),
-    isDiskInDoubt: isOutdated || isUnsynced(partition),
+    isDiskInDoubt: isOutdated(partition) || isUnsynced(partition),
   });
 }
 
@@ -124,15 +127,12 @@ function endsIn(
   return ({ partition, topicId }) => ends.get(topicId)?.get(partition);
 }
 
-/** Whether the disk is older than the broker's last heartbeat. */
-function wasSetBack(image: MetadataImage, { broker, disk }: Return): boolean {
-  const known = image.brokers.get(broker.nodeId);
-  if (known === undefined) {
-    return false;
-  }
+/** Whether the disk is older than that heartbeat. */
+function wasSetBack(disk: DiskState, heard: Heard | undefined): boolean {
   return (
-    (disk.previousBrokerEpoch ?? known.brokerEpoch) < known.heardBrokerEpoch ||
-    (disk.metadataOffset ?? known.heardMetadataOffset) < known.heardMetadataOffset
+    heard !== undefined &&
+    ((disk.previousBrokerEpoch ?? Infinity) < heard.heardBrokerEpoch ||
+      (disk.metadataOffset ?? Infinity) < heard.heardMetadataOffset)
   );
 }
 

@@ -133,6 +133,7 @@ export function registerBroker(
     ],
     response: { nodeId, brokerEpoch },
     warnings: replicas.warnings,
+    regained: replicas.regained,
     // A million partitions are more than one batch can hold. Those that a failure leaves out are
     // elected at the next try.
     isDivisible: true,

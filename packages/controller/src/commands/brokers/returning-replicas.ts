@@ -26,6 +26,7 @@ const RISKS: Partial<Record<LogCondition, (nodeId: NodeId) => string>> = {
 interface ReturnChanges {
   readonly records: readonly MetadataRecord[];
   readonly warnings: readonly CommandWarning[];
+  readonly regained: ReadonlySet<PartitionImage>;
 }
 
 /** Returns the changes of the partitions that have a replica on the broker. */
@@ -39,9 +40,13 @@ export function returnChanges(image: MetadataImage, given: Return, nowMs: number
   const records = outdatedStrandings(image, nodeId);
   const atRisk = new Map<LogCondition, string[]>();
   const losses: Loss[] = [];
+  const regained = new Set<PartitionImage>();
   for (const [topic, partition] of replicasOn(image, nodeId)) {
     const log = logOf(partition);
-    const { after, wasLast } = transitionOf({ image, broker, rules, partition, log });
+    const { after, state, wasLast } = transitionOf({ image, broker, rules, partition, log });
+    if (state === "regained" && after.leader === nodeId) {
+      regained.add(partition);
+    }
     const isStranded = after.leader === -1 && completeReplicas(partition).includes(nodeId);
     if (formerDisk !== undefined && isStranded) {
       records.push(strandedRecord(formerDisk, after));
@@ -59,6 +64,7 @@ export function returnChanges(image: MetadataImage, given: Return, nowMs: number
   return {
     records: [...records, ...lossRecords(image, losses)],
     warnings: [...atRisk].flatMap(([condition, names]) => riskWarning(nodeId, condition, names)),
+    regained,
   };
 }
 
