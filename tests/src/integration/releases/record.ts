@@ -6,6 +6,7 @@
 
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { apiOf, formatReport, isServerPath } from "./api-report.js";
@@ -19,6 +20,9 @@ import { covers, type Scope } from "./sample-facts.js";
 import { saveSample, writeSample } from "./samples.js";
 
 function scopeOf(): Scope {
+  if ("listLosses" in code.protocol.apis) {
+    return "unfinished";
+  }
   if ("runBatches" in code.sdk.Consumer.prototype) {
     return "priorities";
   }
@@ -52,6 +56,16 @@ async function loadAvro(): Promise<void> {
   const body = JSON.stringify({ schema: '"string"' });
   const request = { operation: "register", subject: "any", body, parameters: new Map() };
   await answerWithoutLog({ ...request, may: () => true }, createNodeRuntime());
+}
+
+/** A broker saves its index of delayed records only when it has many, so that budget is lowered. */
+async function withSavedIndex<T>(work: () => Promise<T>): Promise<T> {
+  const entry = pathToFileURL(join(root, "packages/runtime/dist/internal/index.mjs"));
+  const { withBudgets }: typeof import("@millrace/runtime/internal") = await import(entry.href);
+  return withBudgets(
+    ({ defaultLimit, name }) => (name === "delay.save.records" ? 1 : defaultLimit),
+    work,
+  );
 }
 
 const { positionals, values } = parseArgs({
@@ -97,7 +111,8 @@ if (covers(scope, "queues")) {
 const samples = [];
 for (const brokers of hasCluster ? [1, 3] : [1]) {
   for (const ending of ["stopped", "killed"] as const) {
-    samples.push(await writeSample(code, { brokers, scope, ending }));
+    const write = () => writeSample(code, { brokers, scope, ending });
+    samples.push(await (covers(scope, "unfinished") ? withSavedIndex(write) : write()));
   }
 }
 if (values["data-only"] !== true) {

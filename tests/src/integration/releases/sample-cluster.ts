@@ -80,23 +80,17 @@ export class SampleCluster {
   }
 
   async start(): Promise<void> {
-    const cluster = { clusterSecret: "the-secret-of-the-sample", join: this.urls };
-    const starting = this.machines.map((machine) =>
-      this.code.server.startNode({
-        runtime: machine.runtime({ logger: this.#logger() }),
-        config: {
-          host: machine.name,
-          port: 9092,
-          dataDirectory: DATA_DIRECTORY,
-          ...(this.urls.length === 1 ? { nodeId: 0 } : cluster),
-          broker: this.code.broker.parseBrokerConfig(BROKER_CONFIG),
-          // With one sync at a time, writes to several logs go through the commit journal.
-          storage: { syncsAtOnceMax: 1, journalBytes: 1024 * 1024 },
-          softwareVersion: "sample",
-        },
-      }),
-    );
-    this.#nodes = await Promise.all(starting);
+    this.#nodes = await Promise.all(this.machines.map((machine) => this.#startOn(machine)));
+  }
+
+  /** Returns the function that starts the broker again. */
+  killBroker(nodeId: number): () => Promise<void> {
+    const index = this.#nodes.findIndex((node) => node.nodeId === nodeId);
+    const machine = this.machines[index] as SimNode;
+    machine.crash();
+    return async () => {
+      this.#nodes[index] = await this.#startOn(machine);
+    };
   }
 
   client(auth?: typeof ADMIN | { readonly token: string }): Millrace {
@@ -137,6 +131,23 @@ export class SampleCluster {
       await writeFiles(machine.runtime().fileSystem, directories[index] ?? {});
       machine.crash();
     }
+  }
+
+  #startOn(machine: SimNode): Promise<Node> {
+    const cluster = { clusterSecret: "the-secret-of-the-sample", join: this.urls };
+    return this.code.server.startNode({
+      runtime: machine.runtime({ logger: this.#logger() }),
+      config: {
+        host: machine.name,
+        port: 9092,
+        dataDirectory: DATA_DIRECTORY,
+        ...(this.urls.length === 1 ? { nodeId: 0 } : cluster),
+        broker: this.code.broker.parseBrokerConfig(BROKER_CONFIG),
+        // With one sync at a time, writes to several logs go through the commit journal.
+        storage: { syncsAtOnceMax: 1, journalBytes: 1024 * 1024 },
+        softwareVersion: "sample",
+      },
+    });
   }
 
   #logger(): Logger {

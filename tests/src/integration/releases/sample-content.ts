@@ -18,9 +18,11 @@ import {
   TOPIC_WITH_IDS,
 } from "./sample-facts.js";
 import { writeKeyCredentials, writeKeys } from "./sample-keys.js";
+import { writeLosses } from "./sample-losses.js";
 import { writeOutcomes } from "./sample-outcomes.js";
 import { writePriorities } from "./sample-priorities.js";
 import { writeRepeats } from "./sample-repeats.js";
+import { writeUnfinished } from "./sample-unfinished.js";
 
 const NEW_PRODUCER = {
   transactionalId: null,
@@ -350,6 +352,9 @@ export async function writeThroughJournal(cluster: SampleCluster, scope: Scope):
 
 export async function writeContent(cluster: SampleCluster, scope: Scope): Promise<void> {
   const client = cluster.client();
+  if (covers(scope, "unfinished") && cluster.urls.length > 1) {
+    await writeLosses(cluster, client);
+  }
   await writeTopics(cluster, client);
   if (scope !== "topics") {
     await writeGroups(cluster, client);
@@ -377,6 +382,9 @@ export async function writeContent(cluster: SampleCluster, scope: Scope): Promis
   }
   if (covers(scope, "priorities")) {
     await writePriorities(cluster, client);
+  }
+  if (covers(scope, "unfinished")) {
+    await writeUnfinished(cluster, client);
   }
   if (hasUsers(scope)) {
     await writeTransactions(cluster, client);

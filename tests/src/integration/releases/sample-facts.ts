@@ -5,9 +5,11 @@ import { createHash } from "node:crypto";
 import type { Admin, Millrace } from "millrace";
 import { ADMIN, type SampleCluster } from "./sample-cluster.js";
 import { keyFacts } from "./sample-keys.js";
+import { lossFacts } from "./sample-losses.js";
 import { outcomeFacts, REWOUND_GROUP } from "./sample-outcomes.js";
 import { priorityFacts } from "./sample-priorities.js";
 import { repeatFacts } from "./sample-repeats.js";
+import { unfinishedFacts } from "./sample-unfinished.js";
 
 const SCOPES = [
   "topics",
@@ -20,6 +22,7 @@ const SCOPES = [
   "keys",
   "repeats",
   "priorities",
+  "unfinished",
 ] as const;
 
 /**
@@ -29,6 +32,7 @@ const SCOPES = [
  * replacement and a setting of groups. `control` adds that of version 14: removed jobs, limits of
  * running jobs, and results. `keys` adds that of versions 15 and 16: see sample-outcomes.ts and sample-keys.ts.
  * `repeats` adds that of version 17: see sample-repeats.ts. `priorities` adds that of version 18: see sample-priorities.ts.
+ * `unfinished` adds that of version 19: see sample-unfinished.ts and sample-losses.ts.
  */
 export type Scope = (typeof SCOPES)[number];
 
@@ -261,6 +265,10 @@ export async function readFacts(cluster: SampleCluster, scope: Scope): Promise<o
   }
   if (covers(scope, "priorities")) {
     facts["priorities"] = await priorityFacts(cluster, client);
+  }
+  if (covers(scope, "unfinished")) {
+    facts["unfinished"] = await unfinishedFacts(cluster, client);
+    facts["losses"] = await lossFacts(cluster);
   }
   await client.close();
   return facts;

@@ -8,6 +8,7 @@ import { sendIdempotentBatch, writeContent, writeThroughJournal } from "./sample
 import { covers, readFacts, type Scope } from "./sample-facts.js";
 import { demandIndexFile } from "./sample-keys.js";
 import { demandCheckpoints } from "./sample-priorities.js";
+import { demandScheduleIndex } from "./sample-unfinished.js";
 
 export interface SamplePlan {
   readonly brokers: number;
@@ -68,6 +69,9 @@ export function writeSample(code: Code, plan: SamplePlan): Promise<Sample> {
     }
     if (covers(scope, "priorities")) {
       directories.forEach(demandCheckpoints);
+    }
+    if (covers(scope, "unfinished")) {
+      directories.forEach(demandScheduleIndex);
     }
     return { ...plan, producerId, facts, directories };
   });
