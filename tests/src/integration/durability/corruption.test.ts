@@ -38,7 +38,9 @@ const readers = {
   async "a queue's worker"({ simulation }, client) {
     const seen = [];
     const worker = client.consumer({ group: "pack", topics: "orders", mode: "queue" });
-    worker.run((record) => void seen.push(record.text())).catch(() => undefined);
+    worker
+      .run((record) => void seen.push(record.text()))
+      .catch((error) => seen.push(String(error)));
     await simulation.sleep(10_000);
     return seen;
   },
@@ -47,7 +49,8 @@ const readers = {
     const standby = await Site.start(simulation, "standby");
     await standby.admin.mirrors.create("orders", { from: prod.address });
     await simulation.sleep(10_000);
-    return Buffer.from(standby.machines[0].disk.peek(SEGMENT)).toString("latin1");
+    const copy = Buffer.from(standby.machines[0].disk.peek(SEGMENT)).toString("latin1");
+    return [await standby.admin.mirrors.list(), copy];
   },
   async "a backup"({ prod, store }) {
     await prod.admin.backups.create().catch(() => undefined);
@@ -80,7 +83,12 @@ function seenBy(reader, isFlipped) {
   }).then(() => seen);
 }
 
+/** This Kafka client drops a partition's error, and the backup has copied the sound bytes before. */
+const UNTOLD = ["Kafka's fetch, by a client that checks no CRC", "a backup"];
+
 it.each(Object.keys(readers))("%s never gets a flipped bit", async (reader) => {
   expect(await seenBy(reader, false)).toContain(SOUND);
-  expect(await seenBy(reader, true)).not.toContain(FLIPPED);
+  const seen = await seenBy(reader, true);
+  expect(seen).not.toContain(FLIPPED);
+  expect(seen.includes("the batch at byte 0 is damaged")).toBe(!UNTOLD.includes(reader));
 });

@@ -44,7 +44,9 @@ describe("a job that crashes its worker", () => {
     { nodes: 1, workers: 1, attempts: 8, crashMs: 50 },
     { nodes: 3, workers: 1, attempts: 2, crashMs: 0 },
     { nodes: 3, workers: 3, attempts: 2, crashMs: 50 },
-  ])("is the only dead letter with %o", ({ attempts, crashMs, nodes, workers }) =>
+    // Just within the 30 seconds for which a suspect runs alone.
+    { nodes: 1, workers: 1, attempts: 2, crashMs: 29_500, jobMs: 20_000 },
+  ])("is the only dead letter with %o", ({ attempts, crashMs, jobMs = 300, nodes, workers }) =>
     World.run(
       async (world) => {
         const poison = ["v10", "v11", "v27"];
@@ -52,7 +54,7 @@ describe("a job that crashes its worker", () => {
         await fill(world, numbered(30), nodes);
         const handler = async (record, { crash, sleep }) => {
           const job = record.text();
-          await sleep(poison.includes(job) ? crashMs : 300);
+          await sleep(poison.includes(job) ? crashMs : jobMs);
           if (poison.includes(job)) {
             await crash();
           }
@@ -67,6 +69,8 @@ describe("a job that crashes its worker", () => {
         for (let number = 0; number < workers; number++) {
           startWorker(world, `worker-${number}`, handler, options);
         }
+        // The time that the jobs' two attempts take if each runs alone.
+        await world.simulation.sleep(2 * 30 * jobMs);
         await drained(world);
         expect([...new Set(valuesOf(await world.prod.read("dead")))].sort()).toEqual(poison);
         expect(done.size).toBe(27);
