@@ -79,7 +79,7 @@ metadata:
     app.kubernetes.io/name: millrace
     app.kubernetes.io/instance: "millrace"
   annotations:
-    millrace/pod-settings: "6f188f92a7618ee8"
+    millrace/pod-settings: "af44b30703f4a35c"
 spec:
   serviceName: millrace-nodes
   replicas: 3
@@ -126,7 +126,7 @@ spec:
               app: millrace
       containers:
         - name: millrace
-          image: "registry.invalid/millrace:0.9.0"
+          image: "registry.invalid/millrace:0.10.0"
           ports:
             - { name: ws, containerPort: 9092 }
           env:

@@ -2,4 +2,4 @@
 
 export const SOFTWARE_NAME = "millrace-js";
 /** Equals the package's version; a test holds the two together. */
-export const SOFTWARE_VERSION = "0.9.0";
+export const SOFTWARE_VERSION = "0.10.0";
