@@ -89,6 +89,10 @@ describe("a broker with a single replica that has started on an empty directory"
       leader: () => image.topicsByName.get("t").partitions[partition].leader,
       reports: () => namedLosses(image).map(({ kind }) => kind),
       run,
+      async killAndStartEmpty() {
+        await run("fenceBroker", { nodeId: 1, brokerEpoch: brokerEpoch() });
+        await start(EMPTY);
+      },
       async startOnOwn(disk = {}) {
         await runUntil(200);
         await start(OWN, { ...own, ...disk });
@@ -105,6 +109,20 @@ describe("a broker with a single replica that has started on an empty directory"
   it("reports a loss when it starts on an old copy of its own one", async () => {
     const { leader, reports, startOnOwn } = await stranded();
     await startOnOwn({ metadataOffset: 99 });
+    expect([leader(), reports()]).toEqual([1, ["damaged"]]);
+  });
+
+  it("reports an old copy that does not say where its log ends", async () => {
+    const { leader, reports, startOnOwn } = await stranded();
+    await startOnOwn({ metadataOffset: 99, logEnds: [] });
+    expect([leader(), reports()]).toEqual([1, ["unclean"]]);
+  });
+
+  it("reports an old copy if no heartbeat of its directory is known", async () => {
+    const { killAndStartEmpty, leader, reports, startOnOwn } = await stranded();
+    await startOnOwn();
+    await killAndStartEmpty();
+    await startOnOwn({ metadataOffset: 5 });
     expect([leader(), reports()]).toEqual([1, ["damaged"]]);
   });
 

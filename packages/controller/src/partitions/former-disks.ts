@@ -71,7 +71,7 @@ export function isStrandedOn(
   return row?.directoryId === directoryId && row.leaderEpoch === partition.leaderEpoch;
 }
 
-/** Returns the directory's last heartbeat, if the partition is stranded on it. */
+/** Returns the directory's last heartbeat, if one is known, and the partition is stranded on it. */
 export function heardFromFormerDisk(
   image: MetadataImage,
   disk: Disk,
@@ -80,7 +80,7 @@ export function heardFromFormerDisk(
   const row = isStrandedOn(image, disk, partition)
     ? strandedReplicas.of(String(disk.nodeId)).get(image, keyOf(partition))
     : undefined;
-  return row?.heard ?? undefined;
+  return row?.heard && row.heard.heardBrokerEpoch >= 0 ? row.heard : undefined;
 }
 
 /** Returns the brokers whose former directory has a complete replica of a leaderless partition. */

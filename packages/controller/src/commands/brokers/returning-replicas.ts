@@ -4,7 +4,11 @@
 import type { NodeId } from "@millrace/protocol";
 import type { MetadataImage, PartitionImage } from "../../image/metadata-image.js";
 import type { MetadataRecord } from "../../image/metadata-record.js";
-import { outdatedStrandings, strandedRecord } from "../../partitions/former-disks.js";
+import {
+  heardFromFormerDisk,
+  outdatedStrandings,
+  strandedRecord,
+} from "../../partitions/former-disks.js";
 import type { Loss } from "../../partitions/losses.js";
 import { partitionChanges, replicationRules } from "../../partitions/partition-state.js";
 import { completeReplicas } from "../../partitions/replica-sets.js";
@@ -26,6 +30,7 @@ const RISKS: Partial<Record<LogCondition, (nodeId: NodeId) => string>> = {
 interface ReturnChanges {
   readonly records: readonly MetadataRecord[];
   readonly warnings: readonly CommandWarning[];
+  /** The partitions that it leads again, and that need no report of an unclean election. */
   readonly regained: ReadonlySet<PartitionImage>;
 }
 
@@ -44,8 +49,14 @@ export function returnChanges(image: MetadataImage, given: Return, nowMs: number
   for (const [topic, partition] of replicasOn(image, nodeId)) {
     const log = logOf(partition);
     const { after, state, wasLast } = transitionOf({ image, broker, rules, partition, log });
+    const reported = wasLast ? possibleLoss(partition, log, { nodeId, nowMs }) : [];
+    losses.push(...reported);
     if (state === "regained" && after.leader === nodeId) {
-      regained.add(partition);
+      // Without a heartbeat to compare it with, the directory may be a copy of any age.
+      const isChecked = heardFromFormerDisk(image, broker, partition) !== undefined;
+      if (reported.length > 0 || (isChecked && !showsLoss(log))) {
+        regained.add(partition);
+      }
     }
     const isStranded = after.leader === -1 && completeReplicas(partition).includes(nodeId);
     if (formerDisk !== undefined && isStranded) {
@@ -56,9 +67,6 @@ export function returnChanges(image: MetadataImage, given: Return, nowMs: number
       const names = atRisk.get(log.condition) ?? [];
       names.push(`${topic}-${partition.partition}`);
       atRisk.set(log.condition, names);
-    }
-    if (wasLast) {
-      losses.push(...possibleLoss(partition, log, { nodeId, nowMs }));
     }
   }
   return {
@@ -89,12 +97,16 @@ function riskWarning(nodeId: NodeId, condition: LogCondition, names: string[]): 
 }
 
 /** Only evidence counts. With `flush=os` a kill looks like a power cut, and loses nothing. */
+const showsLoss = ({ condition }: ReturnedLog): boolean =>
+  condition === "doubtful" || condition === "outdated";
+
 function possibleLoss(
   { partition, topicId }: PartitionImage,
-  { condition, end }: ReturnedLog,
+  log: ReturnedLog,
   { nodeId, nowMs }: { readonly nodeId: NodeId; readonly nowMs: number },
 ): Loss[] {
-  if (end === undefined || (condition !== "doubtful" && condition !== "outdated")) {
+  const { end } = log;
+  if (end === undefined || !showsLoss(log)) {
     return [];
   }
   const range = { firstOffset: end.endOffset, lastOffset: -1 };
