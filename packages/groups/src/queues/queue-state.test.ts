@@ -33,6 +33,18 @@ it("ignores a write that a later one has overtaken", async () => {
   expect(await stored()).toMatchObject(at(20));
 });
 
+it("keeps the leader epoch of the position until a new leader has written one", async () => {
+  const { ask } = await withQueue();
+  await ask(steps.claim);
+  await ask(steps.claim, { leaderEpoch: 2 });
+  const { answer } = await ask(steps.claim, { leaderEpoch: 3 });
+  expect(answer).toMatchObject({ formerLeaderEpoch: 2, positionEpoch: 1 });
+  const { stateEpoch } = answer;
+  await ask(steps.write, { leaderEpoch: 3, stateEpoch, sequence: 1, position: at(20) });
+  const written = (await ask(steps.read)).answer;
+  expect([written.formerLeaderEpoch, written.positionEpoch]).toEqual([3, undefined]);
+});
+
 it("refuses new queues and partitions when memory is full, but no new leader", async () => {
   const { ask, broker } = await withQueue({ stateBytesMax: GROUP_BYTES + 1_000 });
   const full = { error: "THROTTLING_QUOTA_EXCEEDED" };

@@ -1,6 +1,7 @@
 // The durable state of a share group in one partition. The partition's leader owns it, and the
 // coordinator stores it in the `offset` record. The record's metadata holds the state epoch and the
-// sequence number of the last write, which keep out former leaders and late requests.
+// sequence number of the last write, which keep out former leaders and late requests. From a new
+// leader's claim until its first write, a third number keeps the leader epoch of the position.
 
 import type { Moment } from "@millrace/coordinator";
 import { EARLIEST_TIMESTAMP, type GroupRecordBody } from "@millrace/protocol";
@@ -28,10 +29,26 @@ export const mirroredDefaults = {
   startOnlyFor: null,
 } as const;
 
+interface Claim {
+  readonly stateEpoch: number;
+  readonly sequence: number;
+  readonly positionEpoch: number | undefined;
+}
+
 /** A reset stores no metadata, so no leader's state epoch fits afterwards. */
-function claimOf(stored: CommittedOffset | undefined): { stateEpoch: number; sequence: number } {
-  const [stateEpoch = -1, sequence = 0] = stored?.metadata?.split(".").map(Number) ?? [];
-  return { stateEpoch, sequence };
+function claimOf(stored: CommittedOffset | undefined): Claim {
+  const [stateEpoch = -1, sequence = 0, positionEpoch] =
+    stored?.metadata?.split(".").map(Number) ?? [];
+  return { stateEpoch, sequence, positionEpoch };
+}
+
+function claimMetadata(
+  stored: CommittedOffset | undefined,
+  stateEpoch: number,
+  leaderEpoch: number,
+): string {
+  const { positionEpoch = stored?.leaderEpoch ?? leaderEpoch } = claimOf(stored);
+  return positionEpoch === leaderEpoch ? `${stateEpoch}.0` : `${stateEpoch}.0.${positionEpoch}`;
 }
 
 /** Returns the state after a reset to `offset`. */
@@ -78,13 +95,14 @@ export function queueState(
     return noShareGroup(groupId);
   }
   const stored = group.offsets.get(topicId)?.get(partition);
+  const { positionEpoch, sequence, stateEpoch } = claimOf(stored);
   const known = {
     defaults: group.share,
     formerLeaderEpoch: stored?.leaderEpoch ?? -1,
     ...(arePagesFull(state, groupId) && { arePagesFull: true }),
+    ...(positionEpoch !== undefined && { positionEpoch }),
   };
   const pages = wantedPages(state, request);
-  const { sequence, stateEpoch } = claimOf(stored);
   const position = step === steps.claim ? (stored ?? request.position) : request.position;
   if (step === steps.read || position === null) {
     const found = stored ? { position: { ...stored, pages } } : notStarted(group, topicId);
@@ -105,7 +123,7 @@ export function queueState(
     const claimants = claimantsOf(group, known.formerLeaderEpoch, leaderEpoch);
     return {
       answer: { ...known, stateEpoch: at.offset, position: { ...position, pages }, claimants },
-      records: [recordOf(`${at.offset}.0`)],
+      records: [recordOf(claimMetadata(stored, at.offset, leaderEpoch))],
     };
   }
   if (request.stateEpoch !== stateEpoch) {

@@ -399,7 +399,9 @@ export const queueStateRequest = withOptional<"defaults" | "withPages">()(
   }),
 );
 
-export const queueStateResponse = withOptional<"claimants" | "arePagesFull" | "readsTopic">()(
+export const queueStateResponse = withOptional<
+  "claimants" | "arePagesFull" | "readsTopic" | "positionEpoch"
+>()(
   map({
     defaults: queueDefaults,
     /** -1 while no leader has claimed the state. */
@@ -414,5 +416,7 @@ export const queueStateResponse = withOptional<"claimants" | "arePagesFull" | "r
     claimants: sparse(array(memberId), []),
     /** Without a position: the group has started in another partition of the topic. */
     readsTopic: sparse(boolean, false),
+    /** The epoch of the leader that wrote the position, if that is not `formerLeaderEpoch`; -1 for none. */
+    positionEpoch: sparse<number | undefined>(int32, undefined),
   }),
 );

@@ -31,7 +31,8 @@ async function loadingQueue(logEndOffset) {
     close() {},
   };
   const log = { logEndOffset };
-  const partition = { log, watch: () => () => undefined };
+  const wholeLog = Object.assign(log, { endOffsetForEpoch: () => ({ endOffset: -1 }) });
+  const partition = { log, wholeLog, watch: () => () => undefined };
   const gate = { values: {} };
   const queue = new QueuePartition({ runtime: { clock }, partition, store, gate, onClosed() {} });
   const first = queue.attach(newHolder());

@@ -38,7 +38,7 @@ import type { QueueGate } from "../settings/queue-gate.js";
 import type { QueueDefaults } from "../settings/queue-settings.js";
 import type { PagePermits } from "../storage/page-permit.js";
 import { loadWindow } from "../storage/queue-progress.js";
-import { LEASE_MS } from "../storage/queue-store.js";
+import { knownEnd, LEASE_MS } from "../storage/queue-store.js";
 import { ClaimPeriod, FIND_LEADER_MS } from "./claim-period.js";
 import { Invitations } from "./invitations.js";
 import { JobChanges } from "./job-changes.js";
@@ -324,7 +324,7 @@ export class QueuePartition implements HeldQueue {
     this.#hasState = true;
     const { defaults, position } = stored;
     // Records that arrive during the load may take the offsets of lost ones, and are new jobs.
-    const { logEndOffset } = partition.log;
+    const endOffset = knownEnd(partition, stored);
     const window = await loadWindow<QueueHolder>(position, runtime.clock, () =>
       this.#warn(PAGES_LOST, position.offset),
     );
@@ -333,12 +333,12 @@ export class QueuePartition implements HeldQueue {
     }
     window.capacity = this.#options.capacity;
     this.#state = { name: "open", parts: this.#partsOf(window, defaults) };
-    if (window.next > logEndOffset || window.removed.reaches(logEndOffset)) {
-      window.truncateTo(logEndOffset);
+    if (window.reaches(endOffset)) {
+      window.truncateTo(endOffset);
       this.#storeLater();
     }
     const { claimants = [] } = stored;
-    if (claimants.length > 0 && window.start < logEndOffset) {
+    if (claimants.length > 0 && window.start < endOffset) {
       this.#awaitClaims(claimants);
     }
     this.#onTime();

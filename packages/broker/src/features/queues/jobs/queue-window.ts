@@ -367,6 +367,11 @@ export class QueueWindow<Holder> {
     return before - this.#unfinished - this.parked.count - removedCount;
   }
 
+  /** Whether it says anything about that offset or a later one. */
+  reaches(offset: Offset): boolean {
+    return this.#next > offset || this.removed.reaches(offset);
+  }
+
   /** Forgets offsets that the log has lost, so that the records that replace them are delivered. */
   truncateTo(logEnd: Offset): void {
     this.outcomes.truncateTo(logEnd);

@@ -4,6 +4,7 @@
 import {
   isMillraceError,
   MillraceError,
+  type Offset,
   type RequestOf,
   type ResponseOf,
   wireErrors,
@@ -36,6 +37,17 @@ export interface Snapshot {
 }
 
 const REQUEST_TIMEOUT_MS = 5_000;
+
+/**
+ * Returns the offset from which a stored position knows no record of the log. If the position goes
+ * beyond it, the log has lost its end, and new jobs take the offsets of the lost ones.
+ */
+export function knownEnd({ wholeLog }: Partition, stored: Stored): Offset {
+  const { endOffset } = wholeLog.endOffsetForEpoch(
+    stored.positionEpoch ?? stored.formerLeaderEpoch,
+  );
+  return endOffset < 0 ? wholeLog.logEndOffset : endOffset;
+}
 
 export class QueueStore {
   /** When the last request left whose response showed that the state is still this leader's. */

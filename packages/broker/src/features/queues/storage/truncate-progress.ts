@@ -70,7 +70,7 @@ function truncateQueue(
   // The clock stands at the time of the stored state, so that all due times stay.
   const clock = { monotonicMs: () => 0, nowMs: () => atMs };
   const window = windowOf(position, clock);
-  if (window.next <= endOffset && !window.removed.reaches(endOffset)) {
+  if (!window.reaches(endOffset)) {
     return undefined;
   }
   const removals = window.removed.pages;

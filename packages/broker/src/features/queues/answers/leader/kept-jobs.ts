@@ -16,7 +16,7 @@ import { within } from "../../../../util/within.js";
 import type { QueuePartition } from "../../delivery/queue-partition.js";
 import type { QueueBroker } from "../../services.js";
 import { keepingQueues, type QueuesOfTopic } from "../../settings/keeping-queues.js";
-import { QueueStore } from "../../storage/queue-store.js";
+import { knownEnd, QueueStore } from "../../storage/queue-store.js";
 import { unlessMissingGroup } from "../../storage/refusals.js";
 import { inState, jobOf } from "./queue-jobs.js";
 
@@ -130,8 +130,10 @@ export class KeptQueueJobs implements KeptJobs {
       const stored = await within(runtime.clock, COORDINATOR_TIMEOUT_MS, read);
       // All jobs wait in a partition in which the queue has not started.
       const isCovered = queue === partition.topic || stored?.readsTopic === true;
-      const offset = stored?.position?.offset ?? (isCovered ? 0 : undefined);
-      return offset === undefined ? [] : { queue, offset };
+      if (stored?.position) {
+        return { queue, offset: Math.min(stored.position.offset, knownEnd(partition, stored)) };
+      }
+      return isCovered ? { queue, offset: 0 } : [];
     });
     return (await Promise.all(asked)).flat().sort((one, other) => one.offset - other.offset)[0];
   }

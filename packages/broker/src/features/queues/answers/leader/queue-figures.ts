@@ -28,7 +28,7 @@ import { type QueueDefaults, QueueSettings } from "../../settings/queue-settings
 import { countBacklogGaps, type GapCount } from "../../storage/backlog-gaps.js";
 import { FigureReads } from "../../storage/figure-reads.js";
 import { loadWindow } from "../../storage/queue-progress.js";
-import { QueueStore } from "../../storage/queue-store.js";
+import { knownEnd, QueueStore } from "../../storage/queue-store.js";
 import { countGapsAmong, unreadOffsets } from "../../storage/unread-gaps.js";
 import { stateWaits } from "./leader-waits.js";
 
@@ -266,7 +266,8 @@ async function readState(
     broker.queues.find(groupId, partition)?.delivery?.dropDeleted();
     return { defaults: first.defaults, window: used, arePagesFull };
   }
-  const { defaults, position } = withPages ? first : await store.read({ withPages: true });
+  const stored = withPages ? first : await store.read({ withPages: true });
+  const { defaults, position } = stored;
   if (
     position === null &&
     (first.readsTopic === true ||
@@ -278,7 +279,11 @@ async function readState(
     return { defaults, window: new QueueWindow(start), arePagesFull };
   }
   const { clock } = broker.runtime;
+  const endOffset = knownEnd(partition, stored);
   const window = position === null ? undefined : await loadWindow<QueueHolder>(position, clock);
+  if (window?.reaches(endOffset) === true) {
+    window.truncateTo(endOffset);
+  }
   window?.dropBefore(partition.logStartOffset);
   return { defaults, window, arePagesFull };
 }
