@@ -80,6 +80,21 @@ it.each(["SIGKILL", "SIGTERM"])("fails when %s kills the program", async (signal
   expect(stderr).toContain(`was killed by ${signal}`);
 });
 
+it("ends with its program although the broker that it uses has stopped", async () => {
+  const other = await BrokerProcess.start({ dataDirectory: join(directory, "other") });
+  const stopsBroker = `setTimeout(() => process.kill(${other.pid}, "SIGKILL"), 500); setTimeout(() => {}, 2_500)`;
+  const { port } = new URL(other.url);
+  const argv = ["dev", "--port", port, "--", process.execPath, "-e", stopsBroker];
+  // A call that waits for the broker takes a minute.
+  expect((await millraceProcess(argv)).code).toBe(0);
+}, 30_000);
+
+it("refuses a port that cannot exist", async () => {
+  const { code, stderr } = await millrace(["dev", "--port", "99999"]);
+  expect(code).toBe(64);
+  expect(stderr).toContain("Expected a port from 0 to 65535.");
+});
+
 it("reports a program that does not exist, without a stack trace", async () => {
   const missing = join(directory, "missing-program");
   const { code, stderr } = await millraceProcess([

@@ -3,7 +3,10 @@
 
 import { get } from "node:http";
 import { createServer } from "node:net";
+import { InvalidArgumentError } from "commander";
+import { parseCount } from "../../parse.js";
 
+const PORT_MAX = 65_535;
 const ATTEMPTS = 50;
 const ASK_TIMEOUT_MS = 1_000;
 
@@ -13,6 +16,14 @@ export interface DevPort {
   readonly isMillrace: boolean;
 }
 
+export function parsePort(text: string): number {
+  const port = parseCount(text);
+  if (port > PORT_MAX) {
+    throw new InvalidArgumentError(`Expected a port from 0 to ${PORT_MAX}.`);
+  }
+  return port;
+}
+
 export async function findPort(wanted: number): Promise<DevPort> {
   if (wanted === 0 || (await isFree(wanted))) {
     return { port: wanted, isMillrace: false };
@@ -20,7 +31,7 @@ export async function findPort(wanted: number): Promise<DevPort> {
   if (await isMillrace(wanted)) {
     return { port: wanted, isMillrace: true };
   }
-  for (let port = wanted + 1; port <= Math.min(65_535, wanted + ATTEMPTS); port++) {
+  for (let port = wanted + 1; port <= Math.min(PORT_MAX, wanted + ATTEMPTS); port++) {
     if (await isFree(port)) {
       return { port, isMillrace: false };
     }

@@ -10,13 +10,12 @@ import { CliError, systemErrorCode } from "../../cli-error.js";
 import type { Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";
-import { parseCount } from "../../parse.js";
 import { jsonLine } from "../../terminal/json.js";
 import { withAdmin } from "../../with-admin.js";
 import { DemoOrders } from "./demo-orders.js";
 import { prepareData } from "./dev-data.js";
 import { keysFrom } from "./dev-keys.js";
-import { findPort } from "./dev-port.js";
+import { findPort, parsePort } from "./dev-port.js";
 import { openPage } from "./open-page.js";
 import { RecordLines } from "./record-lines.js";
 
@@ -212,7 +211,7 @@ export const devCommand: Definition = (command) =>
     .option(
       "-p, --port <number>",
       "port to listen on; the next free one if it is taken",
-      parseCount,
+      parsePort,
       9092,
     )
     .option("-d, --data-dir <path>", "the data directory", "./.millrace")

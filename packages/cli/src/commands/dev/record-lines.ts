@@ -42,8 +42,8 @@ export class RecordLines {
   }
 
   async #look(isFirst: boolean): Promise<void> {
-    const { admin, print } = this.#options;
-    const topics = await admin.listTopics().catch(() => []);
+    const { admin, print, signal } = this.#options;
+    const topics = await admin.listTopics({ signal }).catch(() => []);
     for (const { name, partitions } of topics) {
       if (!this.#topics.has(name) && this.#topics.size < TOPICS_MAX) {
         this.#topics.add(name);
