@@ -43,7 +43,8 @@ describe("a rate limit", () => {
         await simulation.sleep(6_000);
         expect((await queue.during(1_000)).length).toBeGreaterThanOrEqual(90);
       }
-      expect(peakOf(queue, 1_000)).toBeLessThanOrEqual(110);
+      // The way to the worker can move a job into the next second.
+      expect(peakOf(queue, 1_000)).toBeLessThanOrEqual(102);
     }));
 
   it("gives the whole limit to the only busy partition, and ends when it is removed", () =>
