@@ -65,7 +65,7 @@ it("registers a broker that leads more partitions than one batch can name", asyn
 describe("a broker with a single replica that has started on an empty directory", () => {
   const [OWN, EMPTY] = [3, 4].map((last) => `00000000-0000-4000-8000-00000000000${last}`);
 
-  async function stranded() {
+  async function stranded({ isHeard = true } = {}) {
     const log = new ModelLog();
     const { image, run } = await lead(log);
     const brokerEpoch = () => image.brokers.get(1).brokerEpoch;
@@ -83,15 +83,17 @@ describe("a broker with a single replica that has started on an empty directory"
     const partition = partitions.findIndex(({ leader }) => leader === 1);
     const logEnds = [{ topicId, partitions: [{ partition, lastEpoch: 0, endOffset: 7 }] }];
     const own = { previousBrokerEpoch: brokerEpoch(), metadataOffset: 100, logEnds };
-    await runUntil(100);
+    const kill = () => run("fenceBroker", { nodeId: 1, brokerEpoch: brokerEpoch() });
+    await (isHeard ? runUntil(100) : kill());
     await start(EMPTY);
     return {
       leader: () => image.topicsByName.get("t").partitions[partition].leader,
       reports: () => namedLosses(image).map(({ kind }) => kind),
       run,
-      async killAndStartEmpty() {
-        await run("fenceBroker", { nodeId: 1, brokerEpoch: brokerEpoch() });
-        await start(EMPTY);
+      /** The broker ends before its first heartbeat. */
+      async killAndStart(directoryId, disk = {}) {
+        await kill();
+        await start(directoryId, directoryId === OWN ? { ...own, ...disk } : {});
       },
       async startOnOwn(disk = {}) {
         await runUntil(200);
@@ -115,15 +117,28 @@ describe("a broker with a single replica that has started on an empty directory"
   it("reports an old copy that does not say where its log ends", async () => {
     const { leader, reports, startOnOwn } = await stranded();
     await startOnOwn({ metadataOffset: 99, logEnds: [] });
+    expect([leader(), reports()]).toEqual([1, ["damaged"]]);
+  });
+
+  it("reports a possible loss if no heartbeat of its own directory is known", async () => {
+    const { killAndStart, leader, reports } = await stranded({ isHeard: false });
+    await killAndStart(OWN);
     expect([leader(), reports()]).toEqual([1, ["unclean"]]);
   });
 
-  it("reports an old copy if no heartbeat of its directory is known", async () => {
-    const { killAndStartEmpty, leader, reports, startOnOwn } = await stranded();
+  it("reports an old copy after a return without a heartbeat", async () => {
+    const { killAndStart, leader, reports, startOnOwn } = await stranded();
     await startOnOwn();
-    await killAndStartEmpty();
-    await startOnOwn({ metadataOffset: 5 });
+    await killAndStart(OWN, { metadataOffset: 5 });
     expect([leader(), reports()]).toEqual([1, ["damaged"]]);
+  });
+
+  it("has lost nothing when it makes the mistake twice", async () => {
+    const { killAndStart, leader, reports, startOnOwn } = await stranded();
+    await startOnOwn();
+    await killAndStart(EMPTY);
+    await startOnOwn();
+    expect([leader(), reports()]).toEqual([1, []]);
   });
 
   it("reports an unclean election of the empty replica", async () => {

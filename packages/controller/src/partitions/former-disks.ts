@@ -83,6 +83,23 @@ export function heardFromFormerDisk(
   return row?.heard && row.heard.heardBrokerEpoch >= 0 ? row.heard : undefined;
 }
 
+/** Returns the last heartbeat of a directory that returns; -1 for what is unknown. */
+export function lastHeard(image: MetadataImage, { directoryId, nodeId }: Disk): Heard {
+  const known = image.brokers.get(nodeId);
+  if (known?.directoryId === directoryId) {
+    const { heardBrokerEpoch, heardMetadataOffset } = known;
+    return { heardBrokerEpoch, heardMetadataOffset };
+  }
+  let last: Heard = { heardBrokerEpoch: -1, heardMetadataOffset: -1 };
+  for (const row of strandedReplicas.of(String(nodeId)).all(image).values()) {
+    const heard = row.directoryId === directoryId ? row.heard : null;
+    if (heard && heard.heardBrokerEpoch > last.heardBrokerEpoch) {
+      last = heard;
+    }
+  }
+  return last;
+}
+
 /** Returns the brokers whose former directory has a complete replica of a leaderless partition. */
 export function strandedOn(image: MetadataImage, partition: PartitionImage): NodeId[] {
   return partition.replicas.filter((nodeId) => {

@@ -15,7 +15,7 @@ import {
 } from "../../image/metadata-version.js";
 import { reportRecords, type StartUpValues } from "../../image/start-up-values.js";
 import { isActive } from "../../partitions/fitness.js";
-import { removedBrokers } from "../../partitions/former-disks.js";
+import { lastHeard, removedBrokers } from "../../partitions/former-disks.js";
 import {
   type CommandContext,
   type CommandOutcome,
@@ -109,12 +109,7 @@ export function registerBroker(
     isShuttingDown: false,
     isDraining: known?.isDraining ?? false,
     isDiskFull: request.isDiskFull ?? false,
-    ...(known?.directoryId === request.directoryId
-      ? {
-          heardBrokerEpoch: known.heardBrokerEpoch,
-          heardMetadataOffset: known.heardMetadataOffset,
-        }
-      : { heardBrokerEpoch: -1, heardMetadataOffset: -1 }),
+    ...lastHeard(image, { directoryId, nodeId }),
   };
   const replicas = returnChanges(
     image,

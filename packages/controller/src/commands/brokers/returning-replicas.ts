@@ -54,7 +54,7 @@ export function returnChanges(image: MetadataImage, given: Return, nowMs: number
     if (state === "regained" && after.leader === nodeId) {
       // Without a heartbeat to compare it with, the directory may be a copy of any age.
       const isChecked = heardFromFormerDisk(image, broker, partition) !== undefined;
-      if (reported.length > 0 || (isChecked && !showsLoss(log))) {
+      if (reported.length > 0 || isChecked) {
         regained.add(partition);
       }
     }
@@ -97,20 +97,17 @@ function riskWarning(nodeId: NodeId, condition: LogCondition, names: string[]): 
 }
 
 /** Only evidence counts. With `flush=os` a kill looks like a power cut, and loses nothing. */
-const showsLoss = ({ condition }: ReturnedLog): boolean =>
-  condition === "doubtful" || condition === "outdated";
-
 function possibleLoss(
   { partition, topicId }: PartitionImage,
-  log: ReturnedLog,
+  { condition, end }: ReturnedLog,
   { nodeId, nowMs }: { readonly nodeId: NodeId; readonly nowMs: number },
 ): Loss[] {
-  const { end } = log;
-  if (end === undefined || !showsLoss(log)) {
+  if (condition !== "doubtful" && condition !== "outdated") {
     return [];
   }
-  const range = { firstOffset: end.endOffset, lastOffset: -1 };
-  const noCopy = { file: null, copiedEndOffset: end.endOffset, erasesAtMs: -1 };
+  const firstOffset = end?.endOffset ?? 0;
+  const range = { firstOffset, lastOffset: -1 };
+  const noCopy = { file: null, copiedEndOffset: firstOffset, erasesAtMs: -1 };
   return [
     { kind: "damaged", nodeId, topicId, partition, atMs: Math.round(nowMs), ...range, ...noCopy },
   ];
