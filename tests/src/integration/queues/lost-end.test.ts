@@ -1,15 +1,19 @@
 // A log has lost records that its queue had finished. New jobs take their offsets, and must run.
 
+import { loadMirrors } from "@millrace/broker/internal";
 import { defineQueue, Millrace } from "millrace";
 import { describe, expect, it } from "vitest";
+import { Site } from "../../harnesses/sim/site.js";
 import { clientOf } from "../backups/shop.js";
 import { numbered, World } from "../backups/world.js";
 
+await loadMirrors();
+
 /** Starts a worker, and returns its machine and the jobs that it has run. */
-function startWorker({ prod, simulation }: World, name: string) {
+function startWorker({ prod, simulation }: World, name: string, site = prod) {
   const machine = simulation.node(name);
   const seen = [];
-  void new Millrace({ runtime: machine.runtime(), bootstrap: prod.host.urls })
+  void new Millrace({ runtime: machine.runtime(), bootstrap: site.host.urls })
     .consumer({ group: "jobs", topics: "jobs", mode: "queue" })
     .run((record) => void seen.push(record.text()));
   return { machine, seen };
@@ -33,7 +37,8 @@ const losses = {
     await simulation.sleep(5_000);
     await finishJobs(world, worker);
     prod.host.hosts[0].crash({ powerLoss: true }, 1_000);
-    await simulation.sleep(20_000);
+    // The test goes on before the new leader has checked its queues.
+    await simulation.sleep(1_500);
   },
   async "an unclean election"(world: World) {
     const { prod, simulation } = world;
@@ -88,6 +93,38 @@ describe.each([
       const counts = await clientOf(world.prod).queue(defineQueue("jobs")).counts();
       expect(counts.waiting).toBe(30);
       return startWorker(world, "second");
+    }));
+
+  it("a restored cluster runs the new jobs", () =>
+    afterLoss(
+      async (world, newJobs) => {
+        await world.prod.write("jobs", newJobs);
+        await world.prod.admin.backups.create();
+        return startWorker(world, "second", (await world.restore()).site);
+      },
+      ["new"],
+    ));
+
+  it("a restored topic runs the new jobs", () =>
+    afterLoss(async (world, newJobs) => {
+      const { prod, simulation } = world;
+      await prod.write("jobs", newJobs);
+      await simulation.sleep(5_000);
+      await prod.admin.backups.create();
+      await prod.admin.deleteTopic("jobs");
+      await prod.admin.restoreTopic("jobs");
+      return startWorker(world, "second");
+    }));
+
+  it("a promoted mirror runs the new jobs", () =>
+    afterLoss(async (world, newJobs) => {
+      await world.prod.write("jobs", newJobs);
+      const standby = await Site.start(world.simulation, "standby");
+      await standby.admin.mirrors.create("jobs", { from: world.prod.address });
+      await standby.caughtUp();
+      await world.simulation.sleep(10_000);
+      await standby.admin.mirrors.promote("jobs");
+      return startWorker(world, "second", standby);
     }));
 
   it("`keepUnfinished` keeps the jobs that come before a worker", () =>

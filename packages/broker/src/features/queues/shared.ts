@@ -1,7 +1,7 @@
 // The part of queues that other features may import.
 
-export { keepingQueues } from "./settings/keeping-queues.js";
 export { createdTopicsOf, recordQueue } from "./settings/queue-object.js";
 export type { QueueDefaults } from "./settings/queue-settings.js";
+export { keepingQueues } from "./settings/queues-of-topic.js";
 export { pageBytesOf, shortenBacklogs } from "./storage/shorten-backlogs.js";
 export { countFinished, truncateProgress } from "./storage/truncate-progress.js";

@@ -19,7 +19,7 @@ export async function repairGroups(cluster: RestoredCluster): Promise<void> {
     );
     for (const record of state.positions(cluster.isCommitted)) {
       const position = state.positionOf(record);
-      const body = withinLog(position, cluster.logAt(record));
+      const body = withinLog(position, cluster.logAt(record), state.isQueue(record.groupId));
       if (body !== position || !stored.has(record)) {
         for (const page of changedPages(record, position.pages, body?.pages)) {
           records.push(encodeGroupRecord(page));
@@ -33,12 +33,17 @@ export async function repairGroups(cluster: RestoredCluster): Promise<void> {
 }
 
 /** New records get the offsets beyond the log's end, so a position must say nothing about those. */
-function withinLog(position: Position, target: RestoredLog | undefined): Position | null {
+function withinLog(
+  position: Position,
+  target: RestoredLog | undefined,
+  isQueue: boolean,
+): Position | null {
   if (target === undefined) {
     return null;
   }
   const cut = truncateProgress(position, target.endOffset);
-  return cut.offset < position.offset ? { ...cut, leaderEpoch: -1 } : cut;
+  // A group's epoch is that of its last record. A queue's is that of its leader, and still holds.
+  return cut.offset < position.offset && !isQueue ? { ...cut, leaderEpoch: -1 } : cut;
 }
 
 /** Gives the groups of one coordinator their positions in a restored topic. */

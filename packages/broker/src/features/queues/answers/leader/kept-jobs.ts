@@ -15,7 +15,7 @@ import { COMMITTED, type Partition } from "../../../../partitions/partition.js";
 import { within } from "../../../../util/within.js";
 import type { QueuePartition } from "../../delivery/queue-partition.js";
 import type { QueueBroker } from "../../services.js";
-import { keepingQueues, type QueuesOfTopic } from "../../settings/keeping-queues.js";
+import { keepingQueues, type QueuesOfTopic } from "../../settings/queues-of-topic.js";
 import { knownEnd, QueueStore } from "../../storage/queue-store.js";
 import { unlessMissingGroup } from "../../storage/refusals.js";
 import { inState, jobOf } from "./queue-jobs.js";

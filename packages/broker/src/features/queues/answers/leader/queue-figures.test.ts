@@ -16,7 +16,8 @@ it("loads a closed queue once for many callers, but never before their call", as
       },
     },
   };
-  const partition = { logStartOffset: 0 };
+  const wholeLog = { endOffsetForEpoch: () => ({ endOffset: 1_000 }) };
+  const partition = { logStartOffset: 0, wholeLog };
   const startOf = async () => (await currentState(broker, "jobs", partition)).window.start;
 
   const starts = await Promise.all(Array.from({ length: 200 }, startOf));
