@@ -3,6 +3,7 @@
 import { loadMirrors } from "@millrace/broker/internal";
 import { defineQueue, Millrace } from "millrace";
 import { describe, expect, it } from "vitest";
+import { asking } from "../../harnesses/sim/cluster/planted-bugs.js";
 import { Site } from "../../harnesses/sim/site.js";
 import { clientOf } from "../backups/shop.js";
 import { numbered, World } from "../backups/world.js";
@@ -139,4 +140,41 @@ describe.each([
       },
       ["new"],
     ));
+});
+
+it("a new leader checks an idle queue once, although another one's coordinator is away", () => {
+  const reads = new Map<string, number>();
+  const changeBroker = asking("queueState", (request) => {
+    reads.set(request.groupId, (reads.get(request.groupId) ?? 0) + Number(request.withPages));
+    return request;
+  });
+  return World.run(
+    async ({ prod, simulation }) => {
+      const { admin } = prod;
+      await admin.createTopic("jobs", { partitions: 1 });
+      const machine = simulation.node("worker");
+      const client = new Millrace({ runtime: machine.runtime(), bootstrap: prod.host.urls });
+      for (const group of numbered(12)) {
+        void client.consumer({ group, topics: "jobs", mode: "queue" }).run(() => undefined);
+      }
+      await simulation.sleep(20_000);
+      machine.crash();
+      const { partitions } = await admin.describeTopic("__consumer_offsets");
+      await admin.alterPartitionReassignments(
+        "__consumer_offsets",
+        partitions.map(({ partition }) => ({ partition, replicas: [2 * (partition % 2)] })),
+      );
+      await simulation.sleep(90_000);
+      prod.host.hosts.find(({ node }) => node?.nodeId === 0).crash({}, 1e9);
+      await simulation.sleep(30_000);
+      await admin.alterPartitionReassignments("jobs", [{ partition: 0, replicas: [2] }]);
+      await simulation.sleep(30_000);
+      reads.clear();
+      // Broker 1 is no coordinator, so all its reads are requests.
+      await admin.alterPartitionReassignments("jobs", [{ partition: 0, replicas: [1] }]);
+      await simulation.sleep(120_000);
+      expect(new Set(reads.values())).toEqual(new Set([1]));
+    },
+    { nodes: 3, planted: { changeBroker } },
+  );
 });

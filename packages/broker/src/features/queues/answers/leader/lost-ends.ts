@@ -6,39 +6,46 @@ import { isMillraceError, type LeaderEpoch } from "@millrace/protocol";
 import { inParallel } from "../../../../partitions/in-parallel.js";
 import type { Partition } from "../../../../partitions/partition.js";
 import type { QueueBroker } from "../../services.js";
-import { allQueues } from "../../settings/queues-of-topic.js";
+import { allQueues, type QueuesOfTopic } from "../../settings/queues-of-topic.js";
 import { loadWindow } from "../../storage/queue-progress.js";
 import { knownEnd, positionEpochOf, QueueStore } from "../../storage/queue-store.js";
+
+interface Check {
+  readonly leaderEpoch: LeaderEpoch;
+  /** The queues whose check must be tried again. */
+  readonly left: readonly string[];
+}
 
 /**
  * Returns a periodic task, which checks each led partition once in a leader epoch. It works in the
  * background, so that a broker's stop does not wait for a coordinator.
  */
 export function lostEndCheck(broker: QueueBroker): () => void {
-  const checked = new WeakMap<Partition, LeaderEpoch>();
-  const isDue = (it: Partition): boolean => it.isLeading && it.leaderEpoch > (checked.get(it) ?? 0);
-  const check = async (partition: Partition, groupIds: readonly string[]): Promise<void> => {
-    if (!isDue(partition)) {
-      return;
-    }
-    const { leaderEpoch } = partition;
-    let isDone = true;
-    for (const groupId of groupIds) {
+  const checks = new WeakMap<Partition, Check>();
+  const isDue = (partition: Partition): boolean => {
+    const { leaderEpoch = 0, left } = checks.get(partition) ?? {};
+    return partition.isLeading && (partition.leaderEpoch > leaderEpoch || Boolean(left?.length));
+  };
+  const check = async (partition: Partition, queuesOf: QueuesOfTopic): Promise<void> => {
+    const { leaderEpoch, topic } = partition;
+    const last = checks.get(partition);
+    const left: string[] = [];
+    for (const groupId of last?.leaderEpoch === leaderEpoch ? last.left : queuesOf(topic)) {
       await fitToLog(broker, groupId, partition).catch((error: unknown) => {
         // The queue's workers get any lasting error when they open it.
-        isDone &&= !(isMillraceError(error) && error.retriable);
+        if (isMillraceError(error) && error.retriable) {
+          left.push(groupId);
+        }
       });
     }
-    if (isDone) {
-      checked.set(partition, leaderEpoch);
-    }
+    checks.set(partition, { leaderEpoch, left });
   };
   let pass: Promise<void> | undefined;
   return () => {
     const due = pass === undefined ? [...broker.partitions].filter(isDue) : [];
     if (due.length > 0) {
       const queuesOf = allQueues(broker.controller.image);
-      pass = inParallel(due, (it) => check(it, queuesOf(it.topic))).finally(() => {
+      pass = inParallel(due, (it) => check(it, queuesOf)).finally(() => {
         pass = undefined;
       });
     }
@@ -47,7 +54,7 @@ export function lostEndCheck(broker: QueueBroker): () => void {
 
 async function fitToLog(broker: QueueBroker, groupId: string, partition: Partition): Promise<void> {
   const { queues, runtime } = broker;
-  if (queues.find(groupId, partition)?.window !== undefined) {
+  if (!partition.isLeading || queues.find(groupId, partition)?.window !== undefined) {
     return;
   }
   const store = new QueueStore(broker, groupId, partition);
