@@ -116,8 +116,8 @@ export interface MetadataImage {
   /** By `configResourceKey`; only what was set. */
   readonly configs: ReadonlyMap<string, ReadonlyMap<string, string>>;
   readonly features: ReadonlyMap<string, number>;
-  /** The tokens of each owner, including expired ones. */
-  readonly tokenCounts: ReadonlyMap<string, number>;
+  /** @internal The tokens of each owner, including expired ones. Every broker's image has it. */
+  readonly tokenCounts?: ReadonlyMap<string, number>;
   /** Ids before this one are other clusters'. */
   readonly firstProducerId: ProducerId;
   /** The first producer id that no block holds. */
@@ -186,7 +186,7 @@ export function copyImage(image: MetadataImage, newMap: NewMap): MutableMetadata
   for (const [name, level] of image.features) {
     copy.features.set(name, level);
   }
-  for (const [owner, count] of image.tokenCounts) {
+  for (const [owner, count] of image.tokenCounts ?? []) {
     copy.tokenCounts.set(owner, count);
   }
   copy.firstProducerId = image.firstProducerId;

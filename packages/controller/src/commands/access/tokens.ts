@@ -51,8 +51,9 @@ export function createToken(
   if (storedVerifier(image, owner) === undefined) {
     return refusal("RESOURCE_NOT_FOUND", `there is no user ${owner}`);
   }
-  const storedCount = [...image.tokenCounts.values()].reduce((sum, count) => sum + count, 0);
-  const storedOwnCount = image.tokenCounts.get(owner) ?? 0;
+  const { tokenCounts = new Map<string, number>() } = image;
+  const storedCount = [...tokenCounts.values()].reduce((sum, count) => sum + count, 0);
+  const storedOwnCount = tokenCounts.get(owner) ?? 0;
   const sweeps =
     storedCount < SWEEP_STEP ||
     storedCount % SWEEP_STEP === 0 ||
