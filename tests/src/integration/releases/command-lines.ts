@@ -84,6 +84,8 @@ cluster describe
 cluster health --brokers-only
 cluster rebalance --dry-run
 cluster quorum
+cluster losses
+cluster losses --clear
 cluster upgrade
 brokers list
 1 brokers safe-to-stop 0
@@ -110,6 +112,7 @@ mirrors reverse copy --yes -b {second}
 mirrors delete copy --yes -b {second}
 log verify {folder}/stopped
 log dump {folder}/stopped/orders-0/00000000000000000000.log --records
+log resend {folder}/stopped/orders-0/00000000000000000000.log --topic notes --yes
 log repair {folder}/stopped --topic-partition orders-0
 cluster recover {folder}/stopped`;
 
