@@ -44,6 +44,7 @@ export const timeless: Clock = {
 };
 
 const READ_BYTES = 1 << 20;
+const EPOCH_AT = 12;
 
 export class SegmentJudge {
   readonly #scene: SegmentScene;
@@ -113,11 +114,22 @@ export class SegmentJudge {
     const isTrustedBad = isWhole.some((whole, index) => !whole && isTrusted[index]);
     // The rule of a torn tail: past the recovery point, and either nothing whole follows or a sector was never written.
     const isTorn =
-      firstBad >= 0 && (one.kind === "zeroed sector" || !isWhole.includes(true, firstBad));
+      firstBad >= 0 &&
+      (one.kind === "zeroed sector" || !isWhole.includes(true, firstBad)) &&
+      !this.#raisesLastEpoch(one, found.bytes);
     // Damage on both sides of the recovery point: a start that finds the former cuts nothing.
     return isTorn && !(isTrustedBad && found.state === "quarantined")
       ? { cutTo: firstBad, isServed: isWhole.map((whole, index) => whole && index < firstBad) }
       : { cutTo: undefined, isServed: isWhole };
+  }
+
+  /** The CRC does not cover the epoch. A sound batch with an unknown one may have been acknowledged. */
+  #raisesLastEpoch({ kind }: DamageCase, damaged: Uint8Array): boolean {
+    const { batches, bytes } = this.#scene;
+    const at = (batches.at(-1)?.from ?? 0) + EPOCH_AT;
+    const epochIn = (all: Uint8Array): number =>
+      new DataView(all.buffer, all.byteOffset).getInt32(at);
+    return kind === "bit flip" && epochIn(damaged) > epochIn(bytes);
   }
 
   /** Reads from the beginning to the end, batch by batch behind what cannot be read. */

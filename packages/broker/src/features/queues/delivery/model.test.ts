@@ -54,6 +54,8 @@ function logOf(random) {
     wholeLog,
     logStartOffset: 0,
     highWatermark: JOBS,
+    lastStableOffset: JOBS,
+    log: { producers: { transactions: { visibleEnd: JOBS } } },
     readableEnd: () => JOBS,
   };
   return { keys, partition, priorities };
