@@ -75,6 +75,18 @@ async function storedFlights(client: Millrace): Promise<Flight[]> {
   return stored;
 }
 
+/** Waits until the mirror has a cut of this moment. A small run could end before its first one. */
+async function untilCut({ url }: BrokerProcess): Promise<void> {
+  await using client = new Millrace({ bootstrap: url, logger: silentLogger });
+  const sinceMs = Date.now();
+  while (((await client.admin().mirrors.list())[0]?.cutTimeMs ?? 0) < sinceMs) {
+    if (Date.now() - sinceMs > PROGRESS_TIMEOUT_MS) {
+      throw new Error("the mirror has got no cut of its source");
+    }
+    await sleep(200);
+  }
+}
+
 /** Runs the application until the disaster. Returns the run, with the flights that it has not sent. */
 async function runUntilDisaster(folder: string, standby: BrokerProcess | undefined) {
   const backups = [
@@ -95,6 +107,9 @@ async function runUntilDisaster(folder: string, standby: BrokerProcess | undefin
     // Each flight has at least one result, so the application is never far behind or idle.
     await untilResults(run, ((slice - 1) * count) / SLICES);
     await run.send(Math.ceil(count / SLICES));
+    if (standby !== undefined && slice === SLICES / 4) {
+      await untilCut(standby);
+    }
   }
   return run;
 }
