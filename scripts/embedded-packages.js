@@ -112,8 +112,8 @@ export function importByPath(packages, reached, folderOf) {
 
 /**
  * Removes a module's comments, which the declarations repeat, but keeps its licences. The CommonJS
- * copy, which is there for Jest, also gets short names for its variables. Lines and the names in stack
- * traces stay readable.
+ * copy, which is there for Jest, also gets short names for its variables, and no indentation. Lines and
+ * the names in stack traces stay readable.
  * @param {string} file
  */
 export function shrinkModule(file) {
@@ -125,8 +125,20 @@ export function shrinkModule(file) {
     const mangle = isCommonJs && { toplevel: true, keepNames: true };
     const codegen = { removeWhitespace: false, legalComments: "inline" };
     const { code, errors } = minifySync(file, text, { compress: false, mangle, codegen });
-    writeFileSync(file, errors.length === 0 ? code : text);
+    const shrunk = isCommonJs ? unindented(file, code) : code;
+    writeFileSync(file, errors.length === 0 ? shrunk : text);
   }
+}
+
+/**
+ * Returns the code without indentation, unless that would change a string of several lines.
+ * @param {string} file @param {string} code
+ */
+function unindented(file, code) {
+  const flat = code.replace(/^\t+/gm, "");
+  const options = { compress: false, mangle: false };
+  const isSame = minifySync(file, flat, options).code === minifySync(file, code, options).code;
+  return isSame ? flat : code;
 }
 
 /**
