@@ -38,14 +38,14 @@ const bugs: Readonly<Record<string, Change>> = {
     becomes: "return log.endOffset >= other.endOffset;",
   },
   "is-elected-by-half": {
-    file: "candidacy",
-    line: "length * 2 > voters.length",
-    becomes: "length * 2 >= voters.length",
+    file: "tally",
+    line: "* 2 > voters.length",
+    becomes: "* 2 >= voters.length",
   },
   "counts-votes-of-earlier-terms": {
     file: "candidacy",
-    line: "this.#votes = [];",
-    becomes: "this.#votes ??= [];",
+    line: "this.#votes = new Tally();",
+    becomes: "this.#votes ??= new Tally();",
   },
   "leads-before-its-own-vote-is-stored": {
     file: "elections",
