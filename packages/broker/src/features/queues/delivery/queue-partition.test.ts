@@ -65,3 +65,16 @@ describe("a queue that loads its parked jobs", () => {
     expect(queue.window).toBeUndefined();
   });
 });
+
+it("awaits the claims of jobs that a former leader handed out before its first write", async () => {
+  const clock = { nowMs: () => 1e12, monotonicMs: () => 0, setTimer: () => ({ cancel() {} }) };
+  const position = { offset: 20, progress: null };
+  const stored = { formerLeaderEpoch: 2, positionEpoch: 1, position, claimants: ["worker"] };
+  const store = { confirmedAtMs: 0, claim: async () => stored };
+  const wholeLog = { endOffsetForEpoch: () => ({ endOffset: 20 }) };
+  const partition = { log: { logEndOffset: 21 }, wholeLog, watch: () => () => undefined };
+  const [gate, settings] = [{ values: {} }, { disconnectGraceMs: 2_000 }];
+  const queue = new QueuePartition({ runtime: { clock }, partition, store, gate, settings });
+  await queue.attach(newHolder());
+  expect(queue.awaitsClaims).toBe(true);
+});

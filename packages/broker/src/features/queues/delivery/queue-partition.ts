@@ -325,6 +325,7 @@ export class QueuePartition implements HeldQueue {
     const { defaults, position } = stored;
     // Records that arrive during the load may take the offsets of lost ones, and are new jobs.
     const endOffset = knownEnd(partition, stored);
+    const { logEndOffset } = partition.log;
     const window = await loadWindow<QueueHolder>(position, runtime.clock, () =>
       this.#warn(PAGES_LOST, position.offset),
     );
@@ -338,7 +339,8 @@ export class QueuePartition implements HeldQueue {
       this.#storeLater();
     }
     const { claimants = [] } = stored;
-    if (claimants.length > 0 && window.start < endOffset) {
+    // A former leader may have handed out jobs that the stored position does not know.
+    if (claimants.length > 0 && window.start < logEndOffset) {
       this.#awaitClaims(claimants);
     }
     this.#onTime();
