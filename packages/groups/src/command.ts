@@ -32,6 +32,7 @@ export type GroupDescription = Omit<Described, "errorCode" | "errorMessage"> & {
 /**
  * `instanceId`: of a member of a classic group, so that a former one is told from its successor.
  * `keptJobs`: the positions of a queue that moves forward, by `TOPICID PARTITION`.
+ * `positionEpochs`: the leader epochs of a queue's new offsets, by the same keys.
  * `isCopy`: the offsets are another cluster's, so they replace the marks of dead letters.
  * `isMarkWriter`: the client finishes dead letters, so none of its offsets is a reset of their marks.
  */
@@ -40,6 +41,7 @@ export type CommitRequest = RequestOf<"offsetCommit"> & {
   readonly isCopy?: boolean;
   readonly isMarkWriter?: boolean;
   readonly keptJobs?: ReadonlyMap<string, NonNullable<RequestOf<"queueState">["position"]>>;
+  readonly positionEpochs?: ReadonlyMap<string, number>;
 };
 
 type OwnHeartbeat = RequestOf<"consumerGroupHeartbeat">;
@@ -124,6 +126,8 @@ interface Exchanges {
         readonly topicId: TopicId;
         readonly partition: number;
         readonly offset: number;
+        /** A leader epoch in which the log had reached the offset. */
+        readonly epoch?: number;
       }[];
     },
     undefined,
@@ -142,6 +146,8 @@ interface Exchanges {
         readonly metadata: string | null;
         readonly progress: Uint8Array | null;
         readonly pages?: readonly QueuePage[] | undefined;
+        /** A leader epoch in which the new log had all records. Only a queue stores it. */
+        readonly positionEpoch?: number;
       }[];
     },
     undefined,

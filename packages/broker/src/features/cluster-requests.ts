@@ -176,12 +176,15 @@ export class ClusterRequests {
   ): Promise<void> {
     await enableQueuesAndStreams(this.broker);
     const nodeId = await this.broker.groups.locate(groupId);
-    const unused = { leaderEpoch: -1, stateEpoch: -1, sequence: 0 };
+    const { topicsById } = this.broker.controller.image;
+    const unused = { stateEpoch: -1, sequence: 0 };
     await inParallel(offsets, async ({ offset, pages, partition, progress, topicId }) => {
       const state = {
         groupId,
         topicId,
         partition,
+        // The positions fit the logs as they are now.
+        leaderEpoch: topicsById.get(topicId)?.partitions[partition]?.leaderEpoch ?? -1,
         position: { offset, progress, pages },
         defaults,
       };

@@ -103,6 +103,8 @@ export interface TopicPart {
   readonly assertCurrent: () => void;
   /** Returns the offset after the last record of one of the topic's partitions in the backup. */
   endOffsetOf(partition: number): Offset;
+  /** Resolves to the end of its records up to a leader epoch; for -1, to the end of all. */
+  epochEndOf(partition: number, epoch: number): Promise<Offset>;
   /** Resolves to the base sequence of a producer's last batch there. */
   lastSequenceOf(partition: number, producerId: ProducerId): Promise<number | undefined>;
 }

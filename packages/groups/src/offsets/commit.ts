@@ -163,8 +163,10 @@ function committed(
       if (!isQueue) {
         return [{ kind: "offset", ...place, body: { offset, leaderEpoch, metadata, progress } }];
       }
-      const kept = request.keptJobs?.get(`${topicId} ${partition}`);
-      const body = { ...queueStart(kept?.offset ?? offset), progress: kept?.progress ?? null };
+      const key = `${topicId} ${partition}`;
+      const kept = request.keptJobs?.get(key);
+      const start = queueStart(kept?.offset ?? offset, request.positionEpochs?.get(key));
+      const body = { ...start, progress: kept?.progress ?? null };
       // Pages without any progress are deleted with their offset's record.
       const pages = kept?.progress ? replacePages(state, place, kept.pages) : [];
       return [...pages, { kind: "offset", ...place, body }];

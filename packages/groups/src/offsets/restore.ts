@@ -3,6 +3,7 @@
 
 import type { CommandOf, GroupDecision } from "../command.js";
 import { replacePages } from "../queues/queue-pages.js";
+import { queueStart } from "../queues/queue-state.js";
 import { groupRecord, type StateRecord } from "../state/apply.js";
 import type { GroupState } from "../state/group-state.js";
 
@@ -13,14 +14,14 @@ export function restoreOffsets(
 ): GroupDecision<"restoreOffsets"> {
   const group = state.groups.get(groupId);
   const isSameKind = group === undefined || (group.share === undefined) === (share === undefined);
+  const isQueue = (group === undefined ? share : group.share) !== undefined;
   const records = offsets
     .filter(({ partition }) => replaces || group?.offsets.get(topicId)?.has(partition) !== true)
-    .flatMap(({ metadata, offset, pages, partition, progress }): StateRecord[] => {
+    .flatMap(({ metadata, offset, pages, partition, positionEpoch, progress }): StateRecord[] => {
       // A queue's metadata is the claim of a leader, and the new topic has other leader epochs.
       const body = {
-        offset,
-        leaderEpoch: -1,
-        metadata: isSameKind && share === undefined ? metadata : null,
+        ...queueStart(offset, isQueue ? positionEpoch : -1),
+        ...(isSameKind && !isQueue && { metadata }),
         progress: isSameKind ? progress : null,
       };
       const place = { groupId, topicId, partition };

@@ -1,7 +1,7 @@
 // The durable state of a share group in one partition. The partition's leader owns it, and the
 // coordinator stores it in the `offset` record. The record's metadata holds the state epoch and the
-// sequence number of the last write, which keep out former leaders and late requests. From a new
-// leader's claim until its first write, a third number keeps the leader epoch of the position.
+// sequence number of the last write, which keep out former leaders and late requests. From a reset or
+// a new leader's claim until the next write, a third number keeps the leader epoch of the position.
 
 import type { Moment } from "@millrace/coordinator";
 import { EARLIEST_TIMESTAMP, type GroupRecordBody } from "@millrace/protocol";
@@ -35,12 +35,18 @@ interface Claim {
   readonly positionEpoch: number | undefined;
 }
 
-/** A reset stores no metadata, so no leader's state epoch fits afterwards. */
-function claimOf(stored: CommittedOffset | undefined): Claim {
+type Claimed = Pick<CommittedOffset, "leaderEpoch" | "metadata">;
+
+/** A reset stores no state epoch, so no leader's fits afterwards. */
+function claimOf(stored: Claimed | undefined): Claim {
   const [stateEpoch = -1, sequence = 0, positionEpoch] =
     stored?.metadata?.split(".").map(Number) ?? [];
   return { stateEpoch, sequence, positionEpoch };
 }
+
+/** Returns the leader epoch after which a stored position knows no record; -1 if it is unknown. */
+export const positionEpochOf = (stored: Claimed, isQueue: boolean): number =>
+  (isQueue ? claimOf(stored).positionEpoch : undefined) ?? stored.leaderEpoch;
 
 function claimMetadata(
   stored: CommittedOffset | undefined,
@@ -51,11 +57,11 @@ function claimMetadata(
   return positionEpoch === leaderEpoch ? `${stateEpoch}.0` : `${stateEpoch}.0.${positionEpoch}`;
 }
 
-/** Returns the state after a reset to `offset`. */
-export const queueStart = (offset: number): GroupRecordBody<"offset"> => ({
+/** Returns the state after a reset to `offset`, which the log had reached in `positionEpoch`. */
+export const queueStart = (offset: number, positionEpoch = -1): GroupRecordBody<"offset"> => ({
   offset,
   leaderEpoch: -1,
-  metadata: null,
+  metadata: positionEpoch < 0 ? null : `-1.0.${positionEpoch}`,
   progress: null,
 });
 
@@ -145,14 +151,17 @@ function replaceState(
   state: GroupState,
   request: CommandOf<"queueState">["request"],
 ): GroupDecision<"queueState"> {
-  const { groupId, partition, position, topicId } = request;
+  const { groupId, leaderEpoch, partition, position, topicId } = request;
   const group = state.groups.get(groupId);
   if (group !== undefined && memberCountOf(group) > 0) {
     return refused("NON_EMPTY_GROUP", `${groupId} has members; stop them first`);
   }
   const defaults = group?.share ?? request.defaults ?? mirroredDefaults;
   const created = group === undefined ? [groupRecord(groupId, 0, defaults)] : [];
-  const body = position && { ...queueStart(position.offset), progress: position.progress };
+  const body = position && {
+    ...queueStart(position.offset, leaderEpoch),
+    progress: position.progress,
+  };
   const changed = replacePages(state, request, position?.pages);
   return (
     kindProblem(state, groupId, true) ?? {
@@ -208,8 +217,8 @@ export function resetQueue(
     return refused("NON_EMPTY_GROUP", `${groupId} has members; stop them first`);
   }
   const created = group === undefined ? [groupRecord(groupId, 0, defaults)] : [];
-  const records = partitions.map(({ offset, partition, topicId }): StateRecord => {
-    return { kind: "offset", groupId, topicId, partition, body: queueStart(offset) };
+  const records = partitions.map(({ epoch, offset, partition, topicId }): StateRecord => {
+    return { kind: "offset", groupId, topicId, partition, body: queueStart(offset, epoch) };
   });
   return { answer: undefined, records: [...created, ...records], isDivisible: true };
 }

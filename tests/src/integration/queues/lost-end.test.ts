@@ -1,9 +1,8 @@
-// A log has lost records that its queue had finished. New jobs take their offsets, and must run.
+// A log has lost records that its queue or group had finished. New ones take their offsets, and must run.
 
 import { loadMirrors } from "@millrace/broker/internal";
 import { defineQueue, Millrace } from "millrace";
 import { describe, expect, it } from "vitest";
-import { asking } from "../../harnesses/sim/cluster/planted-bugs.js";
 import { Site } from "../../harnesses/sim/site.js";
 import { clientOf } from "../backups/shop.js";
 import { numbered, World } from "../backups/world.js";
@@ -11,11 +10,16 @@ import { numbered, World } from "../backups/world.js";
 await loadMirrors();
 
 /** Starts a worker, and returns its machine and the jobs that it has run. */
-function startWorker({ prod, simulation }: World, name: string, site = prod) {
+function startWorker({ prod, simulation }: World, name: string, site = prod, mode = "queue") {
   const machine = simulation.node(name);
   const seen = [];
   void new Millrace({ runtime: machine.runtime(), bootstrap: site.host.urls })
-    .consumer({ group: "jobs", topics: "jobs", mode: "queue" })
+    .consumer({
+      group: "jobs",
+      topics: "jobs",
+      from: "earliest",
+      ...(mode === "queue" && { mode }),
+    })
     .run((record) => void seen.push(record.text()));
   return { machine, seen };
 }
@@ -29,19 +33,40 @@ async function finishJobs(world: World, { machine, seen }) {
   machine.crash();
 }
 
+/** Ends the worker, and then skips 20 jobs by a reset. */
+async function skipJobs({ prod, simulation }: World, { machine, seen }) {
+  machine.crash();
+  await simulation.sleep(50_000);
+  await prod.write("jobs", numbered(20));
+  const offsets = [{ topic: "jobs", partition: 0, offset: seen.length + 20 }];
+  await prod.admin.alterGroupOffsets("jobs", offsets);
+}
+
+async function startMirror({ prod, simulation }: World) {
+  const standby = await Site.start(simulation, "standby");
+  await standby.admin.mirrors.create("jobs", { from: prod.address });
+  await standby.caughtUp();
+  await simulation.sleep(30_000);
+  return standby;
+}
+
+async function cutPower({ simulation }: World, site: Site) {
+  site.host.hosts[0].crash({ powerLoss: true, model: "nothing" }, 1_000);
+  await simulation.sleep(1_500);
+}
+
+const UNSYNCED = { flush: "os", "flush.ms": "600000" };
+
 const losses = {
-  async "a power cut with flush=os"(world: World) {
+  async "a power cut with flush=os"(world: World, mode: string, finish) {
     const { prod, simulation } = world;
-    const config = { flush: "os", "flush.ms": "600000" };
-    await prod.admin.createTopic("jobs", { partitions: 1, config });
-    const worker = startWorker(world, "first");
+    await prod.admin.createTopic("jobs", { partitions: 1, config: UNSYNCED });
+    const worker = startWorker(world, "first", prod, mode);
     await simulation.sleep(5_000);
-    await finishJobs(world, worker);
-    prod.host.hosts[0].crash({ powerLoss: true }, 1_000);
-    // The test goes on before the new leader has checked its queues.
-    await simulation.sleep(1_500);
+    await finish(world, worker);
+    await cutPower(world, prod);
   },
-  async "an unclean election"(world: World) {
+  async "an unclean election"(world: World, mode: string, finish) {
     const { prod, simulation } = world;
     const config = { "min.insync.replicas": "1" };
     await prod.admin.createTopic("jobs", { partitions: 1, replicationFactor: 2, config });
@@ -49,13 +74,13 @@ const losses = {
     const [leader, follower] = replicas.map((id) =>
       prod.host.hosts.find(({ node }) => node?.nodeId === id),
     );
-    const worker = startWorker(world, "first");
+    const worker = startWorker(world, "first", prod, mode);
     await simulation.sleep(20_000);
     await prod.write("jobs", ["kept"]);
     await prod.until(() => worker.seen.length === 1);
     const followerReturnsAtMs = simulation.nowMs + 100_000;
     follower.crash({}, 100_000);
-    await finishJobs(world, worker);
+    await finish(world, worker);
     await simulation.sleep(followerReturnsAtMs - 1_000 - simulation.nowMs);
     leader.crash({}, 80_000);
     await simulation.sleep(40_000);
@@ -68,10 +93,13 @@ describe.each([
   { loss: "a power cut with flush=os", nodes: 1 },
   { loss: "an unclean election", nodes: 3 },
 ])("after $loss", ({ loss, nodes }) => {
-  const afterLoss = (test, newJobs = numbered(30, 100)) =>
+  const afterLoss = (
+    test,
+    { newJobs = numbered(30, 100), mode = "queue", finish = finishJobs } = {},
+  ) =>
     World.run(
       async (world) => {
-        await losses[loss](world);
+        await losses[loss](world, mode, finish);
         expect((await world.prod.endOffsets("jobs"))[0]).toBeLessThan(20);
         const { seen } = await test(world, newJobs);
         await world.simulation.sleep(60_000);
@@ -103,30 +131,48 @@ describe.each([
         await world.prod.admin.backups.create();
         return startWorker(world, "second", (await world.restore()).site);
       },
-      ["new"],
+      { newJobs: ["new"] },
     ));
 
-  it("a restored topic runs the new jobs", () =>
-    afterLoss(async (world, newJobs) => {
-      const { prod, simulation } = world;
-      await prod.write("jobs", newJobs);
-      await simulation.sleep(5_000);
-      await prod.admin.backups.create();
-      await prod.admin.deleteTopic("jobs");
-      await prod.admin.restoreTopic("jobs");
-      return startWorker(world, "second");
-    }));
+  it("a queue that was reset runs the new jobs", () =>
+    afterLoss(
+      async (world, newJobs) => {
+        await world.prod.write("jobs", newJobs);
+        return startWorker(world, "second");
+      },
+      { finish: skipJobs },
+    ));
 
-  it("a promoted mirror runs the new jobs", () =>
-    afterLoss(async (world, newJobs) => {
-      await world.prod.write("jobs", newJobs);
-      const standby = await Site.start(world.simulation, "standby");
-      await standby.admin.mirrors.create("jobs", { from: world.prod.address });
-      await standby.caughtUp();
-      await world.simulation.sleep(10_000);
-      await standby.admin.mirrors.promote("jobs");
-      return startWorker(world, "second", standby);
-    }));
+  describe.each(["queue", "group"])("a %s reads the new records", (mode) => {
+    it("in a restored topic", () =>
+      afterLoss(
+        async (world, newJobs) => {
+          const { prod } = world;
+          await prod.write("jobs", newJobs);
+          await prod.admin.backups.create();
+          await prod.admin.deleteTopic("jobs");
+          await prod.admin.restoreTopic("jobs");
+          return startWorker(world, "second", prod, mode);
+        },
+        { mode },
+      ));
+
+    it.each([{}, { now: true }, { now: true, consistent: true }])(
+      "after a promotion with %j",
+      (how) =>
+        afterLoss(
+          async (world, newJobs) => {
+            await world.prod.write("jobs", newJobs);
+            const standby = await startMirror(world);
+            const { notes } = await standby.caughtUp();
+            expect(notes.join()).toContain("group jobs has read records that jobs-0 has lost");
+            await standby.admin.mirrors.promote("jobs", how);
+            return startWorker(world, "second", standby, mode);
+          },
+          { mode },
+        ),
+    );
+  });
 
   it("`keepUnfinished` keeps the jobs that come before a worker", () =>
     afterLoss(
@@ -138,43 +184,65 @@ describe.each([
         await simulation.sleep(900_000);
         return startWorker(world, "second");
       },
-      ["new"],
+      { newJobs: ["new"] },
     ));
 });
 
-it("a new leader checks an idle queue once, although another one's coordinator is away", () => {
-  const reads = new Map<string, number>();
-  const changeBroker = asking("queueState", (request) => {
-    reads.set(request.groupId, (reads.get(request.groupId) ?? 0) + Number(request.withPages));
-    return request;
-  });
-  return World.run(
-    async ({ prod, simulation }) => {
-      const { admin } = prod;
-      await admin.createTopic("jobs", { partitions: 1 });
-      const machine = simulation.node("worker");
-      const client = new Millrace({ runtime: machine.runtime(), bootstrap: prod.host.urls });
-      for (const group of numbered(12)) {
-        void client.consumer({ group, topics: "jobs", mode: "queue" }).run(() => undefined);
-      }
-      await simulation.sleep(20_000);
-      machine.crash();
-      const { partitions } = await admin.describeTopic("__consumer_offsets");
-      await admin.alterPartitionReassignments(
-        "__consumer_offsets",
-        partitions.map(({ partition }) => ({ partition, replicas: [2 * (partition % 2)] })),
-      );
-      await simulation.sleep(90_000);
-      prod.host.hosts.find(({ node }) => node?.nodeId === 0).crash({}, 1e9);
-      await simulation.sleep(30_000);
-      await admin.alterPartitionReassignments("jobs", [{ partition: 0, replicas: [2] }]);
-      await simulation.sleep(30_000);
-      reads.clear();
-      // Broker 1 is no coordinator, so all its reads are requests.
-      await admin.alterPartitionReassignments("jobs", [{ partition: 0, replicas: [1] }]);
-      await simulation.sleep(120_000);
-      expect(new Set(reads.values())).toEqual(new Set([1]));
+describe("a queue whose position was copied runs the jobs that follow a loss", () => {
+  const copies = {
+    async "in a restored topic"({ prod }: World, finish) {
+      await finish();
+      await prod.admin.backups.create();
+      await prod.admin.deleteTopic("jobs");
+      await prod.admin.restoreTopic("jobs");
+      return prod;
     },
-    { nodes: 3, planted: { changeBroker } },
+    async "in a promoted mirror"(world: World, finish) {
+      const standby = await startMirror(world);
+      await standby.admin.alterConfig({ topic: "jobs" }, { set: UNSYNCED });
+      await finish();
+      await standby.admin.mirrors.promote("jobs");
+      return standby;
+    },
+  };
+
+  it.each(Object.keys(copies))("%s", (copy) =>
+    World.run(
+      async (world) => {
+        await world.prod.admin.createTopic("jobs", { partitions: 1, config: UNSYNCED });
+        const worker = startWorker(world, "first");
+        await world.simulation.sleep(5_000);
+        const site = await copies[copy](world, () => finishJobs(world, worker));
+        await cutPower(world, site);
+        expect((await site.endOffsets("jobs"))[0]).toBeLessThan(20);
+
+        const newJobs = numbered(30, 100);
+        await site.write("jobs", newJobs);
+        const { seen } = startWorker(world, "second", site);
+        await world.simulation.sleep(60_000);
+        expect(seen.sort()).toEqual(newJobs);
+      },
+      { nodes: 1 },
+    ),
   );
 });
+
+it("a reset beyond the end of the log stays, also through a restart", () =>
+  World.run(
+    async (world) => {
+      const { prod, simulation } = world;
+      await prod.admin.createTopic("jobs", { partitions: 1 });
+      const worker = startWorker(world, "first");
+      await simulation.sleep(5_000);
+      await finishJobs(world, worker);
+      await simulation.sleep(50_000);
+      await prod.admin.alterGroupOffsets("jobs", [{ topic: "jobs", partition: 0, offset: 25 }]);
+      await cutPower(world, prod);
+
+      await prod.write("jobs", numbered(10, 100));
+      const { seen } = startWorker(world, "second");
+      await simulation.sleep(60_000);
+      expect(seen.sort()).toEqual(numbered(5, 105));
+    },
+    { nodes: 1 },
+  ));

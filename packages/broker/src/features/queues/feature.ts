@@ -10,7 +10,6 @@ import { inParallel } from "../../partitions/in-parallel.js";
 import { within } from "../../util/within.js";
 import { type FeatureContext, type RunningFeature, withServices } from "../feature.js";
 import { KeptQueueJobs } from "./answers/leader/kept-jobs.js";
-import { lostEndCheck } from "./answers/leader/lost-ends.js";
 import {
   describeGroupQueues,
   newFigureReads,
@@ -37,7 +36,6 @@ const LAST_BEGIN_MS = 6_000;
 
 const FORGET_MS = 60_000;
 const LIMIT_CHECK_MS = 4_000;
-const LOST_END_CHECK_MS = 4_000;
 
 interface TopicFigures {
   readonly labels: { readonly group: string; readonly topic: string };
@@ -87,11 +85,6 @@ export function queues(
         name: "checking the limits of queues",
         intervalMs: LIMIT_CHECK_MS,
         run: limitCheck(broker, () => coordinatedQueues(broker)),
-      },
-      {
-        name: "fitting queues to logs that have lost their end",
-        intervalMs: LOST_END_CHECK_MS,
-        run: lostEndCheck(broker),
       },
     ],
     async metrics(text) {

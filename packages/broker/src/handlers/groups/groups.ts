@@ -31,6 +31,7 @@ import { refuseRepeats } from "../base/repeats.js";
 import { brokerEntries } from "../cluster/metadata.js";
 import { withClassicPartitions } from "./classic-partitions.js";
 import { isMarkWriter, noteOffsetFetch } from "./mark-writers.js";
+import { queueResetOf } from "./queue-resets.js";
 
 type Services = Needs<"advertisedUrl" | "controller" | "groups" | "nodeId">;
 
@@ -100,44 +101,24 @@ export const leaveGroup: NativeOperation<"leaveGroup", Services> = {
   }),
 };
 
-export const offsetCommit: ConnectionOperation<"offsetCommit", Services & Needs<"extensions">> = {
+export const offsetCommit: ConnectionOperation<
+  "offsetCommit",
+  Services & Needs<"extensions" | "nodes">
+> = {
   authorize: { group: "read", topic: "read", whole: ofGroup },
   audit: "none",
   quota: "exempt",
   handle: (broker, request, call) =>
     request.memberId === null && !call.caller.isNode
-      ? keptJobsOf(broker, request).then((keptJobs) =>
+      ? queueResetOf(broker, request).then((reset) =>
           commitOffsets(
             broker,
-            { ...request, keptJobs, isMarkWriter: isMarkWriter(call.caller) },
+            { ...request, ...reset, isMarkWriter: isMarkWriter(call.caller) },
             call,
           ),
         )
       : commitOffsets(broker, request, call),
 };
-
-/** A queue that is moved forward keeps the state of the jobs beyond its new offset. */
-async function keptJobsOf(
-  { extensions, groups }: Needs<"extensions" | "groups">,
-  { groupId, partitions }: RequestOf<"offsetCommit">,
-): Promise<NonNullable<CommitRequest["keptJobs"]>> {
-  const coordinator = groups.of(groupId);
-  const query = { groupId, withProgress: true, knowsFailures: true };
-  const { queueDefaults } = await coordinator.fetchOffsets({ ...query, partitions: [] });
-  if (queueDefaults === undefined) {
-    return new Map();
-  }
-  const offsets = new Map(partitions.map((it) => [`${it.topicId} ${it.partition}`, it.offset]));
-  const stored = await coordinator.fetchOffsets({ ...query, partitions: null });
-  return new Map(
-    stored.partitions.flatMap((position) => {
-      const key = `${position.topicId} ${position.partition}`;
-      const offset = offsets.get(key) ?? -1;
-      const kept = offset > position.offset ? extensions.queueFrom?.(position, offset) : undefined;
-      return kept === undefined ? [] : [[key, kept] as const];
-    }),
-  );
-}
 
 /** @param transaction a Kafka client's transaction; the offsets count once it is committed */
 export async function commitOffsets(

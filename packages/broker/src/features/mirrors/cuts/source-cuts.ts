@@ -2,21 +2,24 @@
 
 import { CONSUMER_OFFSETS_TOPIC, type MetadataImage, type TopicImage } from "@millrace/controller";
 import { mirroredTopics } from "@millrace/controller/internal";
+import { positionEpochOf } from "@millrace/groups/internal";
 import { MillraceError, type Offset, type RequestOf, type ResponseOf } from "@millrace/protocol";
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import { Budget, Mutex } from "@millrace/runtime/internal";
 import { CoordinatorState } from "../../../cuts/coordinator-state.js";
 import { Cut, canTakeCuts } from "../../../cuts/cut.js";
 import type { LocalCut, Mark } from "../../../cuts/local-cut.js";
+import { EpochEnds, hasEnded, leadersIn } from "../../../history/epoch-ends.js";
 import type { Partition } from "../../../partitions/partition.js";
 import type { Access } from "../../../security/access.js";
-import { pageBytesOf, shortenBacklogs } from "../../queues/shared.js";
+import { pageBytesOf, shortenBacklogs, truncateProgress } from "../../queues/shared.js";
 import type { MirrorBroker } from "../services.js";
 import { CUT_BYTES_MAX } from "../stored-cuts/cut-machine.js";
 import { matchingTopics } from "../topics.js";
 
 type Reading = ResponseOf<"readMirrorCut">;
 type GroupsPart = Pick<Reading, "committing" | "pending" | "positions">;
+type CutPosition = Reading["positions"][number] & { readonly leaderEpoch: number };
 
 /** A partition of `__consumer_offsets`, read up to an earlier cut. */
 interface ShardReader {
@@ -128,23 +131,44 @@ export class SourceCuts {
       cut.hasTopic(topicId) &&
       access.shows("group", groupId) &&
       access.may("read", "topic", topicsById.get(topicId)?.name ?? "");
+    const positions = states.flatMap((state) =>
+      [...state.offsets].filter(isWanted).map((record) => ({
+        ...record,
+        ...state.positionOf(record),
+        isQueue: state.isQueue(record.groupId),
+      })),
+    );
+    const pending = states.flatMap((state) =>
+      [...state.pending].flatMap(({ body, groupId, producerId }) =>
+        body.offsets
+          .map((each) => ({ ...each, groupId, isQueue: false, progress: null }))
+          .filter(isWanted)
+          .map((position) => ({ producerId, position })),
+      ),
+    );
+    const fit = await this.#withoutLostRecords([...positions, ...pending.map((it) => it.position)]);
     return {
       committing: states.flatMap(({ commits }) => commits.map(({ producerId }) => producerId)),
-      positions: states.flatMap((state) =>
-        [...state.offsets].filter(isWanted).map((record) => ({
-          ...record,
-          ...state.positionOf(record),
-          isQueue: state.isQueue(record.groupId),
-        })),
-      ),
-      pending: states.flatMap((state) =>
-        [...state.pending].flatMap(({ body, groupId, producerId }) =>
-          body.offsets
-            .map((each) => ({ ...each, groupId, isQueue: false, progress: null }))
-            .filter(isWanted)
-            .map((position) => ({ producerId, position })),
-        ),
-      ),
+      positions: positions.map(fit),
+      pending: pending.map((each) => ({ ...each, position: fit(each.position) })),
+    };
+  }
+
+  /** A mirror has other leader epochs, so it cannot find out that a position counts lost records. */
+  async #withoutLostRecords(
+    positions: readonly CutPosition[],
+  ): Promise<(position: CutPosition) => CutPosition> {
+    const leaderOf = leadersIn(this.#broker.controller.image);
+    const placeOf = (it: CutPosition) => ({ ...it, epoch: positionEpochOf(it, it.isQueue) });
+    const ended = positions.map(placeOf).filter((place) => hasEnded(place, leaderOf));
+    const ends = EpochEnds.inOwnCluster(this.#broker);
+    await ends.ask(ended, leaderOf);
+    if (ended.some((place) => ends.get(place) === undefined)) {
+      throw tryAgain("a leader of the source has changed since the cut");
+    }
+    return (position) => {
+      const endOffset = ends.get(placeOf(position));
+      return endOffset === undefined ? position : truncateProgress(position, endOffset);
     };
   }
 

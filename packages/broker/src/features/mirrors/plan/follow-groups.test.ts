@@ -8,7 +8,7 @@ import { GroupFollower } from "./follow-groups.js";
 const copy = { name: "orders", topicId: "here" };
 const roundWith = (own) => ({
   broker: { runtime: { clock: { monotonicMs: () => 0 } } },
-  image: { configs: new Map() },
+  image: { configs: new Map(), topicsById: new Map() },
   mirror: { name: "orders", pattern: "orders" },
   notes: [],
   own,

@@ -8,6 +8,7 @@ import {
   GROUP_ID_LENGTH_MAX,
   marksGroupOfCopy,
 } from "@millrace/protocol/internal";
+import { leadersIn } from "../../../history/epoch-ends.js";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import type { GroupOffset } from "../../cluster-requests.js";
 import {
@@ -18,6 +19,7 @@ import {
 } from "../../queues/shared.js";
 import type { Source, SourceGroup, SourceView } from "../sources/source.js";
 import type { Pass } from "../workers/pass.js";
+import { LostRecordsCheck } from "./check-positions.js";
 import { explained, type Settings, SettingsFollower } from "./follow-settings.js";
 
 /** Unchanged offsets are committed again after this time, because they would expire here. */
@@ -41,6 +43,7 @@ export class GroupFollower {
   readonly #source: Source;
   /** The last copied position by group, topic id and partition. */
   readonly #copied = new Map<string, string>();
+  readonly #lostRecords: LostRecordsCheck;
   readonly #settings = new SettingsFollower();
   /** The groups whose last copy was refused, because they had members here. */
   readonly #busy = new Set<string>();
@@ -50,6 +53,7 @@ export class GroupFollower {
 
   constructor(source: Source) {
     this.#source = source;
+    this.#lostRecords = new LostRecordsCheck(source);
   }
 
   /** Needs the pass's progress. Rejects with the first failure, after all groups were tried. */
@@ -60,6 +64,7 @@ export class GroupFollower {
       this.#copied.clear();
       this.#busy.clear();
       this.#refused.clear();
+      this.#lostRecords.clear();
     }
     const topicIds = new Map(
       pass
@@ -80,7 +85,9 @@ export class GroupFollower {
         if (positions.length > 0) {
           unplaced.delete(group.groupId);
         }
-        const offsets = positions.flatMap(({ topic, ...there }) => {
+        const copied = positions.filter(({ topic = "" }) => topicIds.has(topic));
+        const checked = await this.#lostRecords.fit(pass, view, group.groupId, copied);
+        const offsets = checked.flatMap(({ topic, ...there }) => {
           const topicId = topic === undefined ? undefined : topicIds.get(topic);
           const here =
             topicId === undefined ? undefined : pass.progressOf(topicId, there.partition);
@@ -123,8 +130,11 @@ export class GroupFollower {
     if (offsets.some((each) => this.#refused.has(keyOf(groupId, each)))) {
       await this.#reviewRefused(pass, group, offsets);
     }
+    // A queue's copy has this cluster's leader epoch. A new leader may copy records a second time.
+    const versionOf = (each: GroupOffset): string =>
+      `${positionOf(each)} ${isQueue && leadersIn(image)(each)?.leaderEpoch}`;
     const changed = offsets.filter(
-      (each) => this.#copied.get(keyOf(groupId, each)) !== positionOf(each),
+      (each) => this.#copied.get(keyOf(groupId, each)) !== versionOf(each),
     );
     if (changed.length === 0) {
       return;
@@ -142,7 +152,7 @@ export class GroupFollower {
       this.#busy.add(groupId);
     }
     for (const entry of changed) {
-      this.#copied.set(keyOf(groupId, entry), positionOf(entry));
+      this.#copied.set(keyOf(groupId, entry), versionOf(entry));
       if (this.#busy.has(groupId)) {
         this.#refused.add(keyOf(groupId, entry));
       }

@@ -2,6 +2,7 @@
 
 import { ClusterClient } from "@millrace/client-core";
 import { allBrokersSupport, type Mirror } from "@millrace/controller/internal";
+import { positionEpochOf } from "@millrace/groups/internal";
 import {
   errorCode,
   isMillraceError,
@@ -9,6 +10,7 @@ import {
   type NodeId,
   type ResponseOf,
 } from "@millrace/protocol";
+import type { SendFetch } from "../../../history/epoch-ends.js";
 import { STORED } from "../../../partitions/partition.js";
 import { fetchRequest } from "../../../util/fetch-request.js";
 import { partitionKey } from "../../../util/partition-map.js";
@@ -52,6 +54,8 @@ export class MillraceSource implements Source {
     endOffset: async () => (await this.describe(NO_TOPICS)).schemasEndOffset,
     get: (path) => this.#readRegistry(path),
   };
+  readonly sendFetch: SendFetch = async (nodeId, request) =>
+    (await this.#client.request({ nodeId }, "fetch", request)).body;
   readonly #broker: MirrorBroker;
   readonly #settings: RemoteSettings;
   readonly #logins: LoginBackoff;
@@ -132,7 +136,11 @@ export class MillraceSource implements Source {
           .concat(pending.length > 0 ? await fetch(false, pending) : []);
         demandSuccess(partitions);
         const names = new Map([...view.topics].map(([name, { topicId }]) => [topicId, name]));
-        return partitions.map((entry) => ({ ...entry, topic: names.get(entry.topicId) }));
+        return partitions.map((entry) => ({
+          ...entry,
+          topic: names.get(entry.topicId),
+          epoch: positionEpochOf(entry, isQueue),
+        }));
       },
     });
     const lists = client.metadata.brokers.map(async ({ nodeId }) => {

@@ -2,6 +2,7 @@
 
 import type { Mirror } from "@millrace/controller/internal";
 import type { NodeId, ResponseOf } from "@millrace/protocol";
+import type { SendFetch } from "../../../history/epoch-ends.js";
 import type { GroupOffset } from "../../cluster-requests.js";
 import type { QueueDefaults } from "../../queues/shared.js";
 import type { ScheduleEnd } from "../../scheduling/shared.js";
@@ -44,6 +45,8 @@ export interface FetchedPartition {
 export type SourceOffset = Omit<GroupOffset, "topicId"> & {
   /** Undefined for a topic outside the view. */
   readonly topic: string | undefined;
+  /** The leader epoch after which the position knows no record, if the source tells. */
+  readonly epoch?: number;
 };
 
 export interface SourceGroup {
@@ -75,6 +78,8 @@ export interface Source {
   ): Promise<readonly (FetchedPartition | undefined)[]>;
   /** Lists the groups that the mirror's login may see. */
   groups(): Promise<readonly SourceGroup[]>;
+  /** Sends a fetch that returns at once. */
+  readonly sendFetch?: SendFetch;
   /** Makes topics read-only for the mirror's promotion; no topics: ends that. */
   block?(
     mirror: Mirror,

@@ -122,6 +122,8 @@ export const incompleteOf = (backup: Backup, partitions = backup.snapshot.partit
   );
 
 export interface CopyReader {
+  /** Selects the chunks to read. Default: all. */
+  readonly wants?: ((chunk: Chunk) => boolean) | undefined;
   /** Receives a verified chunk. */
   readonly consume: (chunk: Chunk, bytes: Uint8Array) => Promise<void> | void;
   /** Receives a damaged or missing part of a tier, and returns whether to continue after it. */
@@ -134,7 +136,7 @@ export interface CopyReader {
 export async function readCopy(
   backup: Backup,
   entry: SnapshotPartition,
-  { consume, onRebuilt, skip }: CopyReader,
+  { consume, onRebuilt, skip, wants }: CopyReader,
 ): Promise<Shortfall[]> {
   const { copy, partition, topicId } = entry;
   if (!copy?.manifest) {
@@ -170,9 +172,10 @@ export async function readCopy(
       offset = page.endOffset;
     }
     for (const chunk of chunks.filter(remains)) {
-      const bytes = await archive
-        .read(place, chunk)
-        .catch((error: unknown) => skipOrThrow(chunk, error));
+      const bytes =
+        wants?.(chunk) === false
+          ? undefined
+          : await archive.read(place, chunk).catch((error: unknown) => skipOrThrow(chunk, error));
       if (bytes !== undefined) {
         await consume(chunk, bytes);
       }

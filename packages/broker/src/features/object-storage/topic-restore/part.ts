@@ -5,7 +5,7 @@ import type { TopicRestore } from "@millrace/controller/internal";
 import { MillraceError, type TopicId } from "@millrace/protocol";
 import type { Partition } from "../../../partitions/partition.js";
 import { batchesOf } from "../archive/blocks.js";
-import type { SnapshotPartition } from "../archive/formats.js";
+import type { Chunk, SnapshotPartition } from "../archive/formats.js";
 import { type Backup, readCopy } from "../backups/backups.js";
 import { beforeCut } from "../restore/before-cut.js";
 import type { StorageBroker } from "../services.js";
@@ -47,10 +47,12 @@ export async function readIntact(
   backup: Backup,
   entry: SnapshotPartition,
   use: (batches: Uint8Array) => Promise<void> | void,
+  wants?: (chunk: Chunk) => boolean,
 ): Promise<void> {
   const [damage] = await readCopy(backup, entry, {
     consume: (chunk, bytes) => use(beforeCut(batchesOf(chunk, bytes), entry)),
     skip: () => false,
+    wants,
   });
   if (damage !== undefined) {
     const { offset, partition, reason, topic } = damage;

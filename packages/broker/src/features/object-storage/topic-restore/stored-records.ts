@@ -1,6 +1,12 @@
 // Reads a backup's logs for the features whose state a topic's restore carries.
 
-import { batchHeaders, isCommitMarker, type ProducerId } from "@millrace/protocol";
+import {
+  batchHeaders,
+  isCommitMarker,
+  type LeaderEpoch,
+  type Offset,
+  type ProducerId,
+} from "@millrace/protocol";
 import { Budget } from "@millrace/runtime/internal";
 import type { IsCommitted } from "../../../cuts/coordinator-state.js";
 import type { ReadInternal } from "../../feature-state.js";
@@ -81,4 +87,26 @@ export async function lastSequenceOf(
     }
   }
   return undefined;
+}
+
+/** Returns the end of the records up to a leader epoch. It reads one chunk at most. */
+export async function epochEndOf(
+  backup: Backup,
+  entry: SnapshotPartition | undefined,
+  epoch: LeaderEpoch,
+): Promise<Offset> {
+  let endOffset: Offset | undefined;
+  if (entry?.copy && epoch >= 0 && epoch < entry.copy.lastEpoch) {
+    const search = (batches: Uint8Array): void => {
+      const later = [...batchHeaders(batches)].find(({ header }) => header.leaderEpoch > epoch);
+      endOffset = later?.header.baseOffset;
+    };
+    await readIntact(
+      backup,
+      entry,
+      search,
+      (it) => endOffset === undefined && it.lastEpoch > epoch,
+    );
+  }
+  return endOffset ?? endOf(entry);
 }

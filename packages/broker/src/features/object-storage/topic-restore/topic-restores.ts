@@ -1,6 +1,7 @@
 // Runs the parts of topic restores whose partitions this broker leads, and reports them to the
 // controller. The metadata is the only plan, so a new leader takes a part over by itself.
 
+import { CONSUMER_OFFSETS_TOPIC } from "@millrace/controller";
 import {
   isRestoring,
   type RestorePart,
@@ -8,7 +9,13 @@ import {
   runningRestores,
   type TopicRestore,
 } from "@millrace/controller/internal";
-import { MillraceError, type RequestOf, type ResponseOf, type TopicId } from "@millrace/protocol";
+import {
+  MillraceError,
+  type Offset,
+  type RequestOf,
+  type ResponseOf,
+  type TopicId,
+} from "@millrace/protocol";
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import type { Partition } from "../../../partitions/partition.js";
 import type { Caller } from "../../../requests/caller.js";
@@ -22,7 +29,7 @@ import { beginRestore } from "./begin.js";
 import { loadRecords } from "./load-records.js";
 import { endOf, entriesOf, type Part } from "./part.js";
 import { readGroups, type StoredGroups } from "./stored-groups.js";
-import { internalReader, lastSequenceOf } from "./stored-records.js";
+import { epochEndOf, internalReader, lastSequenceOf } from "./stored-records.js";
 
 const TICK_MS = 200;
 const RETRY_MS = 1_000;
@@ -30,6 +37,8 @@ const REPORT_MS = 1_000;
 
 interface Source extends StoredGroups {
   readonly backup: Backup;
+  /** By `PARTITION EPOCH`. Many groups share an epoch, and each search reads a chunk. */
+  readonly epochEnds: Map<string, Promise<Offset>>;
 }
 
 /** One restore on this broker. */
@@ -77,12 +86,13 @@ export class TopicRestores {
       const job = this.#jobs.get(restoreId) ?? { restoreId, restore };
       this.#jobs.set(restoreId, job);
       const own = image.topicsById.get(restoreId)?.partitions ?? [];
+      const isLoaded = own.every((name) => restorePartOf(image, restoreId, name)?.isDone === true);
       for (const name of [...own, ...restore.internalParts]) {
         if (this.#busy.size >= PARALLEL_TRANSFERS || this.#context.signal.aborted) {
           return;
         }
         const lookup = partitions.find(name.topicId, name.partition);
-        const isFree = lookup.ok && this.#mayStart(lookup.partition);
+        const isFree = lookup.ok && this.#mayStart(lookup.partition, isLoaded);
         if (isFree && restorePartOf(image, restoreId, name)?.isDone !== true) {
           this.#busy.add(lookup.partition);
           void this.#attempt(job, lookup.partition).then((isDone) => {
@@ -96,8 +106,14 @@ export class TopicRestores {
     }
   }
 
-  /** A part of the schedule reads every topic's delayed records twice, so those parts take turns. */
-  #mayStart(partition: Partition): boolean {
+  /**
+   * A part of the schedule reads every topic's delayed records twice, so those parts take turns.
+   * Groups wait until the records are loaded, because a queue stores the leader epoch of that moment.
+   */
+  #mayStart(partition: Partition, isLoaded: boolean): boolean {
+    if (partition.topic === CONSUMER_OFFSETS_TOPIC && !isLoaded) {
+      return false;
+    }
     return partition.topic === SCHEDULED_TOPIC
       ? ![...this.#busy].some(({ topic }) => topic === SCHEDULED_TOPIC)
       : !this.#busy.has(partition);
@@ -180,7 +196,7 @@ export class TopicRestores {
     const { snapshot, source } = job.restore;
     const open = async (): Promise<Source> => {
       const backup = await openBackup(await this.#context.openArchive(), snapshot);
-      return { backup, ...(await readGroups(backup, source.topicId)) };
+      return { backup, epochEnds: new Map(), ...(await readGroups(backup, source.topicId)) };
     };
     try {
       job.source ??= open();
@@ -193,7 +209,7 @@ export class TopicRestores {
 }
 
 /** Does a part's work, and returns the number of bytes that it counts for. */
-async function load(part: Part, { groups, isCommitted }: Source): Promise<number> {
+async function load(part: Part, { epochEnds, groups, isCommitted }: Source): Promise<number> {
   const { backup, partition, restore, restoreId } = part;
   const entries = entriesOf(backup, restore.source.name);
   if (partition.topicId === restoreId) {
@@ -205,6 +221,13 @@ async function load(part: Part, { groups, isCommitted }: Source): Promise<number
     groups,
     readInternal: internalReader(backup, isCommitted),
     endOffsetOf: (number) => endOf(entries.get(number)),
+    epochEndOf(number, epoch) {
+      const key = `${number} ${epoch}`;
+      const end = epochEnds.get(key) ?? epochEndOf(backup, entries.get(number), epoch);
+      epochEnds.set(key, end);
+      end.catch(() => epochEnds.delete(key));
+      return end;
+    },
     lastSequenceOf: (number, producerId) => lastSequenceOf(backup, entries.get(number), producerId),
   };
   for (const steps of stepsOf("onTopicRestore")) {

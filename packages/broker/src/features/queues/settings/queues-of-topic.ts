@@ -1,4 +1,4 @@
-// Finds the queues that a topic belongs to.
+// Finds the queues with `keepUnfinished` that a topic belongs to.
 
 import type { MetadataImage } from "@millrace/controller";
 import {
@@ -9,24 +9,16 @@ import {
 } from "@millrace/controller/internal";
 import { matchesTopicPattern } from "@millrace/groups/internal";
 
-/** Returns the group ids of the topic's queues. */
+/** Returns the group ids of the queues that keep their unfinished jobs in the topic. */
 export type QueuesOfTopic = (topic: string) => string[];
 
-/** Returns a look-up of the queues with `keepUnfinished`. It reads all settings, so reuse it for many topics. */
+/** Returns a look-up for the image's present settings. It reads all of them, so reuse it for many topics. */
 export function keepingQueues(image: MetadataImage): QueuesOfTopic {
-  const keeps = (groupId: string): boolean =>
-    groupConfig(image, groupId)?.get(queueSettings.keepUnfinished.key) === "true";
-  return lookUpOf(image, configuredGroups(image).filter(keeps));
-}
-
-/** As `keepingQueues`, for all queues that the metadata knows. */
-export const allQueues = (image: MetadataImage): QueuesOfTopic =>
-  lookUpOf(image, queueObjects.keys(image));
-
-function lookUpOf(image: MetadataImage, groupIds: readonly string[]): QueuesOfTopic {
   const byTopic = new Map<string, Set<string>>();
   const byPattern: [pattern: string, groupId: string][] = [];
-  for (const groupId of groupIds) {
+  const keeps = (groupId: string): boolean =>
+    groupConfig(image, groupId)?.get(queueSettings.keepUnfinished.key) === "true";
+  for (const groupId of configuredGroups(image).filter(keeps)) {
     // A defined queue has its topic's name, and its jobs can precede its group.
     const { subscriptions = [] } = queueObjects.get(image, groupId) ?? {};
     for (const name of subscriptions.length > 0 ? subscriptions : [groupId]) {

@@ -6,7 +6,11 @@ import { queueProgress } from "@millrace/protocol/internal";
 import { lengthOf } from "../jobs/queue-window.js";
 import { positionOf, type QueuePosition, windowOf } from "./queue-progress.js";
 
-export function queueFrom(position: QueuePosition, offset: Offset): QueuePosition | undefined {
+export function queueFrom(
+  position: QueuePosition,
+  offset: Offset,
+  lostFrom?: Offset,
+): QueuePosition | undefined {
   if (position.progress === null) {
     return undefined;
   }
@@ -15,6 +19,9 @@ export function queueFrom(position: QueuePosition, offset: Offset): QueuePositio
     // The clock stands at the time of the stored state, so that all due times stay.
     const clock = { monotonicMs: () => 0, nowMs: () => atMs };
     const window = windowOf(position, clock);
+    if (lostFrom !== undefined && window.reaches(lostFrom)) {
+      window.truncateTo(lostFrom);
+    }
     const hasRemovals = window.removed.reaches(offset);
     const deliveredCount = Math.max(0, window.next - offset);
     window.dropBefore(offset);

@@ -38,16 +38,14 @@ export interface Snapshot {
 
 const REQUEST_TIMEOUT_MS = 5_000;
 
-/** Returns the epoch of the leader that wrote the position; -1 for none. */
-export const positionEpochOf = (stored: Stored): number =>
-  stored.positionEpoch ?? stored.formerLeaderEpoch;
-
 /**
  * Returns the offset from which a stored position knows no record of the log. If the position goes
  * beyond it, the log has lost its end, and new jobs take the offsets of the lost ones.
  */
 export function knownEnd({ wholeLog }: Partition, stored: Stored): Offset {
-  const { endOffset } = wholeLog.endOffsetForEpoch(positionEpochOf(stored));
+  const { endOffset } = wholeLog.endOffsetForEpoch(
+    stored.positionEpoch ?? stored.formerLeaderEpoch,
+  );
   return endOffset < 0 ? wholeLog.logEndOffset : endOffset;
 }
 

@@ -1,6 +1,6 @@
 // Fits the positions of groups and queues to restored logs.
 
-import { changedPages } from "@millrace/groups/internal";
+import { changedPages, positionEpochOf } from "@millrace/groups/internal";
 import { encodeGroupRecord } from "@millrace/protocol";
 import { marksGroupOfCopy } from "@millrace/protocol/internal";
 import type { Position } from "../../../cuts/coordinator-state.js";
@@ -8,6 +8,9 @@ import { inParallel } from "../../../partitions/in-parallel.js";
 import type { RestoredCluster, RestoredLog, StoredGroup, TopicPart } from "../../feature-state.js";
 import { admitPages } from "./copied-pages.js";
 import { truncateProgress } from "./truncate-progress.js";
+
+const LOST =
+  "a restored group had read records that were lost, so it continues where the loss began";
 
 /** Stores the positions of committed transactions, and lowers those beyond the end of their log. */
 export async function repairGroups(cluster: RestoredCluster): Promise<void> {
@@ -49,18 +52,25 @@ function withinLog(
 /** Gives the groups of one coordinator their positions in a restored topic. */
 export async function loadGroups(part: TopicPart): Promise<void> {
   const { broker, groups, partition, restore, restoreId: topicId } = part;
+  const partitions = broker.controller.image.topicsById.get(topicId)?.partitions ?? [];
   const load = async ([storedId, group]: readonly [string, StoredGroup]): Promise<void> => {
     const groupId =
       marksGroupOfCopy(storedId, restore.source, { name: restore.name, topicId }) ?? storedId;
     if (broker.groups.partitionOf(groupId) !== partition.partition) {
       return;
     }
-    // A position beyond an incomplete partition would skip the records that get those offsets.
-    const fitted = Array.from(group.offsets, ([number, position]) => ({
-      ...truncateProgress(position, part.endOffsetOf(number)),
-      partition: number,
-    }));
-    const offsets = await Promise.all(fitted.map((position) => admitPages(broker, position)));
+    const offsets = [];
+    for (const [number, position] of group.offsets) {
+      // Other records take the offsets of those that the backup lacks, or that its log had lost.
+      const epoch = positionEpochOf(position, group.share !== undefined);
+      const fitted = truncateProgress(position, await part.epochEndOf(number, epoch));
+      if (fitted.offset < Math.min(position.offset, part.endOffsetOf(number))) {
+        const fields = { groupId, topic: restore.name, partition: number, offset: fitted.offset };
+        broker.runtime.logger.warn(fields, LOST);
+      }
+      const positionEpoch = partitions[number]?.leaderEpoch ?? -1;
+      offsets.push(await admitPages(broker, { ...fitted, partition: number, positionEpoch }));
+    }
     const coordinator = await broker.groups.whenLoaded(groupId);
     part.assertCurrent();
     await coordinator.restoreOffsets({ groupId, share: group.share, topicId, offsets });

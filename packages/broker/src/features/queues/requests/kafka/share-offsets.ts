@@ -2,6 +2,7 @@
 
 import { NO_UUID, type RequestOf, type ResponseInput } from "@millrace/kafka-protocol";
 import { errorCode, errorName, MillraceError } from "@millrace/protocol";
+import { withEpochs } from "../../../../handlers/groups/queue-resets.js";
 import { kafkaCode, problemOf } from "../../../../kafka/translation/errors.js";
 import type { KafkaCall, KafkaOperation } from "../../../../kafka/translation/handler.js";
 import { validate } from "../../../../kafka/translation/native.js";
@@ -133,7 +134,7 @@ export const alterShareGroupOffsets: KafkaOperation<"alterShareGroupOffsets", Qu
       });
       return { topicName, topicId: topicIdOf(broker, topicName), partitions: results };
     });
-    const partitions = responses.flatMap(({ partitions: results, topicId }) =>
+    const starts = responses.flatMap(({ partitions: results, topicId }) =>
       results
         .filter((result) => result.errorCode === 0)
         .map(({ partitionIndex: partition, startOffset: offset }) => ({
@@ -143,6 +144,7 @@ export const alterShareGroupOffsets: KafkaOperation<"alterShareGroupOffsets", Qu
         })),
     );
     await enableQueuesAndStreams(broker);
+    const partitions = await withEpochs(broker, starts);
     await broker.groups.of(groupId).resetQueue({ groupId, defaults: kafkaDefaults, partitions });
     return { errorCode: 0, responses };
   },

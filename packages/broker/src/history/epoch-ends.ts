@@ -1,0 +1,132 @@
+// Asks the leaders of partitions where a leader epoch ends in their logs (KIP-320). A position from
+// that epoch which goes beyond its end counts lost records, whose offsets other records take.
+
+import type { MetadataImage } from "@millrace/controller";
+import {
+  errorCode,
+  type LeaderEpoch,
+  type NodeId,
+  type Offset,
+  type RequestOf,
+  type ResponseOf,
+} from "@millrace/protocol";
+import { groupBy } from "@millrace/runtime/internal";
+import type { Needs } from "../broker-services.js";
+import { inParallel } from "../partitions/in-parallel.js";
+import { UNCOMMITTED } from "../partitions/partition.js";
+import { fetchRequest } from "../util/fetch-request.js";
+import { type PartitionName, partitionKey } from "../util/partition-map.js";
+
+/** A leader that takes longer counts as away, so that it holds up no reset. */
+const TIMEOUT_MS = 2_000;
+
+export interface Leader {
+  readonly leaderId: NodeId;
+  readonly leaderEpoch: LeaderEpoch;
+}
+
+export interface PartitionEpoch extends PartitionName {
+  readonly epoch: LeaderEpoch;
+}
+
+export type LeaderOf = (place: PartitionName) => Leader | undefined;
+export type SendFetch = (
+  nodeId: NodeId,
+  request: RequestOf<"fetch">,
+) => Promise<ResponseOf<"fetch">>;
+
+type Question = PartitionEpoch & Leader;
+
+const keyOf = (place: PartitionEpoch): string => `${partitionKey(place)}/${place.epoch}`;
+
+export const leadersIn =
+  (image: MetadataImage): LeaderOf =>
+  ({ partition, topicId }) => {
+    const found = image.topicsById.get(topicId)?.partitions[partition];
+    return found && found.leader >= 0
+      ? { leaderId: found.leader, leaderEpoch: found.leaderEpoch }
+      : undefined;
+  };
+
+export class EpochEnds {
+  readonly #send: SendFetch;
+  /** `asOf`: the epoch of the leader that has responded. */
+  readonly #ends = new Map<string, { readonly asOf: LeaderEpoch; readonly endOffset: Offset }>();
+
+  constructor(send: SendFetch) {
+    this.#send = send;
+  }
+
+  static inOwnCluster({ nodes }: Needs<"nodes">): EpochEnds {
+    const options = { channel: "control", timeoutMs: TIMEOUT_MS } as const;
+    return new EpochEnds(
+      async (nodeId, request) => (await nodes.request(nodeId, "fetch", request, options)).body,
+    );
+  }
+
+  /** Returns the last response about the epoch; undefined if no leader has responded. */
+  get(place: PartitionEpoch): Offset | undefined {
+    return this.#ends.get(keyOf(place))?.endOffset;
+  }
+
+  /**
+   * Asks each leader once about each epoch. A leader that is away or refuses leaves `get` as it is.
+   * The leader's own epoch ends at the present end of its log.
+   */
+  async ask(places: readonly PartitionEpoch[], leaderOf: LeaderOf): Promise<void> {
+    const questions = new Map<string, Question>();
+    for (const { epoch, partition, topicId } of places) {
+      const place = { topicId, partition, epoch };
+      const leader = leaderOf(place);
+      if (leader !== undefined && this.#ends.get(keyOf(place))?.asOf !== leader.leaderEpoch) {
+        const { leaderEpoch, leaderId } = leader;
+        questions.set(keyOf(place), { ...place, leaderId, leaderEpoch });
+      }
+    }
+    const byLeader = groupBy([...questions.values()], ({ leaderId }) => leaderId);
+    await inParallel([...byLeader], ([leaderId, led]) =>
+      this.#askLeader(leaderId, led).catch(() => undefined),
+    );
+  }
+
+  clear(): void {
+    this.#ends.clear();
+  }
+
+  /** A fetch beyond every log returns the end of its `lastFetchedEpoch`, in every release. */
+  async #askLeader(leaderId: NodeId, led: readonly Question[]): Promise<void> {
+    // A fetch names a partition only once.
+    for (const [epoch, questions] of groupBy(led, (it) => it.epoch)) {
+      const wanted = questions.map(({ leaderEpoch, partition, topicId }) => ({
+        topicId,
+        partition,
+        fetchOffset: Number.MAX_SAFE_INTEGER,
+        currentLeaderEpoch: leaderEpoch,
+        lastFetchedEpoch: epoch,
+      }));
+      const limits = { maxBytes: 1, maxWaitMs: 0, minBytes: 0, isolationLevel: UNCOMMITTED };
+      const { partitions } = await this.#send(leaderId, fetchRequest(limits, wanted));
+      const results = new Map(partitions.map((result) => [partitionKey(result), result]));
+      for (const question of questions) {
+        const endOffset = endIn(results.get(partitionKey(question)));
+        if (endOffset !== undefined) {
+          this.#ends.set(keyOf(question), { asOf: question.leaderEpoch, endOffset });
+        }
+      }
+    }
+  }
+}
+
+function endIn(result: ResponseOf<"fetch">["partitions"][number] | undefined): Offset | undefined {
+  // A log without epochs has no records to compare.
+  if (result?.errorCode === errorCode("OFFSET_OUT_OF_RANGE")) {
+    return Number.POSITIVE_INFINITY;
+  }
+  return result?.errorCode === 0 && result.divergingEndOffset >= 0
+    ? result.divergingEndOffset
+    : undefined;
+}
+
+/** Whether a later leader can have lost records of the epoch. */
+export const hasEnded = (place: PartitionEpoch, leaderOf: LeaderOf): boolean =>
+  place.epoch >= 0 && place.epoch < (leaderOf(place)?.leaderEpoch ?? Number.POSITIVE_INFINITY);
