@@ -1,7 +1,7 @@
 // The positions of groups and the outcomes of transactions at a cut, from the records of
 // `__consumer_offsets` before the cut.
 
-import { setOrDelete } from "@millrace/groups/internal";
+import { positionEpochOf, setOrDelete } from "@millrace/groups/internal";
 import {
   batchHeaders,
   decodeGroupRecord,
@@ -13,6 +13,7 @@ import {
   RECORD_BATCH_HEADER_BYTES,
 } from "@millrace/protocol";
 import type { QueuePage } from "@millrace/protocol/internal";
+import { hasTrueEpochs } from "../history/epoch-ends.js";
 
 type Stored<Kind extends GroupRecord["kind"]> = Extract<GroupRecord, { kind: Kind }> & {
   readonly body: object;
@@ -43,6 +44,7 @@ export class CoordinatorState {
   readonly #buckets = new Map<string, Stored<"bucket">["body"]>();
   readonly #pending = new Map<string, PendingRecord>();
   readonly #queues = new Map<string, QueueSettings>();
+  readonly #withTrueEpochs = new Set<string>();
   /** The epoch of each producer's transaction that is committed but may lack markers, or null. */
   readonly #producers = new Map<ProducerId, ProducerEpoch | null>();
 
@@ -79,6 +81,13 @@ export class CoordinatorState {
     return pages === undefined ? record.body : { ...record.body, pages: [...pages.values()] };
   }
 
+  /** Returns the leader epoch by which a position shows lost records; -1 if it has none that is true. */
+  epochOf(groupId: string, position: Pick<Position, "leaderEpoch" | "metadata">): number {
+    return this.#withTrueEpochs.has(groupId)
+      ? positionEpochOf(position, this.isQueue(groupId))
+      : -1;
+  }
+
   isQueue(groupId: string): boolean {
     return this.#queues.has(groupId);
   }
@@ -111,16 +120,30 @@ export class CoordinatorState {
     } else if (record?.kind === "pending") {
       const id = `${record.producerId} ${record.groupId}`;
       setOrDelete(this.#pending, id, record.body && (record as PendingRecord));
-    } else if (record?.kind === "group" && record.body?.type === "share") {
-      this.#queues.set(record.groupId, record.body.share);
     } else if (record?.kind === "group") {
-      this.#queues.delete(record.groupId);
+      this.#applyGroup(record);
+    } else if (record?.kind === "current" && record.body !== null) {
+      // The group's own record gets an epoch only when a member leaves.
+      this.#withTrueEpochs.add(record.groupId);
     } else if (record?.kind === "transaction" && record.body !== null) {
       const { epoch, keepsEpoch, state } = record.body;
       const ownEpoch = keepsEpoch ? epoch : epoch - 1;
       this.#producers.set(record.producerId, state === "committing" ? ownEpoch : null);
     } else if (record?.kind === "transaction") {
       this.#producers.delete(record.producerId);
+    }
+  }
+
+  #applyGroup({ body, groupId }: Extract<GroupRecord, { kind: "group" }>): void {
+    if (body?.type === "share") {
+      this.#queues.set(groupId, body.share);
+    } else {
+      this.#queues.delete(groupId);
+    }
+    if (body !== null && hasTrueEpochs(body)) {
+      this.#withTrueEpochs.add(groupId);
+    } else {
+      this.#withTrueEpochs.delete(groupId);
     }
   }
 

@@ -85,8 +85,8 @@ export interface PlannedTopic {
 export interface StoredGroup {
   /** The settings of a queue. */
   readonly share: GroupRecordBody<"group">["share"];
-  /** By partition. */
-  readonly offsets: Map<number, Position>;
+  /** By partition. `epoch`: as of `CoordinatorState.epochOf`. */
+  readonly offsets: Map<number, Position & { readonly epoch: number }>;
 }
 
 export interface TopicPart {

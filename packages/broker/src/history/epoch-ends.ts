@@ -110,7 +110,9 @@ export class EpochEnds {
       for (const question of questions) {
         const endOffset = endIn(results.get(partitionKey(question)));
         if (endOffset !== undefined) {
-          this.#ends.set(keyOf(question), { asOf: question.leaderEpoch, endOffset });
+          // An empty log gets its first epoch with its first record, so it is asked again.
+          const asOf = Number.isFinite(endOffset) ? question.leaderEpoch : -1;
+          this.#ends.set(keyOf(question), { asOf, endOffset });
         }
       }
     }
@@ -130,3 +132,10 @@ function endIn(result: ResponseOf<"fetch">["partitions"][number] | undefined): O
 /** Whether a later leader can have lost records of the epoch. */
 export const hasEnded = (place: PartitionEpoch, leaderOf: LeaderOf): boolean =>
   place.epoch >= 0 && place.epoch < (leaderOf(place)?.leaderEpoch ?? Number.POSITIVE_INFINITY);
+
+/**
+ * Whether the epochs of a group's positions are true. The SDK and the clients of Kafka's new protocol
+ * check theirs. Older clients and tools may commit 0, or the epoch of a much earlier record.
+ */
+export const hasTrueEpochs = (group: { readonly type: string; readonly epoch: number }): boolean =>
+  group.type === "share" || (group.type === "consumer" && group.epoch > 0);

@@ -12,7 +12,7 @@ import {
   type StepOptions,
 } from "../calls/call.js";
 import { listOffsets, type OffsetSpec } from "../topics/partition-offsets.js";
-import { describeGroup, type GroupOffset, listCommits, listGroupOffsets } from "./groups.js";
+import { describeGroup, type GroupOffset, listCommits } from "./groups.js";
 import { describeQueue, type QueuePartition } from "./queues.js";
 
 /** How far a group is behind in one partition. */
@@ -80,7 +80,7 @@ export async function groupLag(
   options: GroupLagOptions<Duration>,
 ): Promise<readonly GroupLag[]> {
   const group = await describeGroup(context, groupId, options);
-  const offsets = await listGroupOffsets(context, groupId, options);
+  const offsets = await listCommits(context, { groupId, withoutLostRecords: true }, options);
   const owners = new Map<string, string>();
   for (const { memberId, partitions } of group.members) {
     for (const { partitions: numbers, topic } of partitions) {
@@ -144,7 +144,7 @@ export async function planGroupMove(
   options: GroupMoveOptions<Duration>,
 ): Promise<readonly GroupMove[]> {
   const { partitions, topic: onlyTopic } = options;
-  const offsets = await listGroupOffsets(context, groupId, options);
+  const offsets = await listCommits(context, { groupId, withoutLostRecords: true }, options);
   const query = { groupId, withProgress: true, withStandstills: true };
   const commits = await listCommits(context, query, options);
   const keepsFinished = !commits.some(({ forgetsFinished }) => forgetsFinished);

@@ -173,6 +173,7 @@ interface CommitQuery {
   readonly groupId: string;
   readonly withProgress?: boolean;
   readonly withStandstills?: boolean;
+  readonly withoutLostRecords?: boolean;
 }
 
 export const listCommits = async (

@@ -5,7 +5,7 @@ import { defineQueue, Millrace } from "millrace";
 import { describe, expect, it } from "vitest";
 import { Site } from "../../harnesses/sim/site.js";
 import { clientOf } from "../backups/shop.js";
-import { numbered, World } from "../backups/world.js";
+import { numbered, valuesOf, World } from "../backups/world.js";
 
 await loadMirrors();
 
@@ -42,8 +42,8 @@ async function skipJobs({ prod, simulation }: World, { machine, seen }) {
   await prod.admin.alterGroupOffsets("jobs", offsets);
 }
 
-async function startMirror({ prod, simulation }: World) {
-  const standby = await Site.start(simulation, "standby");
+async function startMirror({ prod, simulation }: World, options = {}) {
+  const standby = await Site.start(simulation, "standby", options);
   await standby.admin.mirrors.create("jobs", { from: prod.address });
   await standby.caughtUp();
   await simulation.sleep(30_000);
@@ -124,16 +124,6 @@ describe.each([
       return startWorker(world, "second");
     }));
 
-  it("a restored cluster runs the new jobs", () =>
-    afterLoss(
-      async (world, newJobs) => {
-        await world.prod.write("jobs", newJobs);
-        await world.prod.admin.backups.create();
-        return startWorker(world, "second", (await world.restore()).site);
-      },
-      { newJobs: ["new"] },
-    ));
-
   it("a queue that was reset runs the new jobs", () =>
     afterLoss(
       async (world, newJobs) => {
@@ -144,6 +134,43 @@ describe.each([
     ));
 
   describe.each(["queue", "group"])("a %s reads the new records", (mode) => {
+    it.each([1, 30])("in a restored cluster, if %i have come", (count) =>
+      afterLoss(
+        async (world, newJobs) => {
+          await world.prod.write("jobs", newJobs);
+          await world.prod.admin.backups.create();
+          return startWorker(world, "second", (await world.restore()).site, mode);
+        },
+        { mode, newJobs: numbered(count, 100) },
+      ),
+    );
+
+    it("that come after its mirror has begun", () =>
+      afterLoss(
+        async (world, newJobs) => {
+          const standby = await startMirror(world);
+          await world.prod.write("jobs", newJobs);
+          await standby.admin.mirrors.promote("jobs");
+          return startWorker(world, "second", standby, mode);
+        },
+        { mode },
+      ));
+
+    it("and its lag and the plan of a reset count them", () =>
+      afterLoss(
+        async (world, newJobs) => {
+          const { admin } = world.prod;
+          const [end] = await world.prod.endOffsets("jobs");
+          await world.prod.write("jobs", newJobs);
+          expect(await admin.groupLag("jobs")).toMatchObject([{ committedOffset: end, lag: 30 }]);
+          expect(await admin.planGroupMove("jobs", { by: 1 })).toMatchObject([
+            { oldOffset: end, newOffset: end + 1, skipped: 1 },
+          ]);
+          return startWorker(world, "second", world.prod, mode);
+        },
+        { mode },
+      ));
+
     it("in a restored topic", () =>
       afterLoss(
         async (world, newJobs) => {
@@ -165,7 +192,9 @@ describe.each([
             await world.prod.write("jobs", newJobs);
             const standby = await startMirror(world);
             const { notes } = await standby.caughtUp();
-            expect(notes.join()).toContain("group jobs has read records that jobs-0 has lost");
+            expect(notes.join()).toMatch(
+              new RegExp(`${mode} jobs continues at offset [01] of jobs-0`),
+            );
             await standby.admin.mirrors.promote("jobs", how);
             return startWorker(world, "second", standby, mode);
           },
@@ -246,3 +275,117 @@ it("a reset beyond the end of the log stays, also through a restart", () =>
     },
     { nodes: 1 },
   ));
+
+it.each(["queue", "group"])(
+  "a mirror that has the lost records stays at its last cut, and so does a %s",
+  (mode) =>
+    World.run(
+      async (world) => {
+        const { prod, simulation } = world;
+        let standby: Site;
+        await losses["an unclean election"](world, mode, async (_, worker) => {
+          standby = await startMirror(world);
+          await finishJobs(world, worker);
+        });
+        await prod.write("jobs", numbered(5, 100));
+        await simulation.sleep(30_000);
+
+        await standby.admin.mirrors.promote("jobs", { now: true, consistent: true });
+        expect(valuesOf(await standby.read("jobs"))).toEqual(["kept", ...numbered(20)]);
+        const { seen } = startWorker(world, "second", standby, mode);
+        await simulation.sleep(60_000);
+        expect(seen).toEqual([]);
+      },
+      { nodes: 3 },
+    ),
+);
+
+describe("without a loss", () => {
+  const copies = {
+    async "a restored topic"({ prod }: World) {
+      await prod.admin.backups.create();
+      await prod.admin.deleteTopic("jobs");
+      await prod.admin.restoreTopic("jobs");
+      return prod;
+    },
+    async "a promoted mirror"(world: World, how = {}) {
+      const standby = await startMirror(world);
+      await standby.admin.mirrors.promote("jobs", how);
+      return standby;
+    },
+    "a mirror at its cut": (world: World) =>
+      copies["a promoted mirror"](world, { now: true, consistent: true }),
+  };
+
+  /** Writes 5 records, and 10 more in the next leader epoch. */
+  async function writeTwoEpochs(world: World) {
+    const keyed = numbered(15).map((value) => `${value}=${value}`);
+    await world.prod.admin.createTopic("jobs", { partitions: 1 });
+    await world.prod.write("jobs", keyed.slice(0, 5));
+    await cutPower(world, world.prod);
+    await world.prod.write("jobs", keyed.slice(5));
+  }
+
+  it.each(Object.keys(copies))("%s keeps a group's finished records of later epochs", (copy) =>
+    World.run(async (world) => {
+      const { prod, simulation } = world;
+      await writeTwoEpochs(world);
+      const machine = simulation.node("first");
+      void new Millrace({ runtime: machine.runtime(), bootstrap: prod.host.urls })
+        .consumer({ group: "jobs", topics: "jobs", from: "earliest" })
+        .run((record) => (record.offset === 2 ? new Promise(() => {}) : undefined), {
+          concurrency: 8,
+          orderBy: "key",
+        });
+      await simulation.sleep(20_000);
+      machine.crash();
+      await simulation.sleep(60_000);
+
+      const { seen } = startWorker(world, "second", await copies[copy](world), "group");
+      await simulation.sleep(60_000);
+      expect(seen).toEqual(["v2"]);
+    }),
+  );
+
+  it.each(Object.keys(copies))("%s keeps the offset of a tool that commits epoch 0", (copy) =>
+    World.run(async (world) => {
+      const { admin, client } = world.prod;
+      await writeTwoEpochs(world);
+      const { topicId } = await admin.describeTopic("jobs");
+      await admin.alterGroupOffsets("jobs", [{ topic: "jobs", partition: 0, offset: 1 }]);
+      const position = { offset: 15, leaderEpoch: 0, metadata: null, progress: null };
+      await client.request("any", "offsetCommit", {
+        groupId: "jobs",
+        memberId: null,
+        partitions: [{ topicId, partition: 0, epoch: -1, ...position }],
+      });
+      expect(await admin.groupLag("jobs")).toMatchObject([{ lag: 0 }]);
+
+      const site = await copies[copy](world);
+      expect(await site.admin.listGroupOffsets("jobs")).toMatchObject([{ offset: 15 }]);
+    }),
+  );
+
+  it("a new leader of a mirror keeps the jobs that a worker has finished there", () =>
+    World.run(async (world) => {
+      const { prod, simulation } = world;
+      await prod.admin.createTopic("jobs", { partitions: 1 });
+      await finishJobs(world, startWorker(world, "first"));
+      await prod.write("jobs", numbered(10, 100));
+      const standby = await startMirror(world, { nodes: 3 });
+      const worker = startWorker(world, "second", standby);
+      await simulation.sleep(30_000);
+      worker.machine.crash();
+      expect(worker.seen).toHaveLength(10);
+      await simulation.sleep(90_000);
+
+      const [{ leaderId, replicas }] = (await standby.admin.describeTopic("jobs")).partitions;
+      await standby.admin.alterPartitionReassignments("jobs", [
+        { partition: 0, replicas: replicas.filter((id) => id !== leaderId) },
+      ]);
+      await simulation.sleep(30_000);
+      const { seen } = startWorker(world, "third", standby);
+      await simulation.sleep(30_000);
+      expect(seen).toEqual([]);
+    }));
+});

@@ -125,6 +125,9 @@ export class MirrorRunner {
   #progressOf(partition: Partition, mirror: Mirror): PartitionProgress {
     const open = partition.log.producers.transactions.open;
     const [lag = unknownLag] = this.#workers.flatMap((worker) => worker.lagOf?.(partition) ?? []);
+    const [comparedEpoch = -1] = this.#workers.flatMap(
+      (it) => it.comparedEpochOf?.(partition) ?? [],
+    );
     return {
       topicId: partition.topicId,
       partition: partition.partition,
@@ -136,6 +139,7 @@ export class MirrorRunner {
         firstOffset,
       })),
       ...lag,
+      comparedEpoch,
     };
   }
 

@@ -307,7 +307,9 @@ export const queueState: NativeOperation<"queueState", QueueBroker> = {
       isHidden(broker.controller.image, topicId)
     ) {
       // No worker has a hidden topic, so a mirror sets its state while the queue has workers.
-      const offsets = [{ ...position, partition, metadata: null }];
+      const offsets = [
+        { ...position, partition, metadata: null, positionEpoch: request.leaderEpoch },
+      ];
       await groups.restoreOffsets({
         groupId,
         share: request.defaults ?? mirroredDefaults,

@@ -4,4 +4,8 @@ export { createdTopicsOf, recordQueue } from "./settings/queue-object.js";
 export type { QueueDefaults } from "./settings/queue-settings.js";
 export { keepingQueues } from "./settings/queues-of-topic.js";
 export { pageBytesOf, shortenBacklogs } from "./storage/shorten-backlogs.js";
-export { countFinished, truncateProgress } from "./storage/truncate-progress.js";
+export {
+  countFinished,
+  truncateProgress,
+  withoutLostRecords,
+} from "./storage/truncate-progress.js";

@@ -30,6 +30,7 @@ import { inParts } from "../base/in-parts.js";
 import { refuseRepeats } from "../base/repeats.js";
 import { brokerEntries } from "../cluster/metadata.js";
 import { withClassicPartitions } from "./classic-partitions.js";
+import { beforeLosses } from "./lost-offsets.js";
 import { isMarkWriter, noteOffsetFetch } from "./mark-writers.js";
 import { queueResetOf } from "./queue-resets.js";
 
@@ -187,7 +188,7 @@ export const shown = <Group extends { readonly groupId: string }>(
 ): readonly Group[] => groups.filter(({ groupId }) => access.shows("group", groupId));
 
 /** Answers may be large: each waits until the client has taken those before. */
-export const offsetFetch: NativeOperation<"offsetFetch", Services> = {
+export const offsetFetch: NativeOperation<"offsetFetch", Services & Needs<"nodes">> = {
   authorize: { group: "describe", topic: "describe", whole: ofGroup },
   audit: "none",
   quota: "exempt",
@@ -205,7 +206,10 @@ export const offsetFetch: NativeOperation<"offsetFetch", Services> = {
         const refused = { ...entry, ...nothing, progress: null, ...itemError(problem) };
         return request.partitions === null ? undefined : refused;
       });
-      const partitions = checked.filter((entry) => entry !== undefined);
+      const stored = checked.filter((entry) => entry !== undefined);
+      const partitions = request.withoutLostRecords
+        ? await beforeLosses(broker, request.groupId, stored)
+        : stored;
       const sizes = partitions.map(
         ({ metadata, progress }) => (metadata?.length ?? 0) + (progress?.length ?? 0),
       );

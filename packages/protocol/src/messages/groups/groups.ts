@@ -219,7 +219,9 @@ export const offsetCommitResponse = map({
   partitions: array(tuple({ topicId, partition: count, errorCode: errorNumber, errorMessage })),
 });
 
-export const offsetFetchRequest = withOptional<"knowsFailures" | "withStandstills">()(
+export const offsetFetchRequest = withOptional<
+  "knowsFailures" | "withStandstills" | "withoutLostRecords"
+>()(
   map({
     groupId,
     /** null: every partition with a committed offset. */
@@ -233,6 +235,8 @@ export const offsetFetchRequest = withOptional<"knowsFailures" | "withStandstill
     knowsFailures: sparse<boolean | undefined>(boolean, undefined),
     /** The response has `standstills`. */
     withStandstills: sparse<boolean | undefined>(boolean, undefined),
+    /** An offset that counts lost records is lowered to where the group will continue, and has no progress. */
+    withoutLostRecords: sparse<boolean | undefined>(boolean, undefined),
   }),
 );
 

@@ -38,12 +38,16 @@ export const takeMirrorCutResponse = map({
       topicId,
       isInternal: boolean,
       partitions: array(
-        tuple({
-          leaderId: int32,
-          startOffset: integer(0),
-          stableOffset: integer(0),
-          endOffset: integer(0),
-        }),
+        withOptional<"leaderEpoch">()(
+          tuple({
+            leaderId: int32,
+            startOffset: integer(0),
+            stableOffset: integer(0),
+            endOffset: integer(0),
+            /** Releases up to 0.9.0 omit it. */
+            leaderEpoch: sparse<number | undefined>(int32, undefined),
+          }),
+        ),
         ENTRIES_MAX,
       ),
     }),

@@ -268,17 +268,21 @@ export const mirrorProgressResponse = map({
       problems: array(problem),
       /** The mirror's partitions that this broker leads. */
       partitions: array(
-        tuple({
-          topicId,
-          partition: int32,
-          /** The high watermark. */
-          endOffset: safeInteger,
-          /** All in-sync replicas have exactly the leader's log. */
-          isSettled: boolean,
-          openTransactions: array(tuple({ producerId: integer(0), firstOffset: integer(0) })),
-          lagRecords: nullable(integer(0)),
-          lagMs: nullable(integer(0)),
-        }),
+        withOptional<"comparedEpoch">()(
+          tuple({
+            topicId,
+            partition: int32,
+            /** The high watermark. */
+            endOffset: safeInteger,
+            /** All in-sync replicas have exactly the leader's log. */
+            isSettled: boolean,
+            openTransactions: array(tuple({ producerId: integer(0), firstOffset: integer(0) })),
+            lagRecords: nullable(integer(0)),
+            lagMs: nullable(integer(0)),
+            /** The source's last leader epoch in which this log was found to be the beginning of the source's; -1 for none. */
+            comparedEpoch: sparse<number | undefined>(int32, undefined),
+          }),
+        ),
       ),
     }),
   ),

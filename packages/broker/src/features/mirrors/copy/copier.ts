@@ -60,6 +60,10 @@ export class Copier implements Worker {
     return this.#copies.get(partition)?.lag.read(nowMs, partition.log.newestTimestamp);
   }
 
+  comparedEpochOf(partition: Partition): number {
+    return this.#copies.get(partition)?.comparedEpoch ?? -1;
+  }
+
   async step(mirror: Mirror): Promise<void> {
     const entries = mirroredTopics(this.#context.broker.controller.image);
     if (entries !== this.#entries) {

@@ -57,6 +57,8 @@ export class PartitionCopy {
   route: Route | undefined;
   /** Why the logs differ. The copier stores it, since the evidence may be compacted later. */
   divergence: string | undefined;
+  /** The source's last leader epoch in which the logs were found to agree. */
+  comparedEpoch = -1;
   readonly #broker: MirrorBroker;
   readonly #leaderEpoch: number;
   #sourceStartOffset = 0;
@@ -173,6 +175,7 @@ export class PartitionCopy {
     // An empty source may begin above 0, and the mirror must continue there after a promotion.
     const fillTo = highWatermark === asked.offset ? highWatermark : 0;
     appendCopies(partition, records, { runtime, fillTo, mismatch });
+    this.comparedEpoch = asked.leaderEpoch;
     this.#sourceStartOffset = logStartOffset;
     const position = Math.max(partition.log.logEndOffset, this.#firstOffset);
     this.lag.observe(position, highWatermark, runtime.clock.nowMs());

@@ -3,7 +3,7 @@
 import type { StoredCut, StoredTopic } from "../../../cuts/stored-cut.js";
 import type { CutState, CutTopic } from "../sources/remote-cut.js";
 import type { OwnTopic } from "../topics.js";
-import type { Pass } from "../workers/pass.js";
+import { isCompared, type Pass } from "../workers/pass.js";
 
 /** A copy with its partitions at the cut. */
 interface ArrivedTopic extends OwnTopic {
@@ -32,7 +32,13 @@ export function arrivalOf(pass: Pass, topics: readonly CutTopic[]): Arrival | un
         endOffset,
       })) ?? ends.map((end = 0) => ({ startOffset: 0, stableOffset: end, endOffset: end }));
     const isWhole = marks.every(({ endOffset }, partition) => (ends[partition] ?? -1) >= endOffset);
-    if (!isWhole || (source !== undefined && own.entry.divergence !== null)) {
+    // A copy is also long enough if it has records that the source has lost.
+    const agrees = (
+      { leaderEpoch = -1 }: CutTopic["partitions"][number],
+      partition: number,
+    ): boolean =>
+      own.entry.divergence === null && isCompared(pass.progressOf(topicId, partition), leaderEpoch);
+    if (!isWhole || source?.partitions.every(agrees) === false) {
       return undefined;
     }
     arrival.push({ ...own, sourceTopicId: source?.topicId, partitions: marks });

@@ -2,7 +2,6 @@
 
 import { CONSUMER_OFFSETS_TOPIC, type MetadataImage, type TopicImage } from "@millrace/controller";
 import { mirroredTopics } from "@millrace/controller/internal";
-import { positionEpochOf } from "@millrace/groups/internal";
 import { MillraceError, type Offset, type RequestOf, type ResponseOf } from "@millrace/protocol";
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import { Budget, Mutex } from "@millrace/runtime/internal";
@@ -12,14 +11,14 @@ import type { LocalCut, Mark } from "../../../cuts/local-cut.js";
 import { EpochEnds, hasEnded, leadersIn } from "../../../history/epoch-ends.js";
 import type { Partition } from "../../../partitions/partition.js";
 import type { Access } from "../../../security/access.js";
-import { pageBytesOf, shortenBacklogs, truncateProgress } from "../../queues/shared.js";
+import { pageBytesOf, shortenBacklogs, withoutLostRecords } from "../../queues/shared.js";
 import type { MirrorBroker } from "../services.js";
 import { CUT_BYTES_MAX } from "../stored-cuts/cut-machine.js";
 import { matchingTopics } from "../topics.js";
 
 type Reading = ResponseOf<"readMirrorCut">;
 type GroupsPart = Pick<Reading, "committing" | "pending" | "positions">;
-type CutPosition = Reading["positions"][number] & { readonly leaderEpoch: number };
+type CutPosition = Reading["positions"][number] & { readonly epoch: number };
 
 /** A partition of `__consumer_offsets`, read up to an earlier cut. */
 interface ShardReader {
@@ -136,17 +135,24 @@ export class SourceCuts {
         ...record,
         ...state.positionOf(record),
         isQueue: state.isQueue(record.groupId),
+        epoch: state.epochOf(record.groupId, record.body),
       })),
     );
     const pending = states.flatMap((state) =>
       [...state.pending].flatMap(({ body, groupId, producerId }) =>
         body.offsets
-          .map((each) => ({ ...each, groupId, isQueue: false, progress: null }))
+          .map((each) => ({
+            ...each,
+            groupId,
+            isQueue: false,
+            progress: null,
+            epoch: state.epochOf(groupId, each),
+          }))
           .filter(isWanted)
           .map((position) => ({ producerId, position })),
       ),
     );
-    const fit = await this.#withoutLostRecords([...positions, ...pending.map((it) => it.position)]);
+    const fit = await this.#lossCheck([...positions, ...pending.map((it) => it.position)]);
     return {
       committing: states.flatMap(({ commits }) => commits.map(({ producerId }) => producerId)),
       positions: positions.map(fit),
@@ -155,21 +161,17 @@ export class SourceCuts {
   }
 
   /** A mirror has other leader epochs, so it cannot find out that a position counts lost records. */
-  async #withoutLostRecords(
+  async #lossCheck(
     positions: readonly CutPosition[],
   ): Promise<(position: CutPosition) => CutPosition> {
     const leaderOf = leadersIn(this.#broker.controller.image);
-    const placeOf = (it: CutPosition) => ({ ...it, epoch: positionEpochOf(it, it.isQueue) });
-    const ended = positions.map(placeOf).filter((place) => hasEnded(place, leaderOf));
+    const ended = positions.filter((place) => hasEnded(place, leaderOf));
     const ends = EpochEnds.inOwnCluster(this.#broker);
     await ends.ask(ended, leaderOf);
     if (ended.some((place) => ends.get(place) === undefined)) {
       throw tryAgain("a leader of the source has changed since the cut");
     }
-    return (position) => {
-      const endOffset = ends.get(placeOf(position));
-      return endOffset === undefined ? position : truncateProgress(position, endOffset);
-    };
+    return (position) => withoutLostRecords(position, ends.get(position), position.isQueue);
   }
 
   /** The coordinator's own state is ahead of the cut, so its log is read a second time. */

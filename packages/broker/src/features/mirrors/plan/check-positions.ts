@@ -2,10 +2,10 @@
 // leader epochs when the group runs again, but a copy has other epochs.
 
 import { EpochEnds, hasEnded, type LeaderOf } from "../../../history/epoch-ends.js";
-import { truncateProgress } from "../../queues/shared.js";
-import type { Source, SourceOffset, SourceView } from "../sources/source.js";
+import { withoutLostRecords } from "../../queues/shared.js";
+import type { Source, SourceGroup, SourceOffset, SourceView } from "../sources/source.js";
 import { partitionName } from "../topics.js";
-import type { Pass } from "../workers/pass.js";
+import { isCompared, type Pass } from "../workers/pass.js";
 
 export class LostRecordsCheck {
   readonly #ends: EpochEnds | undefined;
@@ -14,11 +14,14 @@ export class LostRecordsCheck {
     this.#ends = sendFetch && new EpochEnds(sendFetch);
   }
 
-  /** While a partition's leader is away, the last response about it counts. */
+  /**
+   * Omits a position with lost records while its copy may still have those records. While a
+   * partition's leader is away, the last response about it counts.
+   */
   async fit(
-    { notes }: Pass,
+    pass: Pass,
     view: SourceView,
-    groupId: string,
+    group: SourceGroup,
     positions: readonly SourceOffset[],
   ): Promise<readonly SourceOffset[]> {
     const ends = this.#ends;
@@ -39,15 +42,30 @@ export class LostRecordsCheck {
       places.filter((place) => hasEnded(place, leaderOf)),
       leaderOf,
     );
-    return places.map((place) => {
-      const { partition, position, topic } = place;
-      const endOffset = ends.get(place);
-      if (endOffset !== undefined && endOffset < position.offset) {
-        notes.push(
-          `group ${groupId} has read records that ${partitionName({ topic: topic.name, partition })} has lost at the source, so it continues here at offset ${endOffset}`,
+    const checked = places.map((place) => ({
+      ...place,
+      fitted: withoutLostRecords(place.position, ends.get(place), group.isQueue),
+    }));
+    const hasLoss = checked.some(({ fitted, position }) => fitted !== position);
+    if (!hasLoss || !(group.isQueue || (await group.hasTrueEpochs?.()))) {
+      return positions;
+    }
+    return checked.flatMap(({ fitted, partition, position, topic }) => {
+      if (fitted === position) {
+        return position;
+      }
+      const copyId = pass.image.topicsByName.get(topic.name)?.topicId;
+      const here = copyId === undefined ? undefined : pass.progressOf(copyId, partition);
+      const leaderEpoch = topic.partitions[partition]?.leaderEpoch ?? (position.epoch ?? -1) + 1;
+      if (!isCompared(here, leaderEpoch)) {
+        return [];
+      }
+      if (fitted.offset < position.offset) {
+        pass.notes.push(
+          `${group.isQueue ? "queue" : "group"} ${group.groupId} continues at offset ${fitted.offset} of ${partitionName({ topic: topic.name, partition })}, because the source has lost the records that it had read from there on`,
         );
       }
-      return endOffset === undefined ? position : truncateProgress(position, endOffset);
+      return fitted;
     });
   }
 

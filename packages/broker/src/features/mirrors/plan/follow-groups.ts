@@ -47,8 +47,10 @@ export class GroupFollower {
   readonly #settings = new SettingsFollower();
   /** The groups whose last copy was refused, because they had members here. */
   readonly #busy = new Set<string>();
-  /** The refused positions that their group has not reached here, by the keys of `#copied`. */
-  readonly #refused = new Set<string>();
+  /** The positions to copy again unless their group has reached them here, by the keys of `#copied`. */
+  readonly #doubtful = new Set<string>();
+  /** The leader epoch here of each queue's copy, by the keys of `#copied`. */
+  readonly #epochs = new Map<string, number | undefined>();
   #refreshedMs = Number.NEGATIVE_INFINITY;
 
   constructor(source: Source) {
@@ -63,7 +65,8 @@ export class GroupFollower {
       this.#refreshedMs = nowMs;
       this.#copied.clear();
       this.#busy.clear();
-      this.#refused.clear();
+      this.#doubtful.clear();
+      this.#epochs.clear();
       this.#lostRecords.clear();
     }
     const topicIds = new Map(
@@ -86,7 +89,7 @@ export class GroupFollower {
           unplaced.delete(group.groupId);
         }
         const copied = positions.filter(({ topic = "" }) => topicIds.has(topic));
-        const checked = await this.#lostRecords.fit(pass, view, group.groupId, copied);
+        const checked = await this.#lostRecords.fit(pass, view, group, copied);
         const offsets = checked.flatMap(({ topic, ...there }) => {
           const topicId = topic === undefined ? undefined : topicIds.get(topic);
           const here =
@@ -127,14 +130,14 @@ export class GroupFollower {
       const reason = `a group id has at most ${GROUP_ID_LENGTH_MAX} characters here`;
       throw new MillraceError("INVALID_GROUP_ID", reason);
     }
-    if (offsets.some((each) => this.#refused.has(keyOf(groupId, each)))) {
-      await this.#reviewRefused(pass, group, offsets);
+    if (isQueue) {
+      this.#noteLeaders(pass, groupId, offsets);
     }
-    // A queue's copy has this cluster's leader epoch. A new leader may copy records a second time.
-    const versionOf = (each: GroupOffset): string =>
-      `${positionOf(each)} ${isQueue && leadersIn(image)(each)?.leaderEpoch}`;
+    if (offsets.some((each) => this.#doubtful.has(keyOf(groupId, each)))) {
+      await this.#reviewDoubtful(pass, group, offsets);
+    }
     const changed = offsets.filter(
-      (each) => this.#copied.get(keyOf(groupId, each)) !== versionOf(each),
+      (each) => this.#copied.get(keyOf(groupId, each)) !== positionOf(each),
     );
     if (changed.length === 0) {
       return;
@@ -152,18 +155,31 @@ export class GroupFollower {
       this.#busy.add(groupId);
     }
     for (const entry of changed) {
-      this.#copied.set(keyOf(groupId, entry), versionOf(entry));
+      this.#copied.set(keyOf(groupId, entry), positionOf(entry));
       if (this.#busy.has(groupId)) {
-        this.#refused.add(keyOf(groupId, entry));
+        this.#doubtful.add(keyOf(groupId, entry));
       }
     }
   }
 
+  /** A new leader may copy records a second time, which a position of an earlier epoch takes for new. */
+  #noteLeaders({ image }: Pass, groupId: string, offsets: readonly GroupOffset[]): void {
+    const leaderOf = leadersIn(image);
+    for (const each of offsets) {
+      const key = keyOf(groupId, each);
+      const epoch = leaderOf(each)?.leaderEpoch;
+      if (this.#epochs.has(key) && this.#epochs.get(key) !== epoch) {
+        this.#doubtful.add(key);
+      }
+      this.#epochs.set(key, epoch);
+    }
+  }
+
   /**
-   * Marks each refused position for another copy, unless the group has reached it here. A killed member
+   * Marks each doubtful position for another copy, unless the group has reached it here. A killed member
    * stays in its group until its session ends, and the source's position may never change again.
    */
-  async #reviewRefused(
+  async #reviewDoubtful(
     { own }: Pass,
     { groupId, isQueue }: SourceGroup,
     offsets: readonly GroupOffset[],
@@ -183,7 +199,7 @@ export class GroupFollower {
       const key = keyOf(groupId, there);
       const here = reached.get(key);
       const isReached = here !== undefined && hasReached(here, there, isQueue);
-      if (this.#refused.delete(key) && !isReached) {
+      if (this.#doubtful.delete(key) && !isReached) {
         this.#copied.delete(key);
       }
     }

@@ -10,7 +10,7 @@ import {
   type NodeId,
   type ResponseOf,
 } from "@millrace/protocol";
-import type { SendFetch } from "../../../history/epoch-ends.js";
+import { hasTrueEpochs, type SendFetch } from "../../../history/epoch-ends.js";
 import { STORED } from "../../../partitions/partition.js";
 import { fetchRequest } from "../../../util/fetch-request.js";
 import { partitionKey } from "../../../util/partition-map.js";
@@ -117,6 +117,13 @@ export class MillraceSource implements Source {
     const groupOf = (nodeId: NodeId, groupId: string, isQueue: boolean): SourceGroup => ({
       groupId,
       isQueue,
+      async hasTrueEpochs() {
+        const request = { groupIds: [groupId] };
+        const { groups } = (await client.request({ nodeId }, "consumerGroupDescribe", request))
+          .body;
+        demandSuccess(groups);
+        return groups.every(hasTrueEpochs);
+      },
       async queueDefaults() {
         const request = { groupId, partitions: [], withProgress: true };
         return (await client.request({ nodeId }, "offsetFetch", request)).body.queueDefaults;

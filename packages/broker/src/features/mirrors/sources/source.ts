@@ -54,6 +54,8 @@ export interface SourceGroup {
   readonly isQueue: boolean;
   /** Fetches the group's offsets. A source without settings omits those outside `view`. */
   offsets(view: SourceView): Promise<readonly SourceOffset[]>;
+  /** Fetches whether the epochs of the group's offsets are true. */
+  hasTrueEpochs?(): Promise<boolean>;
   /** Fetches the start and the isolation that a queue's first member chose, if the source tells. */
   queueDefaults?(): Promise<QueueDefaults | undefined>;
 }

@@ -31,6 +31,7 @@ export interface Worker {
   /** Does the work that is due. It is called several times a second, one call at a time. */
   step(mirror: Mirror): Promise<void>;
   lagOf?(partition: Partition): Lag | undefined;
+  comparedEpochOf?(partition: Partition): number;
   /** Returns whether the planner must wait for a change of the partition. */
   isChanging?(partition: Partition, mirror: Mirror): boolean;
   /** Resolves when the work between the steps has ended, after the signal has aborted. */

@@ -36,7 +36,8 @@ export async function readGroups(backup: Backup, topicId: TopicId): Promise<Stor
     for (const record of positions) {
       const { groupId, partition } = record;
       const group = groups.get(groupId) ?? { share: state.settingsOf(groupId), offsets: new Map() };
-      group.offsets.set(partition, state.positionOf(record));
+      const epoch = state.epochOf(groupId, record.body);
+      group.offsets.set(partition, { ...state.positionOf(record), epoch });
       groups.set(groupId, group);
     }
   }

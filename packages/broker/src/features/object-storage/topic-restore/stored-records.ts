@@ -99,7 +99,7 @@ export async function epochEndOf(
   if (entry?.copy && epoch >= 0 && epoch < entry.copy.lastEpoch) {
     const search = (batches: Uint8Array): void => {
       const later = [...batchHeaders(batches)].find(({ header }) => header.leaderEpoch > epoch);
-      endOffset = later?.header.baseOffset;
+      endOffset = later?.header.baseOffset ?? endOf(entry);
     };
     await readIntact(
       backup,

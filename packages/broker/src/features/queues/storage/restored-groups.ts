@@ -1,14 +1,16 @@
 // Fits the positions of groups and queues to restored logs.
 
-import { changedPages, positionEpochOf } from "@millrace/groups/internal";
+import { changedPages } from "@millrace/groups/internal";
 import { encodeGroupRecord } from "@millrace/protocol";
 import { marksGroupOfCopy } from "@millrace/protocol/internal";
 import type { Position } from "../../../cuts/coordinator-state.js";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import type { RestoredCluster, RestoredLog, StoredGroup, TopicPart } from "../../feature-state.js";
 import { admitPages } from "./copied-pages.js";
-import { truncateProgress } from "./truncate-progress.js";
+import { truncateProgress, withoutLostRecords } from "./truncate-progress.js";
 
+/** For each group. The search for an epoch's end downloads a chunk. */
+const SEARCHES_AT_ONCE = 4;
 const LOST =
   "a restored group had read records that were lost, so it continues where the loss began";
 
@@ -22,7 +24,10 @@ export async function repairGroups(cluster: RestoredCluster): Promise<void> {
     );
     for (const record of state.positions(cluster.isCommitted)) {
       const position = state.positionOf(record);
-      const body = withinLog(position, cluster.logAt(record), state.isQueue(record.groupId));
+      const body = withinLog(position, cluster.logAt(record), {
+        epoch: state.epochOf(record.groupId, position),
+        isQueue: state.isQueue(record.groupId),
+      });
       if (body !== position || !stored.has(record)) {
         for (const page of changedPages(record, position.pages, body?.pages)) {
           records.push(encodeGroupRecord(page));
@@ -39,14 +44,19 @@ export async function repairGroups(cluster: RestoredCluster): Promise<void> {
 function withinLog(
   position: Position,
   target: RestoredLog | undefined,
-  isQueue: boolean,
+  { epoch, isQueue }: { readonly epoch: number; readonly isQueue: boolean },
 ): Position | null {
   if (target === undefined) {
     return null;
   }
   const cut = truncateProgress(position, target.endOffset);
-  // A group's epoch is that of its last record. A queue's is that of its leader, and still holds.
-  return cut.offset < position.offset && !isQueue ? { ...cut, leaderEpoch: -1 } : cut;
+  // A queue's epoch is that of its leader, and still holds.
+  if (cut.offset === position.offset || isQueue) {
+    return cut;
+  }
+  // A group's is that of its last record, so this is the last chance to find a loss by it.
+  const { endOffset } = target.log.endOffsetForEpoch(epoch);
+  return { ...(endOffset < 0 ? cut : withoutLostRecords(cut, endOffset, false)), leaderEpoch: -1 };
 }
 
 /** Gives the groups of one coordinator their positions in a restored topic. */
@@ -59,18 +69,20 @@ export async function loadGroups(part: TopicPart): Promise<void> {
     if (broker.groups.partitionOf(groupId) !== partition.partition) {
       return;
     }
-    const offsets = [];
-    for (const [number, position] of group.offsets) {
+    const offsets: (Position & { partition: number; positionEpoch: number })[] = [];
+    const fit = async ([number, position]: readonly [number, Position & { epoch: number }]) => {
       // Other records take the offsets of those that the backup lacks, or that its log had lost.
-      const epoch = positionEpochOf(position, group.share !== undefined);
-      const fitted = truncateProgress(position, await part.epochEndOf(number, epoch));
+      const epochEnd = await part.epochEndOf(number, position.epoch);
+      const known = withoutLostRecords(position, epochEnd, group.share !== undefined);
+      const fitted = truncateProgress(known, part.endOffsetOf(number));
       if (fitted.offset < Math.min(position.offset, part.endOffsetOf(number))) {
         const fields = { groupId, topic: restore.name, partition: number, offset: fitted.offset };
         broker.runtime.logger.warn(fields, LOST);
       }
       const positionEpoch = partitions[number]?.leaderEpoch ?? -1;
       offsets.push(await admitPages(broker, { ...fitted, partition: number, positionEpoch }));
-    }
+    };
+    await inParallel([...group.offsets], fit, SEARCHES_AT_ONCE);
     const coordinator = await broker.groups.whenLoaded(groupId);
     part.assertCurrent();
     await coordinator.restoreOffsets({ groupId, share: group.share, topicId, offsets });

@@ -52,6 +52,19 @@ export function truncateProgress<Position extends QueuePosition>(
   }
 }
 
+/**
+ * Takes lost records out of a position whose leader epoch ends at `epochEnd`. A queue's epoch covers
+ * all its progress. A group's is that of the record before its offset, and later ones may be finished.
+ */
+export function withoutLostRecords<Position extends QueuePosition>(
+  position: Position,
+  epochEnd: Offset | undefined,
+  isQueue: boolean,
+): Position {
+  const mayHaveLost = epochEnd !== undefined && (isQueue || position.offset > epochEnd);
+  return mayHaveLost ? truncateProgress(position, epochEnd) : position;
+}
+
 /** Returns the number of offsets that a queue has finished, counted from 0. */
 export function countFinished(position: QueuePosition): number {
   const window = windowOf(position, { monotonicMs: () => 0, nowMs: () => 0 });
