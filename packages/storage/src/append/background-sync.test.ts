@@ -127,6 +127,39 @@ describe("a log that acknowledges without a sync", () => {
     });
   });
 
+  it.each(["first", "second"])(
+    "seals no segment if a roll's sync overlaps that one, and only the %s reports the fault",
+    async (failing) => {
+      const { simulation, node, runtime } = createSimRuntime();
+      await simulation.run(async () => {
+        const ends = [];
+        const held = () => new Promise((resolve, reject) => ends.push({ resolve, reject }));
+        let isHeld = false;
+        const fileSystem = wrapFiles(runtime.fileSystem, (file) =>
+          file.path.endsWith("0.log") ? { sync: () => (isHeld ? held() : file.sync()) } : {},
+        );
+        const manager = await openManager({ runtime: { ...runtime, fileSystem } });
+        const log = await createLog(manager, { flush: "os", "segment.bytes": "16384" });
+        await appendFlushed(log, { values: ["a".repeat(10_000)] });
+        isHeld = true;
+        await simulation.sleep(6_000);
+        const rolling = appendFlushed(log, { values: ["b".repeat(10_000)] }).catch(
+          ({ code }) => code,
+        );
+        await simulation.sleep(100);
+        expect(ends).toHaveLength(2);
+
+        const [bad, good] = failing === "first" ? ends : ends.toReversed();
+        good.resolve();
+        await simulation.sleep(100);
+        bad.reject(new Error("I/O error"));
+        expect(await rolling).toBe("KAFKA_STORAGE_ERROR");
+        expect(log.recoveryPoint).toBe(0);
+        expect(node.disk.paths().filter((path) => path.endsWith(".log"))).toHaveLength(1);
+      });
+    },
+  );
+
   it("stops the broker when that sync fails", async () => {
     const { simulation, node, runtime } = createSimRuntime();
     await simulation.run(async () => {

@@ -9,7 +9,7 @@
 //
 // A write that finds no space or no file descriptor is cut off again, and its batches are refused.
 // Any other error stops the broker. After a failed sync, the page cache may show bytes that the disk
-// lacks, so a repeated sync would prove nothing.
+// lacks, so a repeated sync would prove nothing. Neither does one beside it (`SharedSyncs`).
 //
 // Invariants:
 //   1. The rounds of one log never overlap. `LogWriter` asserts that.

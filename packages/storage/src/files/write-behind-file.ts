@@ -4,6 +4,7 @@
 
 import type { FileHandle } from "@millrace/runtime";
 import { assertInvariant } from "@millrace/runtime/internal";
+import { SharedSyncs } from "./shared-syncs.js";
 
 /** Deferred bytes, back to back in the file. */
 export interface DeferredWrite {
@@ -23,6 +24,8 @@ export interface DeferredWriter {
 
 export class WriteBehindFile implements FileHandle {
   readonly #file: FileHandle;
+  /** A round's sync may run beside one in the background. */
+  readonly #syncs = new SharedSyncs();
   #writer: DeferredWriter | undefined;
   /** The bytes whose write has not begun. */
   #deferred: DeferredWrite | undefined;
@@ -116,7 +119,7 @@ export class WriteBehindFile implements FileHandle {
   }
 
   sync(options?: { readonly mayBlock: boolean }): Promise<void> {
-    return this.#caughtUp(() => this.#file.sync(options));
+    return this.#caughtUp(() => this.#syncs.confirm(this.#file.sync(options)));
   }
 
   truncate(size: number): Promise<void> {
