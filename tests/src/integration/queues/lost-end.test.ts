@@ -44,7 +44,7 @@ async function skipJobs({ prod, simulation }: World, { machine, seen }) {
 
 async function startMirror({ prod, simulation }: World, options = {}) {
   const standby = await Site.start(simulation, "standby", options);
-  await standby.admin.mirrors.create("jobs", { from: prod.address });
+  await standby.admin.mirrors.create("jobs", { from: prod.address, topics: "*" });
   await standby.caughtUp();
   await simulation.sleep(30_000);
   return standby;
@@ -276,9 +276,14 @@ it("a reset beyond the end of the log stays, also through a restart", () =>
     { nodes: 1 },
   ));
 
-it.each(["queue", "group"])(
-  "a mirror that has the lost records stays at its last cut, and so does a %s",
-  (mode) =>
+it.each([
+  { mode: "queue", consistent: true },
+  { mode: "group", consistent: true },
+  { mode: "queue", consistent: false },
+  { mode: "group", consistent: false },
+])(
+  "a mirror that has the lost records keeps them and a $mode's position (consistent: $consistent)",
+  ({ consistent, mode }) =>
     World.run(
       async (world) => {
         const { prod, simulation } = world;
@@ -290,7 +295,7 @@ it.each(["queue", "group"])(
         await prod.write("jobs", numbered(5, 100));
         await simulation.sleep(30_000);
 
-        await standby.admin.mirrors.promote("jobs", { now: true, consistent: true });
+        await standby.admin.mirrors.promote("jobs", { now: true, consistent });
         expect(valuesOf(await standby.read("jobs"))).toEqual(["kept", ...numbered(20)]);
         const { seen } = startWorker(world, "second", standby, mode);
         await simulation.sleep(60_000);
@@ -364,6 +369,45 @@ describe("without a loss", () => {
       const site = await copies[copy](world);
       expect(await site.admin.listGroupOffsets("jobs")).toMatchObject([{ offset: 15 }]);
     }),
+  );
+
+  it.each(["lacks replicas here", "is in the source's store, which is down"])(
+    "cuts go on after the source's restart, although an idle topic %s",
+    (fault) =>
+      World.run(async (world) => {
+        const { prod, simulation, store } = world;
+        const config = {
+          "remote.storage.enable": "true",
+          "local.retention.ms": "1000",
+          "segment.ms": "1000",
+        };
+        await prod.admin.createTopic("jobs", { partitions: 1 });
+        await prod.admin.createTopic("idle", { partitions: 1, config });
+        await prod.write("idle", ["i"]);
+        await prod.write("jobs", ["a"]);
+        const standby = await startMirror(world, {
+          nodes: fault === "lacks replicas here" ? 3 : 1,
+        });
+        if (fault === "lacks replicas here") {
+          await standby.admin.alterConfig(
+            { topic: "idle" },
+            { set: { "min.insync.replicas": "3" } },
+          );
+          standby.host.hosts[2].crash({}, 1e9);
+          await simulation.sleep(60_000);
+        } else {
+          await simulation.sleep(700_000);
+          store.get = () => Promise.reject(new Error("the store is down"));
+        }
+        await cutPower(world, prod);
+        await prod.write("jobs", ["b"]);
+        await simulation.sleep(90_000);
+
+        prod.retire();
+        await standby.admin.alterConfig({ topic: "idle" }, { set: { "min.insync.replicas": "1" } });
+        await standby.admin.mirrors.promote("jobs", { now: true, consistent: true });
+        expect(valuesOf(await standby.read("jobs"))).toEqual(["a", "b"]);
+      }),
   );
 
   it("a new leader of a mirror keeps the jobs that a worker has finished there", () =>

@@ -13,6 +13,7 @@ import { causeOf, Problems, startOver } from "../problems.js";
 import type { SchemaFollower } from "../schemas/schema-follower.js";
 import type { FetchedPartition, Source } from "../sources/source.js";
 import type { Worker, WorkerContext } from "../workers/worker.js";
+import { compareEpochs } from "./compare-epochs.js";
 import { PartitionCopy, type SentFetch } from "./partition-copy.js";
 import { Throttle } from "./throttle.js";
 
@@ -145,6 +146,9 @@ export class Copier implements Worker {
       } catch (error) {
         this.#report(copy, error);
       }
+    }
+    if (this.#source.sendFetch !== undefined) {
+      await compareEpochs(lost, this.#source.sendFetch);
     }
   }
 

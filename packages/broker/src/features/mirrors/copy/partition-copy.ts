@@ -163,10 +163,13 @@ export class PartitionCopy {
     if (highWatermark < asked.endOffset) {
       throw new MillraceError("OFFSET_NOT_AVAILABLE", "the source is behind the mirror");
     }
+    asked.route.isVerified ||= await this.#verify(asked, records);
+    if (asked.route.isVerified) {
+      this.comparedEpoch = Math.max(this.comparedEpoch, asked.leaderEpoch);
+    }
     if (partition.leader?.hasEnoughReplicas === false) {
       throw new MillraceError("NOT_ENOUGH_REPLICAS", "too few replicas are in sync here");
     }
-    asked.route.isVerified ||= await this.#verify(asked, records);
     const isCurrent = this.route === asked.route && partition.log.logEndOffset === asked.endOffset;
     if (!isCurrent || !asked.route.isVerified || this.#entry === undefined) {
       return false;
@@ -175,7 +178,6 @@ export class PartitionCopy {
     // An empty source may begin above 0, and the mirror must continue there after a promotion.
     const fillTo = highWatermark === asked.offset ? highWatermark : 0;
     appendCopies(partition, records, { runtime, fillTo, mismatch });
-    this.comparedEpoch = asked.leaderEpoch;
     this.#sourceStartOffset = logStartOffset;
     const position = Math.max(partition.log.logEndOffset, this.#firstOffset);
     this.lag.observe(position, highWatermark, runtime.clock.nowMs());
