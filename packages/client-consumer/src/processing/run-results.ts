@@ -59,6 +59,10 @@ function refusedOutput(
   );
 }
 
+/** Whether a commit has refused an append that no attempt waited for any more. */
+export const isOutputConflict = (error: unknown): boolean =>
+  isMillraceError(error) && error.code === "VERSION_CONFLICT" && "input" in (error.details ?? {});
+
 export class RunResults {
   readonly #journal: GroupJournal | undefined;
   readonly #config: RunResultsOptions["config"];

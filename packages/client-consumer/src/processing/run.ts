@@ -27,7 +27,7 @@ import { RunIntake } from "./run-intake.js";
 import { dropExpired, RunLists } from "./run-lists.js";
 import type { RunConfig } from "./run-options.js";
 import { markOf, progressOf } from "./run-progress.js";
-import { RunResults } from "./run-results.js";
+import { isOutputConflict, RunResults } from "./run-results.js";
 import { RunSchedule } from "./run-schedule.js";
 import { countAttempt, isList, type RunTask } from "./run-task.js";
 import { RunWatch } from "./run-watch.js";
@@ -496,7 +496,9 @@ export class Run implements LoopOwner {
   /** The run ends with this error, once the running handlers are done. */
   fail(error: unknown): void {
     // A commit that `close` has given up is no failure of the run, and `close` has warned of it.
-    if (!this.#context.supervisor.abandoned.aborted) {
+    const isGivenUp = this.#context.supervisor.abandoned.aborted;
+    // After the end, no attempt can answer a conflict. The group delivers its record again.
+    if (!isGivenUp && !(this.#stop.signal.aborted && isOutputConflict(error))) {
       this.#failure ??= { error };
     }
     this.end();
