@@ -81,3 +81,40 @@ it("delivers a record again whose append conflicts behind a slow commit", () =>
     const events = await shop.site.records("accounts");
     expect(events.map(({ value }) => value)).toEqual(["another writer", "payment"]);
   }));
+
+it("ends a closed run without the conflict of an append that an outage has held up", () =>
+  Shop.run({ records: 2 }, async (shop) => {
+    await shop.site.admin.createTopic("accounts", { config: { "key.index": "true" } });
+    const release = [];
+    const start = (hold) => {
+      const client = new Millrace(shop.app().options);
+      const key = client.key("accounts", "a");
+      const book = async ({ offset }, tx) => {
+        const { version } = await key.latest();
+        await hold(offset);
+        if (offset === 0) {
+          tx.append(key, { value: "payment" }, { expect: version });
+        }
+      };
+      // A static member keeps its partition while it closes.
+      const run = client.consumer({ ...group, instanceId: "one" }).run(book, options);
+      return { client, outcome: run.catch(({ code }) => code) };
+    };
+    const first = start((offset) => new Promise((resolve) => (release[offset] = resolve)));
+    await shop.until(() => release[0] && release[1]);
+    await shop.site.write("accounts", ["a=another writer"]);
+    // The outage outlasts the append's last commit. The other handler keeps the run from ending.
+    shop.site.host.hosts[0].crash({}, 12_000);
+    release[0]();
+    await shop.sleep(500);
+    const closed = first.client.close({ timeoutMs: 60_000 });
+    await shop.sleep(25_000);
+    release[1]();
+    await closed;
+    expect(await first.outcome).toBeUndefined();
+
+    start(() => undefined);
+    await shop.sleep(20_000);
+    const events = await shop.site.records("accounts");
+    expect(events.map(({ value }) => value)).toEqual(["another writer", "payment"]);
+  }));
