@@ -35,6 +35,14 @@ export type SendFetch = (
   request: RequestOf<"fetch">,
 ) => Promise<ResponseOf<"fetch">>;
 
+interface End {
+  /** The epoch of the leader that has responded. */
+  readonly asOf: LeaderEpoch;
+  readonly endOffset: Offset;
+  /** False: the log lacks the epoch, and this is the end of an earlier one. */
+  readonly isExact: boolean;
+}
+
 type Question = PartitionEpoch & Leader;
 
 const keyOf = (place: PartitionEpoch): string => `${partitionKey(place)}/${place.epoch}`;
@@ -50,8 +58,7 @@ export const leadersIn =
 
 export class EpochEnds {
   readonly #send: SendFetch;
-  /** `asOf`: the epoch of the leader that has responded. */
-  readonly #ends = new Map<string, { readonly asOf: LeaderEpoch; readonly endOffset: Offset }>();
+  readonly #ends = new Map<string, End>();
 
   constructor(send: SendFetch) {
     this.#send = send;
@@ -67,6 +74,12 @@ export class EpochEnds {
   /** Returns the last response about the epoch; undefined if no leader has responded. */
   get(place: PartitionEpoch): Offset | undefined {
     return this.#ends.get(keyOf(place))?.endOffset;
+  }
+
+  /** Whether the log has the epoch itself, up to `offset`. Only then are its earlier records known. */
+  reaches(place: PartitionEpoch, offset: Offset): boolean {
+    const end = this.#ends.get(keyOf(place));
+    return end?.isExact === true && end.endOffset >= offset;
   }
 
   /**
@@ -108,11 +121,16 @@ export class EpochEnds {
       const { partitions } = await this.#send(leaderId, fetchRequest(limits, wanted));
       const results = new Map(partitions.map((result) => [partitionKey(result), result]));
       for (const question of questions) {
-        const endOffset = endIn(results.get(partitionKey(question)));
+        const result = results.get(partitionKey(question));
+        const endOffset = endIn(result);
         if (endOffset !== undefined) {
           // An empty log gets its first epoch with its first record, so it is asked again.
           const asOf = Number.isFinite(endOffset) ? question.leaderEpoch : -1;
-          this.#ends.set(keyOf(question), { asOf, endOffset });
+          this.#ends.set(keyOf(question), {
+            asOf,
+            endOffset,
+            isExact: result?.divergingEpoch === epoch,
+          });
         }
       }
     }

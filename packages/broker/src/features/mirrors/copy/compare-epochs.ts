@@ -21,8 +21,7 @@ export async function compareEpochs(
   await ends.ask(places, (place) => routes.get(partitionKey(place)));
   for (const place of places) {
     const { copy, route } = place;
-    const endOffset = ends.get(place) ?? -1;
-    if (Number.isFinite(endOffset) && endOffset >= copy.partition.log.logEndOffset) {
+    if (ends.reaches(place, copy.partition.log.logEndOffset)) {
       copy.comparedEpoch = Math.max(copy.comparedEpoch, route.leaderEpoch);
     }
   }
