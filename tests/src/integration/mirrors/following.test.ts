@@ -52,6 +52,8 @@ describe.each([
         await eu.write("orders", numbered(5), 1);
         await simulation.sleep(6_000);
         await eu.admin.deleteRecords("orders", [{ partition: 1, beforeOffset: 3 }]);
+        // A mirror keeps the records of its last cut, and takes one every five seconds.
+        await simulation.sleep(5_000);
         const { topics } = await us.caughtUp();
         expect(topics.map(({ name }) => name)).toEqual(["orders", "ordinals"]);
         expect(await us.read("orders")).toHaveLength(2);
