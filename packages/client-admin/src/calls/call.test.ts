@@ -26,3 +26,22 @@ it.each([
   const result = call(context, {}, ({ number }) => Promise.reject(errors[number]));
   await expect(result).rejects.toBe(expected);
 });
+
+it("a call whose last attempt times out also reports the refusal before it", async () => {
+  const full = new MillraceError("COORDINATOR_NOT_AVAILABLE", "its memory is nearly full");
+  const late = new MillraceError("REQUEST_TIMED_OUT", "no response within 0 ms", {
+    details: { api: "offsetFetch" },
+  });
+  const client = {
+    runtime: { clock: { monotonicMs: () => 0 } },
+    retry: (attempt) => attempt(0).catch(() => attempt(1)),
+  };
+  const result = call({ client, timeoutMs: 1_000 }, {}, ({ number }) =>
+    Promise.reject([full, late][number]),
+  );
+  await expect(result).rejects.toMatchObject({
+    code: "REQUEST_TIMED_OUT",
+    details: late.details,
+    message: expect.stringMatching(/within 0 ms.*memory is nearly full/),
+  });
+});

@@ -87,6 +87,7 @@ export function call<T>(
   const requestMs = (): number => Math.min(client.requestTimeoutMs, remainingMs());
   let isRepeated = false;
   let unreachable: MillraceError | undefined;
+  let refusal: MillraceError | undefined;
   const lookUp = async <Value>(metadata: Promise<Value>): Promise<Value> => {
     if (await settlesWithin(metadata, clock, requestMs())) {
       return await metadata;
@@ -116,7 +117,10 @@ export function call<T>(
         unreachable =
           isMillraceError(error) && error.code === "CONNECTION_FAILED" ? error : undefined;
         isRepeated ||= isOutcomeUnknown(error);
-        throw error;
+        if (isMillraceError(error) && error.code !== "REQUEST_TIMED_OUT") {
+          refusal = error;
+        }
+        throw withEarlier(error, refusal);
       }
     },
     { timeoutMs: remainingMs(), isIdleTimeout, signal, operation: "an admin call" },
@@ -130,6 +134,16 @@ function isUnsentTimeout(error: unknown): boolean {
     error.code === "CONNECTION_FAILED" &&
     error.details?.["api"] !== undefined
   );
+}
+
+/** The last attempt may have only milliseconds left, and its timeout must not hide the real obstacle. */
+function withEarlier(error: unknown, earlier: MillraceError | undefined): unknown {
+  if (earlier === undefined || !isMillraceError(error) || error.code !== "REQUEST_TIMED_OUT") {
+    return error;
+  }
+  const { code, details, fatal, reason, retriable } = error;
+  const message = `${reason}; an earlier attempt failed with ${earlier.message}`;
+  return new MillraceError(code, message, { cause: error, details, fatal, retriable });
 }
 
 function isOutcomeUnknown(error: unknown): boolean {
