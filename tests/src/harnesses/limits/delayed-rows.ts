@@ -84,10 +84,14 @@ function dueSchedules(): Row {
   let dueAtMs = 0;
   return {
     limit: 1_000_000,
-    store(rig, count) {
-      // The time to write them, and to start with them.
-      dueAtMs = Date.now() + 8_000 + Math.ceil(count / 12);
-      return stored(scheduleLabel, () => dueAtMs)(rig, count);
+    async store(rig, count) {
+      const write = await stored(scheduleLabel, () => dueAtMs)(rig, count);
+      return (directories) => {
+        // The time to write them, and to start with them. It begins after the stop,
+        // because the last broker to stop may wait 10 seconds for the others.
+        dueAtMs = Date.now() + 8_000 + Math.ceil(count / 12);
+        return write(directories);
+      };
     },
     async fill({ client }, count) {
       const [queue, other] = [client.queue(reminders), client.queue(mails)];
