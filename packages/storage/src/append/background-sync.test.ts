@@ -1,7 +1,14 @@
 import type { ServerRuntime } from "@millrace/runtime";
 import { createSimRuntime } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
-import { appendFlushed, batchOf, createLog, openManager, wrapFiles } from "../testdata/harness.js";
+import {
+  appendFlushed,
+  batchOf,
+  createLog,
+  openManager,
+  valuesOf,
+  wrapFiles,
+} from "../testdata/harness.js";
 
 /** Syncs of segment files wait while the gate is shut. */
 class Gate {
@@ -159,6 +166,45 @@ describe("a log that acknowledges without a sync", () => {
       });
     },
   );
+
+  it("keeps journaled records through a power cut, if a failed sync overlaps a roll", async () => {
+    const { simulation, node, runtime } = createSimRuntime();
+    await simulation.run(async () => {
+      const path = "/data/events-0/00000000000000000000.log";
+      let delayMs = 0;
+      const fileSystem = wrapFiles(runtime.fileSystem, (file) => {
+        const sync = () => {
+          const delay = simulation.sleep(delayMs);
+          delayMs = 0;
+          return file.sync().finally(() => delay);
+        };
+        return file.path === path ? { sync } : {};
+      });
+      const manager = await openManager({ runtime: { ...runtime, fileSystem } });
+      const log = await createLog(manager, { "segment.bytes": "16384" });
+      // A round with many logs goes through the journal.
+      const logs = [log];
+      while (logs.length < 12) {
+        logs.push(await createLog(manager, {}, logs.length));
+      }
+      for (let round = 0; round < 5; round++) {
+        await Promise.all(logs.map((each) => appendFlushed(each, { values: ["a".repeat(2_000)] })));
+      }
+
+      node.disk.failNext("sync", { path });
+      delayMs = 2_000;
+      log.syncInBackground().catch(() => {});
+      await simulation.sleep(100);
+      await expect(appendFlushed(log, { values: ["b".repeat(10_000)] })).rejects.toMatchObject({
+        code: "KAFKA_STORAGE_ERROR",
+      });
+      await simulation.sleep(3_000);
+      node.crash({ powerLoss: true });
+
+      const reopened = (await openManager({ runtime: node.runtime() })).getLog("events", 0);
+      expect([...(await valuesOf(reopened)).keys()]).toEqual([0, 1, 2, 3, 4]);
+    });
+  });
 
   it("stops the broker when that sync fails", async () => {
     const { simulation, node, runtime } = createSimRuntime();
