@@ -6,12 +6,10 @@ const refused = new MillraceError("CONNECTION_FAILED", "503: too many connection
 const unsent = new MillraceError("CONNECTION_FAILED", "metadata was not sent within 4 ms", {
   details: { api: "metadata", timeoutMs: 4 },
 });
-const electing = new MillraceError("LEADER_NOT_AVAILABLE");
 
 it.each([
   ["why an earlier attempt got no connection", [refused, unsent, unsent], refused],
   ["the wait, if no reason is known", [unsent], unsent],
-  ["the wait, if a broker has responded since the refusal", [refused, electing, unsent], unsent],
 ])("a call that ends while it waits for a connection reports %s", async (_, errors, expected) => {
   const client = {
     runtime: { clock: { monotonicMs: () => 0 } },
@@ -27,21 +25,35 @@ it.each([
   await expect(result).rejects.toBe(expected);
 });
 
-it("a call whose last attempt times out also reports the refusal before it", async () => {
-  const full = new MillraceError("COORDINATOR_NOT_AVAILABLE", "its memory is nearly full");
-  const late = new MillraceError("REQUEST_TIMED_OUT", "no response within 0 ms", {
-    details: { api: "offsetFetch" },
-  });
+const full = new MillraceError("COORDINATOR_NOT_AVAILABLE", "its memory is nearly full");
+const details = { api: "offsetFetch" };
+const timeout = new MillraceError("REQUEST_TIMED_OUT", "no response within 0 ms", { details });
+const notSent = new MillraceError("CONNECTION_FAILED", "not sent within 0 ms", { details });
+
+it.each([
+  { last: "times out", errors: [full, timeout] },
+  { last: "is not sent in time", errors: [full, notSent] },
+  { last: "is not sent, although a broker has responded", errors: [refused, full, notSent] },
+  {
+    last: "times out after a broken connection",
+    errors: [full, new MillraceError("NETWORK_EXCEPTION"), timeout],
+  },
+])("a call whose last attempt $last also reports the refusal before it", async ({ errors }) => {
+  const retry = (attempt, number = 0) =>
+    attempt(number).catch((error) =>
+      number + 1 < errors.length ? retry(attempt, number + 1) : Promise.reject(error),
+    );
   const client = {
     runtime: { clock: { monotonicMs: () => 0 } },
-    retry: (attempt) => attempt(0).catch(() => attempt(1)),
+    retry: (attempt) => retry(attempt),
   };
   const result = call({ client, timeoutMs: 1_000 }, {}, ({ number }) =>
-    Promise.reject([full, late][number]),
+    Promise.reject(errors[number]),
   );
   await expect(result).rejects.toMatchObject({
-    code: "REQUEST_TIMED_OUT",
-    details: late.details,
+    code: errors.at(-1).code,
+    details,
+    cause: full,
     message: expect.stringMatching(/within 0 ms.*memory is nearly full/),
   });
 });

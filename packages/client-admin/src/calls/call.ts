@@ -117,8 +117,9 @@ export function call<T>(
         unreachable =
           isMillraceError(error) && error.code === "CONNECTION_FAILED" ? error : undefined;
         isRepeated ||= isOutcomeUnknown(error);
-        if (isMillraceError(error) && error.code !== "REQUEST_TIMED_OUT") {
-          refusal = error;
+        if (isMillraceError(error) && !isTimeout(error)) {
+          // A broker's own words say more than a connection that broke afterwards.
+          refusal = error.code === "NETWORK_EXCEPTION" ? (refusal ?? error) : error;
         }
         throw withEarlier(error, refusal);
       }
@@ -136,14 +137,17 @@ function isUnsentTimeout(error: unknown): boolean {
   );
 }
 
+const isTimeout = (error: MillraceError): boolean =>
+  error.code === "REQUEST_TIMED_OUT" || isUnsentTimeout(error);
+
 /** The last attempt may have only milliseconds left, and its timeout must not hide the real obstacle. */
 function withEarlier(error: unknown, earlier: MillraceError | undefined): unknown {
-  if (earlier === undefined || !isMillraceError(error) || error.code !== "REQUEST_TIMED_OUT") {
+  if (earlier === undefined || !isMillraceError(error) || !isTimeout(error)) {
     return error;
   }
   const { code, details, fatal, reason, retriable } = error;
   const message = `${reason}; an earlier attempt failed with ${earlier.message}`;
-  return new MillraceError(code, message, { cause: error, details, fatal, retriable });
+  return new MillraceError(code, message, { cause: earlier, details, fatal, retriable });
 }
 
 function isOutcomeUnknown(error: unknown): boolean {
