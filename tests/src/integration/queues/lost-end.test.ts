@@ -372,7 +372,7 @@ describe("without a loss", () => {
   );
 
   it.each(["lacks replicas here", "is in the source's store, which is down"])(
-    "cuts go on after the source's restart, although an idle topic %s",
+    "cuts go on after the source's restarts, although an idle topic %s",
     (fault) =>
       World.run(async (world) => {
         const { prod, simulation, store } = world;
@@ -388,6 +388,9 @@ describe("without a loss", () => {
         const standby = await startMirror(world, {
           nodes: fault === "lacks replicas here" ? 3 : 1,
         });
+        // The idle topic gets an epoch without records.
+        await cutPower(world, prod);
+        await simulation.sleep(30_000);
         if (fault === "lacks replicas here") {
           await standby.admin.alterConfig(
             { topic: "idle" },

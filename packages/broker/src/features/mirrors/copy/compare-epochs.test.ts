@@ -10,6 +10,7 @@ it.each([
   async ({ endOffset, epoch, expected }) => {
     const copy = {
       comparedEpoch: 2,
+      lastBatchEpoch: 2,
       partition: { partition: 0, log: { logEndOffset: 3 } },
       route: { leaderId: 1, leaderEpoch: 4, topicId: "orders" },
     };

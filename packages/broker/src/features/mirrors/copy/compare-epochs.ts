@@ -5,13 +5,13 @@ import { EpochEnds, type SendFetch } from "../../../history/epoch-ends.js";
 import { partitionKey } from "../../../util/partition-map.js";
 import type { PartitionCopy } from "./partition-copy.js";
 
-/** Advances `comparedEpoch` where that epoch still reaches the copy's end. It never rejects. */
+/** Advances `comparedEpoch` where the last batch's epoch still reaches the copy's end. It never rejects. */
 export async function compareEpochs(
   copies: readonly PartitionCopy[],
   sendFetch: SendFetch,
 ): Promise<void> {
   const places = copies.flatMap((copy) => {
-    const { comparedEpoch: epoch, partition, route } = copy;
+    const { lastBatchEpoch: epoch, partition, route } = copy;
     return route !== undefined && epoch >= 0 && epoch < route.leaderEpoch
       ? { topicId: route.topicId, partition: partition.partition, epoch, copy, route }
       : [];

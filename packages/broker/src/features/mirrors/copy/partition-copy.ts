@@ -59,6 +59,8 @@ export class PartitionCopy {
   divergence: string | undefined;
   /** The source's last leader epoch in which the logs were found to agree. */
   comparedEpoch = -1;
+  /** The source's epoch of the copy's last batch. A source forgets the epochs that have no records. */
+  lastBatchEpoch = -1;
   readonly #broker: MirrorBroker;
   readonly #leaderEpoch: number;
   #sourceStartOffset = 0;
@@ -177,7 +179,10 @@ export class PartitionCopy {
     const { runtime } = this.#broker;
     // An empty source may begin above 0, and the mirror must continue there after a promotion.
     const fillTo = highWatermark === asked.offset ? highWatermark : 0;
+    // The append overwrites the batches' epochs.
+    const epoch = [...batchHeaders(records)].at(-1)?.header.leaderEpoch;
     appendCopies(partition, records, { runtime, fillTo, mismatch });
+    this.lastBatchEpoch = epoch ?? this.lastBatchEpoch;
     this.#sourceStartOffset = logStartOffset;
     const position = Math.max(partition.log.logEndOffset, this.#firstOffset);
     this.lag.observe(position, highWatermark, runtime.clock.nowMs());
