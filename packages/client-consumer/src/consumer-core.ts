@@ -429,7 +429,9 @@ export class ConsumerCore {
     if (error.code === "OFFSET_OUT_OF_RANGE") {
       this.#fetcher.rest(state, error);
       // First everything that was fetched before is handed out; then the broker repeats the error.
-      if (state.position === state.fetchOffset) {
+      // The records that have survived a loss are processed too, since the jump would pass them.
+      const { fetchOffset, position, processedPosition, truncatedTo = -1 } = state;
+      if (position === fetchOffset && processedPosition >= Math.min(position, truncatedTo)) {
         state.lose();
         this.subscription.update();
       }

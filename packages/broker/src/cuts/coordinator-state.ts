@@ -82,7 +82,10 @@ export class CoordinatorState {
   }
 
   /** Returns the leader epoch by which a position shows lost records; -1 if it has none that is true. */
-  epochOf(groupId: string, position: Pick<Position, "leaderEpoch" | "metadata">): number {
+  epochOf(
+    groupId: string,
+    position: Pick<Position, "leaderEpoch" | "metadata" | "progress">,
+  ): number {
     return this.#withTrueEpochs.has(groupId)
       ? positionEpochOf(position, this.isQueue(groupId))
       : -1;

@@ -118,6 +118,14 @@ describe("a fetch session", () => {
     expect(session.changed([answer(0)])).toHaveLength(0);
   });
 
+  it("tells a divergence each time, although the marks stay", () => {
+    const session = sessions().open(0);
+    const diverged = answer(0, { divergingEpoch: 0, divergingEndOffset: 3 });
+    session.changed([answer(0)]);
+    expect(session.changed([diverged])).toHaveLength(1);
+    expect(session.changed([diverged])).toHaveLength(1);
+  });
+
   it("puts a partition that got records behind the others", () => {
     const session = sessions().open(0, 1, 2);
     session.changed([answer(0, { recordsLength: 5 }), answer(1), answer(2)]);

@@ -95,21 +95,22 @@ export class FetchSession {
     return known?.highWatermark === entry.fetchOffset ? known : undefined;
   }
 
-  /** The part of a response that is news: records, an error, or moved marks. */
+  /** The part of a response that is news: records, an error, a divergence, or moved marks. */
   changed(answers: readonly FetchedPartition[]): FetchedPartition[] {
     return answers.filter((answer) => {
       const known = this.#byName.get(answer);
       if (known === undefined) {
         return true;
       }
+      const isRefused = answer.errorCode !== 0 || answer.divergingEpoch >= 0;
       const isNews =
         answer.recordsLength > 0 ||
-        answer.errorCode !== 0 ||
+        isRefused ||
         answer.highWatermark !== known.highWatermark ||
         answer.logStartOffset !== known.logStartOffset;
       known.highWatermark = answer.highWatermark;
       known.logStartOffset = answer.logStartOffset;
-      if (answer.errorCode !== 0) {
+      if (isRefused) {
         // The first response without the error is news, whatever its content.
         known.highWatermark = -1;
       }

@@ -20,7 +20,7 @@ import { FetchHealth, type FetchProblem, isRetriable } from "../partitions/conta
 import { type PartitionState, partitionKey } from "../partitions/partition-state.js";
 import type { GroupJournal, RunUnderWay } from "../processing/group-journal.js";
 import type { ResultsOutlet } from "../processing/results-outlet.js";
-import { FoundProgress, progressFrom, type RunProgress } from "../processing/run-progress.js";
+import { FoundProgress, progressOf, type RunProgress } from "../processing/run-progress.js";
 import type { Delivery } from "../reading/delivery.js";
 import { type Commit, type CommittedPosition, Committer } from "./committer.js";
 import type { CoordinatorLink } from "./coordinator-link.js";
@@ -236,7 +236,6 @@ export class Positions implements GroupJournal {
     return this.#options.taken.of(state)?.found;
   }
 
-  /** Forgets which records were finished out of order. Call it when the position jumps. */
   forgetProgress(state: PartitionState): void {
     const taken = this.#options.taken.of(state);
     if (taken !== undefined) {
@@ -316,8 +315,7 @@ export class Positions implements GroupJournal {
   #progressOf(state: PartitionState): Uint8Array | null {
     const run = this.#options.run();
     const isRunning = run?.countsAttempts === true && state.heldBy === undefined && !this.#isEnding;
-    const start = state.processedPosition;
-    const known = run?.progress(state) ?? progressFrom(start, this.found(state)?.from(start) ?? []);
+    const known = run?.progress(state) ?? progressOf(state, [], this.found(state));
     return isRunning || known.done.length > 0 || known.attempts.length > 0
       ? encodeOffsetProgress({ ...known, isRunning })
       : null;

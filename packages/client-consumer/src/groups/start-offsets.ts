@@ -3,6 +3,7 @@
 
 import type { Backoff } from "@millrace/client-core";
 import { decodeOffsetProgress, MillraceError, type ResponseOf } from "@millrace/protocol";
+import { progressEpochOf } from "@millrace/protocol/internal";
 import { retry } from "@millrace/runtime/internal";
 import type { ClusterPort } from "../cluster-port.js";
 import type { ConsumerConfig } from "../consumer-config.js";
@@ -118,7 +119,7 @@ export class StartOffsets {
       });
       return;
     }
-    const found = progress && this.#read(progress, { topic, partition, offset });
+    const found = progress && this.#read(progress, leaderEpoch, { topic, partition, offset });
     const position = this.#options.positions.has({ owned, offset, leaderEpoch, progress });
     this.#options.taken.add({
       owned,
@@ -135,10 +136,14 @@ export class StartOffsets {
    */
   #read(
     progress: Uint8Array,
+    leaderEpoch: number,
     place: { readonly topic: string; readonly partition: number; readonly offset: number },
   ): FoundProgress | undefined {
     try {
-      return new FoundProgress(place.offset, decodeOffsetProgress(progress));
+      return new FoundProgress(place.offset, {
+        ...decodeOffsetProgress(progress),
+        leaderEpoch: progressEpochOf({ leaderEpoch, progress }),
+      });
     } catch (error) {
       this.#options.client.runtime.logger.warn(
         { group: this.#options.member.groupId, ...place, error: String(error) },

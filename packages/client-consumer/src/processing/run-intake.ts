@@ -115,6 +115,10 @@ export class RunIntake {
   #takeIn(cursor: Cursor): void {
     const { batch, records, state } = cursor;
     const { deadLetterTopic, journal, onBatchEnd, schedule } = this.#options;
+    const foundEpoch = journal?.found(state)?.leaderEpoch ?? Number.POSITIVE_INFINITY;
+    if (state.epochs.before(batch.lastOffset + 1) > foundEpoch) {
+      journal?.forgetProgress(state);
+    }
     const found = journal?.found(state);
     do {
       const { done, value: record } = records.next();

@@ -1,7 +1,10 @@
 import { encodeOffsetProgress } from "@millrace/protocol";
 import fc from "fast-check";
 import { expect, it } from "vitest";
+import { ReadEpochs } from "../partitions/read-epochs.js";
 import { FoundProgress, progressOf } from "./run-progress.js";
+
+const at = (processedPosition: number) => ({ processedPosition, epochs: new ReadEpochs() });
 
 /** Taken in by the second member: record 0 runs, and the others up to 4 were done before. */
 const tasks = [0, 1, 2, 3, 4].map((offset) => ({
@@ -16,7 +19,7 @@ it("still says that records are done of which a member has taken in only some", 
     attempts: [],
     isRunning: false,
   });
-  const third = new FoundProgress(0, { ...progressOf(0, tasks, first), isRunning: false });
+  const third = new FoundProgress(0, { ...progressOf(at(0), tasks, first), isRunning: false });
   const done = Array.from({ length: 62 }, (_, offset) => offset).filter((offset) =>
     third.isDone(offset),
   );
@@ -29,7 +32,7 @@ it("keeps the rest of a range in which the processed position stands", () => {
     attempts: [],
     isRunning: false,
   });
-  expect(progressOf(15, [], found).done).toEqual([{ open: 0, done: 15 }]);
+  expect(progressOf(at(15), [], found).done).toEqual([{ open: 0, done: 15 }]);
 });
 
 it("forgets nothing, however much each of a row of members took in before it ended", () => {
@@ -54,7 +57,10 @@ it("forgets nothing, however much each of a row of members took in before it end
             attempts: 0,
             state: done.has(offset) ? "done" : "waiting",
           }));
-        found = new FoundProgress(start, { ...progressOf(start, left, found), isRunning: false });
+        found = new FoundProgress(start, {
+          ...progressOf(at(start), left, found),
+          isRunning: false,
+        });
         const known = Array.from({ length: 200 }, (_, index) => start + index);
         expect(known.filter((offset) => found?.isDone(offset))).toEqual(
           known.filter((offset) => done.has(offset)),
@@ -71,7 +77,7 @@ it("keeps every done range of 4,000 open records, and reports attempt counts tha
     state: index % 2 === 0 ? "resting" : "done",
   }));
   let isCut = false;
-  const progress = progressOf(0, tasks, undefined, () => {
+  const progress = progressOf(at(0), tasks, undefined, () => {
     isCut = true;
   });
   expect(progress.done).toHaveLength(4_000);

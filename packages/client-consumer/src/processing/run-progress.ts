@@ -1,7 +1,8 @@
 // A run's progress beyond a partition's processed position. It lets the next owner skip finished
 // records and continue the attempt counts. Pure.
 
-import type { Offset, OffsetProgress } from "@millrace/protocol";
+import type { LeaderEpoch, Offset, OffsetProgress } from "@millrace/protocol";
+import type { PartitionState } from "../partitions/partition-state.js";
 
 /**
  * All entries must fit into 64 KiB. The ranges of done records always do, because a partition has
@@ -19,7 +20,7 @@ function numberBytes(value: number): number {
   return value < 256 ? 2 : value < 65_536 ? 3 : value < 2 ** 32 ? 5 : 9;
 }
 
-export type RunProgress = Pick<OffsetProgress, "done" | "attempts" | "isList">;
+export type RunProgress = Pick<OffsetProgress, "done" | "attempts" | "isList" | "leaderEpoch">;
 
 /** Something to remember about one record, or about a range of them that are done. */
 type Fact =
@@ -47,8 +48,11 @@ export class FoundProgress {
    * offset on. So one of the records below ends its process, it seems. 0: none is under suspicion.
    */
   readonly suspectsTo: Offset;
+  /** It says nothing about records of a later epoch. undefined: unknown. */
+  readonly leaderEpoch: LeaderEpoch | undefined;
 
-  constructor(committed: Offset, { done, attempts, isList, isRunning }: OffsetProgress) {
+  constructor(committed: Offset, progress: OffsetProgress) {
+    const { done, attempts, isList, isRunning } = progress;
     let at = committed;
     const ranges = done.map((range) => {
       const from = at + range.open;
@@ -64,6 +68,7 @@ export class FoundProgress {
     this.#endOffset = Math.max(at, ...tried.map(({ offset }) => offset + 1));
     this.wasRunning = isRunning;
     this.isList = isList;
+    this.leaderEpoch = progress.leaderEpoch;
   }
 
   isDone(offset: Offset): boolean {
@@ -103,30 +108,27 @@ export function markOf(
 }
 
 /**
- * Returns the progress to commit with `start`, the processed position. `tasks`: what was taken in
+ * Returns the progress to commit with the processed position. `tasks`: what was taken in
  * and is not done, or done out of turn, in the order of the offsets. `found` describes records that
  * were not taken in yet. `onCut` is called when attempt counts are left out.
  */
 export function progressOf(
-  start: Offset,
+  { epochs, processedPosition: start }: Pick<PartitionState, "epochs" | "processedPosition">,
   tasks: readonly Task[],
   found: FoundProgress | undefined,
   onCut?: () => void,
 ): RunProgress {
   const takenTo = (tasks.at(-1)?.record.offset ?? start - 1) + 1;
-  return progressFrom(
-    start,
-    [...factsOf(tasks, found?.isList), ...(found?.from(takenTo) ?? [])],
-    onCut,
-  );
+  const taken = factsOf(tasks, found?.isList);
+  const ahead = found?.from(takenTo) ?? [];
+  const epoch = ahead.length > 0 ? found?.leaderEpoch : epochs.before(takenTo);
+  const facts = [...taken, ...ahead];
+  const leaderEpoch = facts.length > 0 && epoch !== -1 ? epoch : undefined;
+  return { ...progressFrom(start, facts, onCut), leaderEpoch };
 }
 
 /** Returns as much of the facts as fits into a commit. */
-export function progressFrom(
-  start: Offset,
-  facts: readonly Fact[],
-  onCut?: () => void,
-): RunProgress {
+function progressFrom(start: Offset, facts: readonly Fact[], onCut?: () => void): RunProgress {
   const done: { open: number; done: number }[] = [];
   const attempts: { distance: number; attempts: number }[] = [];
   let at = start;

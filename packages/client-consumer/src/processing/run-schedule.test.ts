@@ -58,7 +58,7 @@ describe("the schedule of a run", () => {
     const state = partition(0);
     const taken = work(schedule, state, 100_000);
     expect(taken).toBeGreaterThan(5_000);
-    const { done, attempts } = progressOf(0, schedule.tasksOf(state), undefined);
+    const { done, attempts } = progressOf(state, schedule.tasksOf(state), undefined);
     expect(done.reduce((sum, range) => sum + range.done, 0)).toBe(Math.floor(taken / 2));
     const bytes = encodeOffsetProgress({ done, attempts, isRunning: true });
     expect(bytes.length).toBeLessThan(65_536);

@@ -269,7 +269,7 @@ export class Run implements LoopOwner {
   progress(state: PartitionState): ReturnType<typeof progressOf> {
     const found = this.#context.journal?.found(state);
     const start = state.processedPosition;
-    const { attempts, ...rest } = progressOf(start, this.#schedule.tasksOf(state), found, () => {
+    const { attempts, ...rest } = progressOf(state, this.#schedule.tasksOf(state), found, () => {
       if (!this.#hasCutAttempts) {
         this.#hasCutAttempts = true;
         this.#context.runtime.logger.warn({ topic: state.topic }, ATTEMPTS_CUT);

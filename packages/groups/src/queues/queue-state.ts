@@ -5,7 +5,7 @@
 
 import type { Moment } from "@millrace/coordinator";
 import { EARLIEST_TIMESTAMP, type GroupRecordBody } from "@millrace/protocol";
-import { queueStateSteps as steps } from "@millrace/protocol/internal";
+import { progressEpochOf, queueStateSteps as steps } from "@millrace/protocol/internal";
 import { type CommandOf, type GroupDecision, type Refusal, refused } from "../command.js";
 import { kindProblem } from "../members/membership.js";
 import { EMPTY_GROUP_ID, MEMORY_FULL, newGroupRefusal } from "../refusals.js";
@@ -35,7 +35,7 @@ interface Claim {
   readonly positionEpoch: number | undefined;
 }
 
-type Claimed = Pick<CommittedOffset, "leaderEpoch" | "metadata">;
+type Claimed = Pick<CommittedOffset, "leaderEpoch" | "metadata" | "progress">;
 
 /** A reset stores no state epoch, so no leader's fits afterwards. */
 function claimOf(stored: Claimed | undefined): Claim {
@@ -46,7 +46,7 @@ function claimOf(stored: Claimed | undefined): Claim {
 
 /** Returns the leader epoch after which a stored position knows no record; -1 if it is unknown. */
 export const positionEpochOf = (stored: Claimed, isQueue: boolean): number =>
-  (isQueue ? claimOf(stored).positionEpoch : undefined) ?? stored.leaderEpoch;
+  (isQueue ? claimOf(stored).positionEpoch : progressEpochOf(stored)) ?? stored.leaderEpoch;
 
 function claimMetadata(
   stored: CommittedOffset | undefined,

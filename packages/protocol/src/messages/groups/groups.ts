@@ -169,7 +169,7 @@ export const leaveGroupResponse = map({
  * A consumer's progress in a partition beyond its committed offset. It travels and is stored as a
  * byte string that holds this as one CBOR item; the broker reads only its attempts.
  */
-export const offsetProgress = withOptional<"firstPass" | "isList">()(
+export const offsetProgress = withOptional<"firstPass" | "isList" | "leaderEpoch">()(
   map({
     /**
      * `[open, done]`: behind the committed offset, or behind the pair before, come `open` records that are not
@@ -182,6 +182,11 @@ export const offsetProgress = withOptional<"firstPass" | "isList">()(
     isList: sparse<boolean | undefined>(boolean, undefined),
     /** True while a member is at work. A successor that finds it true follows a member that vanished. */
     isRunning: optional(boolean, false),
+    /**
+     * The leader epoch of the last record in `done` or `attempts`. A record of a later epoch has taken the
+     * offset of a lost one. It counts only in a commit that has a leader epoch. Absent: unknown.
+     */
+    leaderEpoch: sparse<number | undefined>(int32, undefined),
     /** `[offset, leaderEpoch]`: how far the group had read before it was moved back. */
     firstPass: sparse<{ readonly offset: number; readonly leaderEpoch: number } | undefined>(
       tuple({ offset: integer(0), leaderEpoch: int32 }),

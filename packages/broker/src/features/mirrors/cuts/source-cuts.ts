@@ -146,7 +146,7 @@ export class SourceCuts {
             groupId,
             isQueue: false,
             progress: null,
-            epoch: state.epochOf(groupId, each),
+            epoch: state.epochOf(groupId, { ...each, progress: null }),
           }))
           .filter(isWanted)
           .map((position) => ({ producerId, position })),

@@ -8,7 +8,7 @@ import {
   isMillraceError,
   type Offset,
 } from "@millrace/protocol";
-import { queueProgress } from "@millrace/protocol/internal";
+import { progressEpochOf, queueProgress } from "@millrace/protocol/internal";
 import { RemovedJobs } from "../jobs/removed-jobs.js";
 import { positionOf, type QueuePosition, windowOf } from "./queue-progress.js";
 
@@ -54,14 +54,16 @@ export function truncateProgress<Position extends QueuePosition>(
 
 /**
  * Takes lost records out of a position whose leader epoch ends at `epochEnd`. A queue's epoch covers
- * all its progress. A group's is that of the record before its offset, and later ones may be finished.
+ * all its progress, and so does the epoch in a group's progress. Without that one, a group's epoch is
+ * that of the record before its offset, and later ones may be finished.
  */
 export function withoutLostRecords<Position extends QueuePosition>(
   position: Position,
   epochEnd: Offset | undefined,
   isQueue: boolean,
 ): Position {
-  const mayHaveLost = epochEnd !== undefined && (isQueue || position.offset > epochEnd);
+  const coversAll = isQueue || progressEpochOf(position) !== undefined;
+  const mayHaveLost = epochEnd !== undefined && (coversAll || position.offset > epochEnd);
   return mayHaveLost ? truncateProgress(position, epochEnd) : position;
 }
 

@@ -1,0 +1,143 @@
+// A group has finished records beyond an unfinished one, and the log loses them. New records take
+// their offsets. They must run, and so must the unfinished one.
+
+import { loadMirrors } from "@millrace/broker/internal";
+import { Millrace } from "millrace";
+import { expect, it } from "vitest";
+import { Site } from "../../harnesses/sim/site.js";
+import { numbered, World } from "../backups/world.js";
+
+await loadMirrors();
+
+const keyed = (values: string[]) => values.map((value) => `${value}=${value}`);
+const KEPT = ["before", "open", "after"];
+const NEW = numbered(30, 100);
+
+function startMember({ simulation }: World, site: Site, name: string, isFailing = () => false) {
+  const machine = simulation.node(name);
+  const finished = [];
+  const handle = (record) => {
+    if (record.text() === "open" && isFailing()) {
+      throw new Error("not yet");
+    }
+    finished.push(record.text());
+  };
+  void new Millrace({ runtime: machine.runtime(), bootstrap: site.host.urls })
+    .consumer({ group: "jobs", topics: "jobs", from: "earliest" })
+    .run(handle, {
+      concurrency: 8,
+      orderBy: "key",
+      retry: { attempts: 10_000, maxDelayMs: 1_000 },
+    });
+  return { machine, finished };
+}
+
+async function cutPower({ prod, simulation }: World) {
+  prod.host.hosts[0].crash({ powerLoss: true, model: "nothing" }, 1_000);
+  await simulation.sleep(1_500);
+}
+
+/** The group finishes everything but `open`. Only the records of `KEPT` are on disk. */
+async function finishBeyondOpen(world: World, isFailing = () => true) {
+  const { prod, simulation } = world;
+  const config = { flush: "os" };
+  await prod.admin.createTopic("jobs", { partitions: 1, config });
+  await prod.write("jobs", keyed(KEPT));
+  await simulation.sleep(10_000);
+  const member = startMember(world, prod, "first", isFailing);
+  await prod.write("jobs", keyed(numbered(20)));
+  await prod.until(() => member.finished.length === 22);
+  await simulation.sleep(1_000);
+  return member;
+}
+
+async function loseEnd(world: World) {
+  await cutPower(world);
+  expect(await world.prod.endOffsets("jobs")).toEqual([KEPT.length]);
+}
+
+const places = {
+  "the same cluster": async ({ prod }: World) => prod,
+  async "a restored cluster"(world: World) {
+    await world.prod.admin.backups.create();
+    return (await world.restore()).site;
+  },
+  async "a restored topic"({ prod }: World) {
+    await prod.admin.backups.create();
+    await prod.admin.deleteTopic("jobs");
+    await prod.admin.restoreTopic("jobs");
+    return prod;
+  },
+  async "a promoted mirror"({ prod, simulation }: World, how = {}) {
+    const standby = await Site.start(simulation, "standby");
+    await standby.admin.mirrors.create("jobs", { from: prod.address, topics: "*" });
+    await standby.caughtUp();
+    await simulation.sleep(30_000);
+    await standby.admin.mirrors.promote("jobs", how);
+    return standby;
+  },
+  "a mirror at its cut": (world: World) =>
+    places["a promoted mirror"](world, { now: true, consistent: true }),
+};
+
+it.each(Object.keys(places))("the next member runs the new records in %s", (place) =>
+  World.run(async (world) => {
+    (await finishBeyondOpen(world)).machine.crash();
+    await loseEnd(world);
+    await world.prod.write("jobs", keyed(NEW));
+    await world.simulation.sleep(60_000);
+
+    const { finished } = startMember(world, await places[place](world), "second");
+    await world.simulation.sleep(60_000);
+    expect(finished.sort()).toEqual(["open", ...NEW]);
+  }),
+);
+
+it("a member that comes and goes before the new records hands the epoch on", () =>
+  World.run(async (world) => {
+    const { prod, simulation } = world;
+    (await finishBeyondOpen(world)).machine.crash();
+    await loseEnd(world);
+    const second = startMember(world, prod, "second", () => true);
+    await simulation.sleep(90_000);
+    second.machine.crash();
+    await prod.write("jobs", keyed(NEW));
+
+    const { finished } = startMember(world, prod, "third");
+    await simulation.sleep(120_000);
+    expect([...second.finished, ...finished.sort()]).toEqual(["open", ...NEW]);
+  }));
+
+it("a member that lives through the loss finishes the open record, and the new ones", () =>
+  World.run(async (world) => {
+    let isFailing = true;
+    const { finished } = await finishBeyondOpen(world, () => isFailing);
+    await loseEnd(world);
+    await world.prod.write("jobs", keyed(NEW));
+    await world.simulation.sleep(30_000);
+
+    isFailing = false;
+    await world.simulation.sleep(60_000);
+    expect(finished.slice(22).sort()).toEqual(["open", ...NEW]);
+  }));
+
+it("a mirror whose own epochs are higher than the source's repeats no finished record", () =>
+  World.run(async (world) => {
+    const { prod, simulation } = world;
+    await prod.admin.createTopic("jobs", { partitions: 1 });
+    const standby = await Site.start(simulation, "standby");
+    await standby.admin.mirrors.create("jobs", { from: prod.address, topics: "*" });
+    await standby.caughtUp();
+    standby.host.hosts[0].crash({}, 1_000);
+    await simulation.sleep(30_000);
+    await prod.write("jobs", keyed(KEPT));
+    const { machine } = startMember(world, prod, "first", () => true);
+    await simulation.sleep(30_000);
+    machine.crash();
+    await simulation.sleep(60_000);
+    await standby.admin.mirrors.promote("jobs");
+
+    const { finished } = startMember(world, standby, "second");
+    await simulation.sleep(60_000);
+    expect(finished).toEqual(["open"]);
+  }));
