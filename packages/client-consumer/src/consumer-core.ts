@@ -350,7 +350,7 @@ export class ConsumerCore {
   }
 
   #rewind(state: PartitionState): void {
-    this.#restart(state, { offset: state.processedPosition });
+    this.#restart(state, state.startAt(state.processedPosition));
     this.#fetcher.interrupt();
   }
 
@@ -429,9 +429,10 @@ export class ConsumerCore {
     if (error.code === "OFFSET_OUT_OF_RANGE") {
       this.#fetcher.rest(state, error);
       // First everything that was fetched before is handed out; then the broker repeats the error.
-      // The records that have survived a loss are processed too, since the jump would pass them.
+      // The records that have survived a loss are finished too, since the jump would pass them.
       const { fetchOffset, position, processedPosition, truncatedTo = -1 } = state;
-      if (position === fetchOffset && processedPosition >= Math.min(position, truncatedTo)) {
+      const isAtWork = this.#run?.run.hasUnfinished(state) === true || this.delivery.isBusy(state);
+      if (position === fetchOffset && !(isAtWork && processedPosition < truncatedTo)) {
         state.lose();
         this.subscription.update();
       }

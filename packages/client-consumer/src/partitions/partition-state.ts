@@ -175,11 +175,16 @@ export class PartitionState {
     this.fetchOffset = offset;
   }
 
+  /** Returns a start at a fetched offset, with the epoch that shows a later loss. */
+  startAt(offset: Offset): StartPosition {
+    return { offset, leaderEpoch: this.epochs.before(offset) };
+  }
+
   /** Forgets what was fetched beyond the position. */
   unfetch(): void {
     const { position: offset, processedPosition } = this;
     const passed = this.#passed;
-    this.restart({ offset, leaderEpoch: this.epochs.before(offset) });
+    this.restart(this.startAt(offset));
     this.#passed = passed;
     this.processedPosition = processedPosition;
   }

@@ -86,7 +86,10 @@ export class StartFinder {
     const position = { topic, partition, offset, isOfEarlierTopic, truncatedTo };
     const next = resume(position, range, config.onOutOfRange);
     if (next.gap !== undefined) {
-      state.arriveAt(next.offset);
+      // Up to the loss, the log is the one that was fetched.
+      state.restart(
+        next.offset === truncatedTo ? state.startAt(next.offset) : { offset: next.offset },
+      );
       onGap(next.gap);
     }
   }

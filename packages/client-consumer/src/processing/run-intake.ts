@@ -115,9 +115,8 @@ export class RunIntake {
   #takeIn(cursor: Cursor): void {
     const { batch, records, state } = cursor;
     const { deadLetterTopic, journal, onBatchEnd, schedule } = this.#options;
-    const foundEpoch = journal?.found(state)?.leaderEpoch ?? Number.POSITIVE_INFINITY;
-    if (state.epochs.before(batch.lastOffset + 1) > foundEpoch) {
-      journal?.forgetProgress(state);
+    if (journal?.found(state)?.describes(state.epochs.before(batch.lastOffset + 1)) === false) {
+      journal.forgetProgress(state);
     }
     const found = journal?.found(state);
     do {

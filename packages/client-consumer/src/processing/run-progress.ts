@@ -48,7 +48,7 @@ export class FoundProgress {
    * offset on. So one of the records below ends its process, it seems. 0: none is under suspicion.
    */
   readonly suspectsTo: Offset;
-  /** It says nothing about records of a later epoch. undefined: unknown. */
+  /** That of its last record; undefined if it is unknown. */
   readonly leaderEpoch: LeaderEpoch | undefined;
 
   constructor(committed: Offset, progress: OffsetProgress) {
@@ -69,6 +69,11 @@ export class FoundProgress {
     this.wasRunning = isRunning;
     this.isList = isList;
     this.leaderEpoch = progress.leaderEpoch;
+  }
+
+  /** A record of a later epoch has taken the offset of a lost one, and so have all after it. */
+  describes(epoch: LeaderEpoch): boolean {
+    return epoch <= (this.leaderEpoch ?? epoch);
   }
 
   isDone(offset: Offset): boolean {
@@ -120,8 +125,9 @@ export function progressOf(
 ): RunProgress {
   const takenTo = (tasks.at(-1)?.record.offset ?? start - 1) + 1;
   const taken = factsOf(tasks, found?.isList);
-  const ahead = found?.from(takenTo) ?? [];
-  const epoch = ahead.length > 0 ? found?.leaderEpoch : epochs.before(takenTo);
+  const takenEpoch = epochs.before(takenTo);
+  const ahead = found?.describes(takenEpoch) ? found.from(takenTo) : [];
+  const epoch = ahead.length > 0 ? found?.leaderEpoch : takenEpoch;
   const facts = [...taken, ...ahead];
   const leaderEpoch = facts.length > 0 && epoch !== -1 ? epoch : undefined;
   return { ...progressFrom(start, facts, onCut), leaderEpoch };

@@ -13,8 +13,18 @@ const keyed = (values: string[]) => values.map((value) => `${value}=${value}`);
 const KEPT = ["before", "open", "after"];
 const NEW = numbered(30, 100);
 
-function startMember({ simulation }: World, site: Site, name: string, isFailing = () => false) {
+function connect({ simulation }: World, site: Site, name: string) {
   const machine = simulation.node(name);
+  const client = new Millrace({ runtime: machine.runtime(), bootstrap: site.host.urls });
+  return {
+    machine,
+    consumer: client.consumer({ group: "jobs", topics: "jobs", from: "earliest" }),
+  };
+}
+
+function startMember(world: World, site: Site, name: string, isFailing = () => false) {
+  const { consumer, machine } = connect(world, site, name);
+  const stop = new AbortController();
   const finished = [];
   const handle = (record) => {
     if (record.text() === "open" && isFailing()) {
@@ -22,14 +32,14 @@ function startMember({ simulation }: World, site: Site, name: string, isFailing 
     }
     finished.push(record.text());
   };
-  void new Millrace({ runtime: machine.runtime(), bootstrap: site.host.urls })
-    .consumer({ group: "jobs", topics: "jobs", from: "earliest" })
-    .run(handle, {
-      concurrency: 8,
-      orderBy: "key",
-      retry: { attempts: 10_000, maxDelayMs: 1_000 },
-    });
-  return { machine, finished };
+  const retry = { attempts: 10_000, maxDelayMs: 1_000 };
+  const run = consumer.run(handle, { concurrency: 8, orderBy: "key", retry, signal: stop.signal });
+  const end = async () => {
+    stop.abort();
+    await run.catch(() => {});
+    await consumer.close();
+  };
+  return { machine, finished, end };
 }
 
 async function cutPower({ prod, simulation }: World) {
@@ -119,6 +129,88 @@ it("a member that lives through the loss finishes the open record, and the new o
     isFailing = false;
     await world.simulation.sleep(60_000);
     expect(finished.slice(22).sort()).toEqual(["open", ...NEW]);
+  }));
+
+it("a run that was ended by its signal hands the epoch on", () =>
+  World.run(async (world) => {
+    await (await finishBeyondOpen(world)).end();
+    await loseEnd(world);
+    await world.prod.write("jobs", keyed(NEW));
+
+    const { finished } = startMember(world, world.prod, "second");
+    await world.simulation.sleep(60_000);
+    expect(finished.sort()).toEqual(["open", ...NEW]);
+  }));
+
+it("a member that has jumped to a loss hands the epoch on", () =>
+  World.run(async (world) => {
+    const { prod, simulation } = world;
+    await prod.admin.createTopic("jobs", { partitions: 1, config: { flush: "os" } });
+    await prod.write("jobs", keyed(["before"]));
+    await simulation.sleep(10_000);
+    const first = startMember(world, prod, "first", () => true);
+    await prod.write("jobs", keyed(["lost"]));
+    await prod.until(() => first.finished.length === 2);
+    await cutPower(world);
+    await simulation.sleep(20_000);
+    await prod.write("jobs", keyed(["open"]));
+    await simulation.sleep(12_000);
+    await prod.write("jobs", keyed(numbered(20)));
+    await prod.until(() => first.finished.length === 22);
+    await simulation.sleep(1_100);
+    first.machine.crash();
+    await cutPower(world);
+    expect(await prod.endOffsets("jobs")).toEqual([2]);
+    await prod.write("jobs", keyed(NEW));
+
+    const { finished } = startMember(world, prod, "second");
+    await simulation.sleep(120_000);
+    expect(finished.sort()).toEqual(["open", ...NEW]);
+  }));
+
+it("a loop that has passed the loss drops the run's progress, so a restore repeats nothing", () =>
+  World.run(async (world) => {
+    const { prod, simulation } = world;
+    (await finishBeyondOpen(world)).machine.crash();
+    await loseEnd(world);
+    await prod.write("jobs", keyed(NEW.slice(0, 10)));
+    await simulation.sleep(60_000);
+    const { consumer } = connect(world, prod, "loop");
+    const seen = [];
+    for await (const record of consumer.records({ until: "end" })) {
+      seen.push(record.text());
+    }
+    await consumer.close();
+    expect(seen).toEqual(["open", "after", ...NEW.slice(0, 10)]);
+
+    const { finished } = startMember(world, await places["a restored topic"](world), "third");
+    await simulation.sleep(60_000);
+    expect(finished).toEqual([]);
+  }));
+
+it("a program that takes one record in each loop goes on after the loss", () =>
+  World.run(async (world) => {
+    const { prod, simulation } = world;
+    await prod.admin.createTopic("jobs", { partitions: 1, config: { flush: "os" } });
+    await prod.write("jobs", KEPT);
+    await simulation.sleep(10_000);
+    const { consumer } = connect(world, prod, "loop");
+    const take = async (count: number) => {
+      const seen = [];
+      while (seen.length < count) {
+        for await (const record of consumer) {
+          seen.push(record.text());
+          break;
+        }
+      }
+      return seen;
+    };
+    await prod.write("jobs", numbered(20));
+    await take(23);
+    await loseEnd(world);
+    await prod.write("jobs", NEW);
+
+    expect(await take(30)).toEqual(NEW);
   }));
 
 it("a mirror whose own epochs are higher than the source's repeats no finished record", () =>
