@@ -21,6 +21,8 @@ export function heal(world: World): string | undefined {
   }
   replaceOldEntry(world);
   world.cuts.clear();
+  // With a batch or two in each round trip, a long backlog alone would use up the time.
+  world.messageSizes = [1, 3, 30];
   const startedAtMs = world.nowMs;
   const value = world.nextValue();
   while (world.nowMs - startedAtMs < WITHIN_MS) {

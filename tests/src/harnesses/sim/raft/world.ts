@@ -30,6 +30,8 @@ export class World {
   readonly mailSpeed: number;
   nowMs = 0;
   isHealing = false;
+  /** A message carries at most one of these numbers of batches. Small ones split a log at rare places. */
+  messageSizes: readonly [number, ...number[]] = [1, 1, 3];
   /** No entry names them, so all nodes know them from the beginning. A snapshot has to say who they are, whoever made it. */
   readonly #firstVoters: readonly Voter[];
   #lastDirectory = 0;
@@ -85,7 +87,7 @@ export class World {
   /** What is ready to leave leaves. */
   post(node: ModelNode): boolean {
     const hadMail = node.outbox.length > 0;
-    const letter = node.send(this.random.pick([1, 1, 3]));
+    const letter = node.send(this.random.pick(this.messageSizes));
     if (letter !== undefined) {
       this.observer.sent(letter);
       this.mail = [...this.mail, letter];
