@@ -20,3 +20,7 @@ const folders = process.argv[2] === undefined ? workspaces() : [resolve(process.
 for (const folder of folders) {
   rmSync(join(folder, "dist"), { recursive: true, force: true });
 }
+if (process.argv[2] === undefined) {
+  // The next build would restore the outputs of deleted sources from turbo's cache.
+  rmSync(join(root, ".turbo", "cache"), { recursive: true, force: true });
+}
