@@ -3,7 +3,6 @@
 import { errorFromItem } from "@millrace/client-core";
 import { batchHeaders, MillraceError, type ResponseOf } from "@millrace/protocol";
 import type { PartitionState } from "../partitions/partition-state.js";
-import type { ReadEpochs } from "../partitions/read-epochs.js";
 import type { PrefetchBuffer } from "./prefetch-buffer.js";
 
 export type FetchedPartition = ResponseOf<"fetch">["partitions"][number];
@@ -29,7 +28,7 @@ export function applyFetched(
   if (records.length === 0) {
     return undefined;
   }
-  const end = endOffsetOf(records, state.epochs);
+  const end = endOffsetOf(records, state);
   // Not one batch can be told from the next: the reader will say so when it gets there.
   state.isUnreadable = end === undefined;
   state.fetchOffset = Math.max(state.fetchOffset, end ?? state.fetchOffset);
@@ -38,12 +37,16 @@ export function applyFetched(
 }
 
 /** The offset behind the last whole batch. */
-function endOffsetOf(records: Uint8Array, epochs: ReadEpochs): number | undefined {
+function endOffsetOf(
+  records: Uint8Array,
+  { epochs, fetchOffset }: PartitionState,
+): number | undefined {
   let end: number | undefined;
   try {
     for (const { header } of batchHeaders(records)) {
+      // A fetch by keys leaves batches out, and the epoch may have begun among those.
+      epochs.add(header.leaderEpoch, Math.min(header.baseOffset, end ?? fetchOffset));
       end = header.lastOffset + 1;
-      epochs.add(header.leaderEpoch, header.baseOffset);
     }
     return end;
   } catch {

@@ -6,7 +6,7 @@ import type { LeaderEpoch, Offset } from "@millrace/protocol";
 
 interface EpochStart {
   readonly epoch: LeaderEpoch;
-  /** The offset of the first batch fetched in this epoch. */
+  /** The offset after the last batch that was fetched in an earlier epoch. */
   readonly startOffset: Offset;
 }
 

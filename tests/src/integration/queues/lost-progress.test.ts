@@ -213,6 +213,42 @@ it("a program that takes one record in each loop goes on after the loss", () =>
     expect(await take(30)).toEqual(NEW);
   }));
 
+it("a reader of keys whose run has ended reports only real losses", () =>
+  World.run(async (world) => {
+    const { prod, simulation } = world;
+    await prod.admin.createTopic("jobs", { partitions: 1, config: { flush: "os" } });
+    await prod.write("jobs", ["mine=before"]);
+    await simulation.sleep(10_000);
+    await cutPower(world);
+    await prod.write("jobs", [...keyed(numbered(10)), "mine=open"]);
+    await simulation.sleep(10_000);
+    const gaps = [];
+    const runtime = simulation.node("reader").runtime();
+    const consumer = new Millrace({ runtime, bootstrap: prod.host.urls }).consumer({
+      topics: "jobs",
+      keys: ["mine"],
+      from: "earliest",
+    });
+    consumer.on("gap", (gap) => void gaps.push(gap.reason));
+    const failOnOpen = (record) => {
+      if (record.text() === "open") {
+        throw new Error("not yet");
+      }
+    };
+    await expect(consumer.run(failOnOpen)).rejects.toThrow("not yet");
+    const seen = [];
+    void consumer.run((record) => void seen.push(record.text()));
+    await simulation.sleep(10_000);
+    expect({ seen, gaps }).toEqual({ seen: ["open"], gaps: [] });
+
+    await prod.write("jobs", ["other=lost", "mine=lost"]);
+    await prod.until(() => seen.length === 2);
+    await cutPower(world);
+    await prod.write("jobs", ["mine=new", "other=new", "other=new"]);
+    await simulation.sleep(30_000);
+    expect({ seen, gaps }).toEqual({ seen: ["open", "lost", "new"], gaps: ["truncated"] });
+  }));
+
 it("a mirror whose own epochs are higher than the source's repeats no finished record", () =>
   World.run(async (world) => {
     const { prod, simulation } = world;
