@@ -2,7 +2,7 @@
 
 import type { Moment } from "@millrace/coordinator";
 import { decodeOffsetProgress, errorCode, type ResponseOf } from "@millrace/protocol";
-import { withoutFailurePages } from "@millrace/protocol/internal";
+import { ifReadable, withoutFailurePages } from "@millrace/protocol/internal";
 import type { CommandOf, GroupDecision } from "../command.js";
 import { restartWaits } from "../members/departures.js";
 import { pagesOf } from "../queues/queue-pages.js";
@@ -107,16 +107,11 @@ function firstFailureOf({
   offset,
   progress,
 }: CommittedOffset): typeof NO_FAILURE & { isList?: boolean | undefined } {
-  try {
-    const { attempts = [], isList } = progress ? decodeOffsetProgress(progress) : {};
-    const first = attempts.find((entry) => entry.attempts > 0);
-    return first && Number.isSafeInteger(offset + first.distance)
-      ? { failedOffset: offset + first.distance, attempts: first.attempts, isList }
-      : NO_FAILURE;
-  } catch {
-    // A client may commit any bytes.
-    return NO_FAILURE;
-  }
+  const { attempts = [], isList } = ifReadable(progress, decodeOffsetProgress) ?? {};
+  const first = attempts.find((entry) => entry.attempts > 0);
+  return first && Number.isSafeInteger(offset + first.distance)
+    ? { failedOffset: offset + first.distance, attempts: first.attempts, isList }
+    : NO_FAILURE;
 }
 
 function* committedPartitions(group: Group | undefined): Generator<PartitionResponse, void, void> {

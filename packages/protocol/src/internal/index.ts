@@ -207,7 +207,7 @@ export {
 export { FIRST_FAILURE_PAGE, isFailurePage, withoutFailurePages } from "../stored/failure-pages.js";
 export { type FirstPass, firstPassOf, withFirstPass } from "../stored/first-pass.js";
 export { countMove, progressAfterMove } from "../stored/moved-progress.js";
-export { progressEpochOf } from "../stored/offset-progress.js";
+export { ifReadable, progressEpochOf } from "../stored/offset-progress.js";
 export {
   DELAY_MS_MAX,
   decodeEnvelope,

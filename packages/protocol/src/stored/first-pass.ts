@@ -4,6 +4,7 @@
 import {
   decodeOffsetProgress,
   encodeOffsetProgress,
+  ifReadable,
   type OffsetProgress,
 } from "./offset-progress.js";
 
@@ -18,14 +19,8 @@ interface Committed {
 
 const NO_PROGRESS: OffsetProgress = { done: [], attempts: [], isRunning: false };
 
-/** Any client can have committed the progress, so one that cannot be read counts as none. */
-function progressOf({ progress }: Committed): OffsetProgress {
-  try {
-    return progress ? decodeOffsetProgress(progress) : NO_PROGRESS;
-  } catch {
-    return NO_PROGRESS;
-  }
-}
+const progressOf = ({ progress }: Committed): OffsetProgress =>
+  ifReadable(progress, decodeOffsetProgress) ?? NO_PROGRESS;
 
 /** An offset without a leader epoch was set rather than reached by reading, so it proves nothing. */
 export function firstPassOf(committed: Committed): FirstPass | undefined {

@@ -4,20 +4,11 @@
 import { checkedItem } from "../cbor/codec.js";
 import { finishedLetters, type LetterSpan, rangesFrom } from "../marks/dead-letter-marks.js";
 import { queueProgress } from "../messages/queues/queues.js";
-import { decodeOffsetProgress, encodeOffsetProgress } from "./offset-progress.js";
+import { decodeOffsetProgress, encodeOffsetProgress, ifReadable } from "./offset-progress.js";
 
 interface Committed {
   readonly offset: number;
   readonly progress: Uint8Array | null;
-}
-
-/** Any client can have committed the progress, so one that cannot be read counts as none. */
-function ifReadable<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch {
-    return undefined;
-  }
 }
 
 const spansFrom = (offset: number, committed: Committed): LetterSpan[] =>
@@ -29,7 +20,7 @@ const spansFrom = (offset: number, committed: Committed): LetterSpan[] =>
 export function progressAfterMove(committed: Committed, offset: number): Uint8Array | null {
   const { progress } = committed;
   const by = offset - committed.offset;
-  const stored = progress && by > 0 && ifReadable(() => decodeOffsetProgress(progress));
+  const stored = by > 0 && ifReadable(progress, decodeOffsetProgress);
   if (!stored) {
     return null;
   }
@@ -44,7 +35,7 @@ export function progressAfterMove(committed: Committed, offset: number): Uint8Ar
 
 /** A queue's progress extends that of a consumer group. */
 const readProgress = (progress: Uint8Array | null) =>
-  progress && ifReadable(() => checkedItem(progress).as(queueProgress, "progress"));
+  ifReadable(progress, (bytes) => checkedItem(bytes).as(queueProgress, "progress"));
 
 /** Counts the finished offsets beyond the committed one: all, and those before `offset`. */
 function countFinished(

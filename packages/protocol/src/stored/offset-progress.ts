@@ -1,5 +1,4 @@
-// The encoding of the progress that a consumer commits with an offset. Only consumers and tools
-// read it.
+// The encoding of the progress that a consumer commits with an offset.
 
 import { checkedItem, encodeCbor } from "../cbor/codec.js";
 import { offsetProgress } from "../messages/groups/groups.js";
@@ -17,6 +16,18 @@ export function decodeOffsetProgress(bytes: Uint8Array): OffsetProgress {
   return checkedItem(bytes).as(offsetProgress, "progress");
 }
 
+/** Any client can have committed a progress, so one that cannot be read counts as none. */
+export function ifReadable<T>(
+  bytes: Uint8Array | null | undefined,
+  decode: (bytes: Uint8Array) => T,
+): T | undefined {
+  try {
+    return bytes ? decode(bytes) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
 /**
  * Returns the leader epoch after which a group's progress knows no record; undefined if it is unknown.
  * A commit without an epoch may have been copied from another log, whose epochs mean nothing here.
@@ -26,10 +37,5 @@ export function progressEpochOf(committed: {
   readonly progress?: Uint8Array | null | undefined;
 }): number | undefined {
   const { leaderEpoch = -1, progress } = committed;
-  try {
-    return progress && leaderEpoch >= 0 ? decodeOffsetProgress(progress).leaderEpoch : undefined;
-  } catch {
-    // Any client can have committed the progress.
-    return undefined;
-  }
+  return leaderEpoch < 0 ? undefined : ifReadable(progress, decodeOffsetProgress)?.leaderEpoch;
 }

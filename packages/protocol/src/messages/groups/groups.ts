@@ -167,7 +167,7 @@ export const leaveGroupResponse = map({
 
 /**
  * A consumer's progress in a partition beyond its committed offset. It travels and is stored as a
- * byte string that holds this as one CBOR item; the broker reads only its attempts.
+ * byte string that holds this as one CBOR item.
  */
 export const offsetProgress = withOptional<"firstPass" | "isList" | "leaderEpoch">()(
   map({
