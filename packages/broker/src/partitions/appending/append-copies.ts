@@ -25,13 +25,14 @@ export interface AppendOptions {
 
 /**
  * Skips the batches that the log has, and fills gaps with placeholders (ADR 6).
+ * Returns the leader epoch that the last batch had in its source; undefined without a batch.
  * @throws MillraceError the log's refusal
  */
 export function appendCopies(
   partition: Partition,
   records: Uint8Array,
   { fillTo = 0, keeps = () => true, mismatch, runtime }: AppendOptions,
-): void {
+): number | undefined {
   const { leaderEpoch, log, traffic } = partition;
   partition.names.forgetVersions();
   const append = (batches: Uint8Array): void => {
@@ -54,9 +55,11 @@ export function appendCopies(
     placeholderBatches(gap, runtime.compute).forEach(append);
   };
   let endOffset = fillTo;
+  let sourceEpoch: number | undefined;
   for (const { header, position } of batchHeaders(records)) {
     const { baseOffset, lastOffset, recordCount, sizeBytes } = header;
     endOffset = Math.max(endOffset, lastOffset + 1);
+    sourceEpoch = header.leaderEpoch;
     // An empty batch of duplicates is copied, because a placeholder would stand for lost records.
     const isGap = recordCount === 0 && (lacksRecords(header) || baseOffset < nextOffset);
     if (lastOffset < nextOffset || isGap || !keeps(header)) {
@@ -78,4 +81,5 @@ export function appendCopies(
   const expected = Math.max(nextOffset, endOffset);
   const details = { topic: log.topic, partition: log.partition, end: log.logEndOffset, expected };
   assertInvariant(log.logEndOffset === expected, "a copy has its source's offsets", details);
+  return sourceEpoch;
 }

@@ -179,9 +179,7 @@ export class PartitionCopy {
     const { runtime } = this.#broker;
     // An empty source may begin above 0, and the mirror must continue there after a promotion.
     const fillTo = highWatermark === asked.offset ? highWatermark : 0;
-    // The append overwrites the batches' epochs.
-    const epoch = [...batchHeaders(records)].at(-1)?.header.leaderEpoch;
-    appendCopies(partition, records, { runtime, fillTo, mismatch });
+    const epoch = appendCopies(partition, records, { runtime, fillTo, mismatch });
     this.lastBatchEpoch = epoch ?? this.lastBatchEpoch;
     this.#sourceStartOffset = logStartOffset;
     const position = Math.max(partition.log.logEndOffset, this.#firstOffset);
