@@ -2,15 +2,8 @@ import { MillraceError } from "@millrace/protocol";
 import { expect, it } from "vitest";
 import { type AdminContext, call } from "./call.js";
 
-const refused = new MillraceError("CONNECTION_FAILED", "503: too many connections");
-const unsent = new MillraceError("CONNECTION_FAILED", "metadata was not sent within 4 ms", {
-  details: { api: "metadata", timeoutMs: 4 },
-});
-
-it.each([
-  ["why an earlier attempt got no connection", [refused, unsent, unsent], refused],
-  ["the wait, if no reason is known", [unsent], unsent],
-])("a call that ends while it waits for a connection reports %s", async (_, errors, expected) => {
+/** Makes a call whose attempts fail with these errors in turn. */
+function failWith(errors: readonly MillraceError[]) {
   const client = {
     runtime: { clock: { monotonicMs: () => 0 } },
     async retry(attempt: (number: number) => Promise<unknown>) {
@@ -21,8 +14,19 @@ it.each([
     },
   };
   const context = { client, timeoutMs: 1_000 } as unknown as AdminContext;
-  const result = call(context, {}, ({ number }) => Promise.reject(errors[number]));
-  await expect(result).rejects.toBe(expected);
+  return call(context, {}, ({ number }) => Promise.reject(errors[number]));
+}
+
+const refused = new MillraceError("CONNECTION_FAILED", "503: too many connections");
+const unsent = new MillraceError("CONNECTION_FAILED", "metadata was not sent within 4 ms", {
+  details: { api: "metadata", timeoutMs: 4 },
+});
+
+it.each([
+  ["why an earlier attempt got no connection", [refused, unsent, unsent], refused],
+  ["the wait, if no reason is known", [unsent], unsent],
+])("a call that ends while it waits for a connection reports %s", async (_, errors, expected) => {
+  await expect(failWith(errors)).rejects.toBe(expected);
 });
 
 const full = new MillraceError("COORDINATOR_NOT_AVAILABLE", "its memory is nearly full");
@@ -39,18 +43,7 @@ it.each([
     errors: [full, new MillraceError("NETWORK_EXCEPTION"), timeout],
   },
 ])("a call whose last attempt $last also reports the refusal before it", async ({ errors }) => {
-  const retry = (attempt, number = 0) =>
-    attempt(number).catch((error) =>
-      number + 1 < errors.length ? retry(attempt, number + 1) : Promise.reject(error),
-    );
-  const client = {
-    runtime: { clock: { monotonicMs: () => 0 } },
-    retry: (attempt) => retry(attempt),
-  };
-  const result = call({ client, timeoutMs: 1_000 }, {}, ({ number }) =>
-    Promise.reject(errors[number]),
-  );
-  await expect(result).rejects.toMatchObject({
+  await expect(failWith(errors)).rejects.toMatchObject({
     code: errors.at(-1).code,
     details,
     cause: full,
