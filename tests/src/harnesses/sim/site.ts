@@ -156,6 +156,12 @@ export class Site {
     return await this.read(topic);
   }
 
+  /** The first broker loses all that it has not synced, and starts again. */
+  async cutPower(): Promise<void> {
+    this.host.hosts[0]?.crash({ powerLoss: true, model: "nothing" }, 1_000);
+    await this.#simulation.sleep(1_500);
+  }
+
   /** Returns a topic's committed records as lines, once no transaction is open in it. */
   async read(topic: string): Promise<Line[]> {
     return (await this.records(topic)).map(

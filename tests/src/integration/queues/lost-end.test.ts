@@ -1,6 +1,7 @@
 // A log has lost records that its queue or group had finished. New ones take their offsets, and must run.
 
 import { loadMirrors } from "@millrace/broker/internal";
+import { silentLogger } from "@millrace/runtime";
 import { defineQueue, Millrace } from "millrace";
 import { describe, expect, it } from "vitest";
 import { Site } from "../../harnesses/sim/site.js";
@@ -50,11 +51,6 @@ async function startMirror({ prod, simulation }: World, options = {}) {
   return standby;
 }
 
-async function cutPower({ simulation }: World, site: Site) {
-  site.host.hosts[0].crash({ powerLoss: true, model: "nothing" }, 1_000);
-  await simulation.sleep(1_500);
-}
-
 const UNSYNCED = { flush: "os", "flush.ms": "600000" };
 
 const losses = {
@@ -64,7 +60,7 @@ const losses = {
     const worker = startWorker(world, "first", prod, mode);
     await simulation.sleep(5_000);
     await finish(world, worker);
-    await cutPower(world, prod);
+    await prod.cutPower();
   },
   async "an unclean election"(world: World, mode: string, finish) {
     const { prod, simulation } = world;
@@ -242,7 +238,7 @@ describe("a queue whose position was copied runs the jobs that follow a loss", (
         const worker = startWorker(world, "first");
         await world.simulation.sleep(5_000);
         const site = await copies[copy](world, () => finishJobs(world, worker));
-        await cutPower(world, site);
+        await site.cutPower();
         expect((await site.endOffsets("jobs"))[0]).toBeLessThan(20);
 
         const newJobs = numbered(30, 100);
@@ -256,6 +252,31 @@ describe("a queue whose position was copied runs the jobs that follow a loss", (
   );
 });
 
+it("a reset that finds no leader warns that it cannot notice a loss", async () => {
+  const warnings = [];
+  const warn = (fields, message) => void warnings.push({ ...fields, message });
+  const logger = { ...silentLogger, warn, child: () => logger };
+  await World.run(async (world) => {
+    const site = await Site.start(world.simulation, "other", { nodes: 3, logger });
+    await site.admin.createTopic("jobs", { partitions: 1, replicationFactor: 1 });
+    await site.write("jobs", numbered(5));
+    const { machine } = startWorker(world, "first", site);
+    await world.simulation.sleep(5_000);
+    machine.crash();
+    await world.simulation.sleep(50_000);
+    const reset = async () => {
+      await site.admin.alterGroupOffsets("jobs", [{ topic: "jobs", partition: 0, offset: 3 }]);
+      return warnings.filter(({ message }) => message.includes("repeat the reset"));
+    };
+    expect(await reset()).toEqual([]);
+
+    const [{ replicas }] = (await site.admin.describeTopic("jobs")).partitions;
+    site.host.hosts.find(({ node }) => node?.nodeId === replicas[0]).crash({}, 1e9);
+    await world.simulation.sleep(30_000);
+    expect(await reset()).toMatchObject([{ group: "jobs", partitions: ["jobs-0"] }]);
+  });
+});
+
 it("a reset beyond the end of the log stays, also through a restart", () =>
   World.run(
     async (world) => {
@@ -266,7 +287,7 @@ it("a reset beyond the end of the log stays, also through a restart", () =>
       await finishJobs(world, worker);
       await simulation.sleep(50_000);
       await prod.admin.alterGroupOffsets("jobs", [{ topic: "jobs", partition: 0, offset: 25 }]);
-      await cutPower(world, prod);
+      await prod.cutPower();
 
       await prod.write("jobs", numbered(10, 100));
       const { seen } = startWorker(world, "second");
@@ -327,7 +348,7 @@ describe("without a loss", () => {
     const keyed = numbered(15).map((value) => `${value}=${value}`);
     await world.prod.admin.createTopic("jobs", { partitions: 1 });
     await world.prod.write("jobs", keyed.slice(0, 5));
-    await cutPower(world, world.prod);
+    await world.prod.cutPower();
     await world.prod.write("jobs", keyed.slice(5));
   }
 
@@ -389,7 +410,7 @@ describe("without a loss", () => {
           nodes: fault === "lacks replicas here" ? 3 : 1,
         });
         // The idle topic gets an epoch without records.
-        await cutPower(world, prod);
+        await prod.cutPower();
         await simulation.sleep(30_000);
         if (fault === "lacks replicas here") {
           await standby.admin.alterConfig(
@@ -402,7 +423,7 @@ describe("without a loss", () => {
           await simulation.sleep(700_000);
           store.get = () => Promise.reject(new Error("the store is down"));
         }
-        await cutPower(world, prod);
+        await prod.cutPower();
         await prod.write("jobs", ["b"]);
         await simulation.sleep(90_000);
 

@@ -104,7 +104,7 @@ export const leaveGroup: NativeOperation<"leaveGroup", Services> = {
 
 export const offsetCommit: ConnectionOperation<
   "offsetCommit",
-  Services & Needs<"extensions" | "nodes">
+  Services & Needs<"extensions" | "nodes" | "runtime">
 > = {
   authorize: { group: "read", topic: "read", whole: ofGroup },
   audit: "none",

@@ -8,6 +8,8 @@ import type { PartitionName } from "../../util/partition-map.js";
 
 type Start = PartitionName & { readonly offset: Offset };
 
+const NAMED_MAX = 20;
+
 const keyOf = ({ partition, topicId }: PartitionName): string => `${topicId} ${partition}`;
 
 /**
@@ -15,13 +17,26 @@ const keyOf = ({ partition, topicId }: PartitionName): string => `${topicId} ${p
  * are lost. A start beyond its log gets none, and neither does one whose leader is away.
  */
 export async function withEpochs<Each extends Start>(
-  broker: Needs<"controller" | "nodes">,
+  broker: Needs<"controller" | "nodes" | "runtime">,
+  groupId: string,
   starts: readonly Each[],
 ): Promise<(Each & { readonly epoch: LeaderEpoch })[]> {
   const leaderOf = leadersIn(broker.controller.image);
   const places = starts.map((start) => ({ ...start, epoch: leaderOf(start)?.leaderEpoch ?? -1 }));
   const ends = EpochEnds.inOwnCluster(broker);
   await ends.ask(places, leaderOf);
+  const unchecked = places.filter((place) => ends.get(place) === undefined);
+  if (unchecked.length > 0) {
+    const { topicsById } = broker.controller.image;
+    const partitions = unchecked.flatMap(({ partition, topicId }) => {
+      const topic = topicsById.get(topicId);
+      return topic === undefined ? [] : `${topic.name}-${partition}`;
+    });
+    broker.runtime.logger.warn(
+      { group: groupId, partitions: partitions.slice(0, NAMED_MAX), count: partitions.length },
+      "a queue is reset in partitions whose leaders do not respond; if those logs lose their ends, it skips new jobs below its new offsets, so repeat the reset when the leaders are back",
+    );
+  }
   return places.map((place) => {
     const endOffset = ends.get(place) ?? -1;
     const isInLog = Number.isFinite(endOffset) && place.offset <= endOffset;
@@ -31,7 +46,7 @@ export async function withEpochs<Each extends Start>(
 
 /** A queue that is moved forward keeps the state of the jobs beyond its new offset. */
 export async function queueResetOf(
-  broker: Needs<"controller" | "extensions" | "groups" | "nodes">,
+  broker: Needs<"controller" | "extensions" | "groups" | "nodes" | "runtime">,
   { groupId, partitions }: RequestOf<"offsetCommit">,
 ): Promise<Pick<CommitRequest, "keptJobs" | "positionEpochs">> {
   const coordinator = broker.groups.of(groupId);
@@ -48,7 +63,10 @@ export async function queueResetOf(
       .filter((position) => (offsets.get(keyOf(position)) ?? -1) > position.offset)
       .map((position) => ({ ...position, epoch: positionEpochOf(position, true) }));
   const ended = (await readMoved()).filter((it) => hasEnded(it, leaderOf));
-  const [starts] = await Promise.all([withEpochs(broker, partitions), ends.ask(ended, leaderOf)]);
+  const [starts] = await Promise.all([
+    withEpochs(broker, groupId, partitions),
+    ends.ask(ended, leaderOf),
+  ]);
   // The positions may have changed while the leaders responded.
   const kept = (await readMoved()).flatMap((position) => {
     const offset = offsets.get(keyOf(position)) ?? -1;

@@ -144,7 +144,7 @@ export const alterShareGroupOffsets: KafkaOperation<"alterShareGroupOffsets", Qu
         })),
     );
     await enableQueuesAndStreams(broker);
-    const partitions = await withEpochs(broker, starts);
+    const partitions = await withEpochs(broker, groupId, starts);
     await broker.groups.of(groupId).resetQueue({ groupId, defaults: kafkaDefaults, partitions });
     return { errorCode: 0, responses };
   },
