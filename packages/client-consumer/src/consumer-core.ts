@@ -4,7 +4,7 @@
 import type { Duration } from "@millrace/client-core";
 import { type OptionTable, optional, readOptions } from "@millrace/client-core";
 import { GRACE_MS, warnerOf } from "@millrace/client-core/internal";
-import type { MillraceError, TopicPartition } from "@millrace/protocol";
+import type { BatchHeader, MillraceError, TopicPartition } from "@millrace/protocol";
 import { contextsOf } from "@millrace/runtime/internal";
 import type { ReaderCloseOptions } from "./attempts/close-options.js";
 import { stopReasons } from "./attempts/stop-reasons.js";
@@ -28,6 +28,7 @@ import { ChosenPartitions } from "./partitions/assignment.js";
 import { type ConsumerHealth, summarize, type Work } from "./partitions/consumer-health.js";
 import { damagedRange } from "./partitions/damaged-range.js";
 import { isTopicGone, topicDeletedError } from "./partitions/missing-topics.js";
+import { truncatedGap } from "./partitions/out-of-range.js";
 import { fatalError, mayPass } from "./partitions/partition-failure.js";
 import type { PartitionState } from "./partitions/partition-state.js";
 import { Pauses } from "./partitions/pauses.js";
@@ -118,6 +119,7 @@ export class ConsumerCore {
         committedAtMs: (state) => this.group?.committedAtMs(state),
         onMissed: () => this.onMissedTombstones?.(),
       }),
+      onBatch: (state, header) => this.#checkProgress(state, header),
       onGap: (gap) => this.events.tellGap(gap),
       onPassed: (state) => this.onPassed?.(state),
     });
@@ -339,6 +341,15 @@ export class ConsumerCore {
       this.group?.positions.forgetProgress(state);
     }
     this.events.tellGap(gap);
+  }
+
+  /** Finds the loss of records that were finished beyond the position, which a fetch does not show. */
+  #checkProgress(state: PartitionState, { baseOffset, leaderEpoch }: BatchHeader): void {
+    const found = this.group?.positions.found(state);
+    const toOffset = Math.max(baseOffset, state.position);
+    if (found?.describes(leaderEpoch) === false && toOffset < found.endOffset) {
+      this.#jumped(truncatedGap(state, found.endOffset, toOffset));
+    }
   }
 
   #restart(state: PartitionState, start: StartPosition): void {

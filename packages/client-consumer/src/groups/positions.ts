@@ -236,6 +236,7 @@ export class Positions implements GroupJournal {
     return this.#options.taken.of(state)?.found;
   }
 
+  /** Forgets which records were finished out of order. Call it when other records have their offsets. */
   forgetProgress(state: PartitionState): void {
     const taken = this.#options.taken.of(state);
     if (taken !== undefined) {

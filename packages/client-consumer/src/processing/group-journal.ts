@@ -32,8 +32,6 @@ export interface GroupJournal {
   readonly groupId: string;
   /** Returns the progress that the previous owner committed; undefined for none. */
   found(state: PartitionState): FoundProgress | undefined;
-  /** Forgets which records were finished out of order. Call it when other records have their offsets. */
-  forgetProgress(state: PartitionState): void;
   /** Commits what is known of the partition now. Never rejects. */
   store(state: PartitionState): Promise<void>;
   /** Whether the background commits have something left to store. */

@@ -113,14 +113,15 @@ export class RunIntake {
 
   /** Takes in the next record, and then as many as fit. */
   #takeIn(cursor: Cursor): void {
-    const { batch, records, state } = cursor;
+    const { batch, generation, records, state } = cursor;
     const { deadLetterTopic, journal, onBatchEnd, schedule } = this.#options;
-    if (journal?.found(state)?.describes(state.epochs.before(batch.lastOffset + 1)) === false) {
-      journal.forgetProgress(state);
-    }
     const found = journal?.found(state);
     do {
       const { done, value: record } = records.next();
+      // A listener of a skipped record may have called `seek`.
+      if (generation !== state.generation) {
+        return;
+      }
       if (done === true) {
         state.handedOut(batch.lastOffset + 1);
         schedule.readTo(state, batch.lastOffset + 1);

@@ -38,7 +38,8 @@ interface Task {
 /** The previous owner's progress. */
 export class FoundProgress {
   readonly #facts: readonly Fact[];
-  readonly #endOffset: Offset;
+  /** It knows no record from this offset on. */
+  readonly endOffset: Offset;
   /** The member before vanished while it was at work. */
   readonly wasRunning: boolean;
   /** Whether its attempts were those of a list; undefined if it has not said. */
@@ -65,7 +66,7 @@ export class FoundProgress {
     const mark = attempts.find((entry) => entry.attempts === 0);
     this.suspectsTo = isRunning && mark !== undefined ? committed + mark.distance + 1 : 0;
     this.#facts = [...ranges, ...tried];
-    this.#endOffset = Math.max(at, ...tried.map(({ offset }) => offset + 1));
+    this.endOffset = Math.max(at, ...tried.map(({ offset }) => offset + 1));
     this.wasRunning = isRunning;
     this.isList = isList;
     this.leaderEpoch = progress.leaderEpoch;
@@ -78,12 +79,12 @@ export class FoundProgress {
 
   isDone(offset: Offset): boolean {
     const isIn = (fact: Fact): boolean => "to" in fact && offset >= fact.from && offset < fact.to;
-    return offset < this.#endOffset && this.#facts.some(isIn);
+    return offset < this.endOffset && this.#facts.some(isIn);
   }
 
   attemptsOf(offset: Offset): number {
     const found =
-      offset < this.#endOffset
+      offset < this.endOffset
         ? this.#facts.find((fact) => "offset" in fact && fact.offset === offset)
         : undefined;
     return found !== undefined && "attempts" in found ? found.attempts : 0;
@@ -91,7 +92,7 @@ export class FoundProgress {
 
   /** Returns the progress from `offset` on, clipping a range that begins earlier. */
   from(offset: Offset): readonly Fact[] {
-    return offset < this.#endOffset
+    return offset < this.endOffset
       ? this.#facts.flatMap((fact): Fact[] => {
           if ("to" in fact) {
             return fact.to > offset ? [{ from: Math.max(fact.from, offset), to: fact.to }] : [];

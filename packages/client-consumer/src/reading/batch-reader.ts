@@ -31,6 +31,8 @@ export interface BatchReaderOptions extends Pick<RecordFilter, "expiry" | "onOwn
   readonly maxDecompressedBytes: number;
   readonly onCorrupt: "fail" | "skip";
   readonly tombstones: TombstoneWatch;
+  /** The position has reached an intact batch. It can be called again for the same one. */
+  onBatch(state: PartitionState, header: BatchHeader): void;
   /** A batch that cannot be read was skipped. */
   onGap(gap: Gap): void;
   /** The position has moved over offsets without a record to hand out. */
@@ -80,9 +82,16 @@ export class BatchReader {
         buffer.drop(turn, turn.chunk.bytes.length - turn.chunk.at);
       } else if (header.baseOffset >= turn.state.stopOffset) {
         this.#passTo(turn.state, turn.state.stopOffset);
-      } else if (this.#isWorthReading(turn, header)) {
-        return this.#open(turn, header);
       } else {
+        const { generation } = turn.state;
+        const isWorthReading = this.#isWorthReading(turn, header);
+        // A listener of a gap may have called `seek`.
+        if (generation !== turn.state.generation) {
+          continue;
+        }
+        if (isWorthReading) {
+          return this.#open(turn, header);
+        }
         this.#passTo(turn.state, header.lastOffset + 1);
         buffer.drop(turn, header.sizeBytes);
       }
@@ -130,6 +139,7 @@ export class BatchReader {
       return false;
     }
     this.#options.tombstones.observe(state, header);
+    this.#options.onBatch(state, header);
     return !header.isControl && header.recordCount > 0;
   }
 
@@ -150,6 +160,8 @@ export class BatchReader {
       (error: unknown) => {
         if (generation === state.generation) {
           this.#notDecompressed(state, header, error);
+        }
+        if (generation === state.generation) {
           this.#passTo(state, header.lastOffset + 1);
         }
         return undefined;

@@ -89,6 +89,26 @@ describe("a compressed batch that cannot be read", () => {
     }),
   );
 
+  it.each([...cases, ["a wrong CRC", run.name, run] as const])(
+    "a listener of its gap can seek: %s, by %s",
+    (name, _how, how) =>
+      inTime({ onCorrupt: "skip", maxDecompressedBytes: 4_000 }, async ({ consumer, log }) => {
+        log.append(["a"]);
+        if (name in lies) {
+          appendLie(log, ["b", "c"], lies[name]!);
+        } else {
+          log.append(["b", "c"]).bytes[RECORDS_AT + 8] ^= 1;
+        }
+        log.append(["d"]);
+        const stopListening = consumer.on("gap", () => {
+          stopListening();
+          consumer.seek("t", 0, 0);
+        });
+        const values = await how(consumer, "d");
+        expect(values.filter((value) => "ad".includes(value))).toEqual(["a", "a", "d"]);
+      }),
+  );
+
   it("ends the loop otherwise, with its place and the way on, which works", () =>
     inTime({}, async ({ consumer, log }) => {
       log.append(["a"]);

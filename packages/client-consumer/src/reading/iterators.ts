@@ -194,6 +194,10 @@ export class RecordIteration extends Iteration<ConsumerRecord> {
     const { batch, generation, state } = open;
     if (generation === state.generation && !state.isPaused) {
       const result = this.#records?.next();
+      // A listener of a skipped record may have called `seek`.
+      if (generation !== state.generation) {
+        return undefined;
+      }
       if (result?.done === false) {
         this.#handedOut = result.value.offset + 1;
         state.handedOut(this.#handedOut);

@@ -261,6 +261,10 @@ export class Poller implements LoopOwner {
         return maxCount;
       }
       const { done, value: record } = records.next();
+      // A listener of a skipped record may have called `seek`.
+      if (!isCurrent(part)) {
+        break;
+      }
       if (done === true) {
         state.passTo(batch.lastOffset + 1);
         break;

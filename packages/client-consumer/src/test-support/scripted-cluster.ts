@@ -33,6 +33,11 @@ interface StoredBatch {
 }
 
 /** One partition: batches of given values, and where the log starts. */
+interface AppendOptions {
+  readonly isControl?: boolean;
+  readonly headers?: readonly { readonly key: string; readonly value: string }[];
+}
+
 export class Partition {
   readonly batches: StoredBatch[] = [];
   startOffset = 0;
@@ -41,10 +46,11 @@ export class Partition {
   }
   /** Batches are written under it. */
   leaderEpoch = 0;
-  append(values: readonly string[], options: { isControl?: boolean } = {}): StoredBatch {
+  append(values: readonly string[], { headers = [], ...options }: AppendOptions = {}): StoredBatch {
     const builder = new RecordBatchBuilder();
     for (const value of values) {
-      builder.append({ key: `k${value}`, value, timestamp: this.endOffset + builder.recordCount });
+      const timestamp = this.endOffset + builder.recordCount;
+      builder.append({ key: `k${value}`, value, headers, timestamp });
     }
     const bytes = builder.build({ compute, ...options });
     const baseOffset = this.endOffset;

@@ -12,18 +12,19 @@ await loadMirrors();
 const keyed = (values: string[]) => values.map((value) => `${value}=${value}`);
 const KEPT = ["before", "open", "after"];
 const NEW = numbered(30, 100);
+const LOSS = { reason: "truncated", fromOffset: 23, toOffset: 3, lostRecords: 0 };
 
 function connect({ simulation }: World, site: Site, name: string) {
   const machine = simulation.node(name);
   const client = new Millrace({ runtime: machine.runtime(), bootstrap: site.host.urls });
-  return {
-    machine,
-    consumer: client.consumer({ group: "jobs", topics: "jobs", from: "earliest" }),
-  };
+  const consumer = client.consumer({ group: "jobs", topics: "jobs", from: "earliest" });
+  const gaps = [];
+  consumer.on("gap", (gap) => void gaps.push(gap));
+  return { machine, consumer, gaps };
 }
 
 function startMember(world: World, site: Site, name: string, isFailing = () => false) {
-  const { consumer, machine } = connect(world, site, name);
+  const { consumer, gaps, machine } = connect(world, site, name);
   const stop = new AbortController();
   const finished = [];
   const handle = (record) => {
@@ -39,12 +40,7 @@ function startMember(world: World, site: Site, name: string, isFailing = () => f
     await run.catch(() => {});
     await consumer.close();
   };
-  return { machine, finished, end };
-}
-
-async function cutPower({ prod, simulation }: World) {
-  prod.host.hosts[0].crash({ powerLoss: true, model: "nothing" }, 1_000);
-  await simulation.sleep(1_500);
+  return { machine, finished, gaps, end };
 }
 
 /** The group finishes everything but `open`. Only the records of `KEPT` are on disk. */
@@ -62,7 +58,7 @@ async function finishBeyondOpen(world: World, isFailing = () => true) {
 }
 
 async function loseEnd(world: World) {
-  await cutPower(world);
+  await world.prod.cutPower();
   expect(await world.prod.endOffsets("jobs")).toEqual([KEPT.length]);
 }
 
@@ -121,7 +117,7 @@ it("a member that comes and goes before the new records hands the epoch on", () 
 it("a member that lives through the loss finishes the open record, and the new ones", () =>
   World.run(async (world) => {
     let isFailing = true;
-    const { finished } = await finishBeyondOpen(world, () => isFailing);
+    const { finished, gaps } = await finishBeyondOpen(world, () => isFailing);
     await loseEnd(world);
     await world.prod.write("jobs", keyed(NEW));
     await world.simulation.sleep(30_000);
@@ -129,17 +125,31 @@ it("a member that lives through the loss finishes the open record, and the new o
     isFailing = false;
     await world.simulation.sleep(60_000);
     expect(finished.slice(22).sort()).toEqual(["open", ...NEW]);
+    expect(gaps).toMatchObject([LOSS]);
   }));
 
-it("a run that was ended by its signal hands the epoch on", () =>
+it("a run that was ended by its signal hands the epoch on, and its successor reports the loss", () =>
   World.run(async (world) => {
     await (await finishBeyondOpen(world)).end();
     await loseEnd(world);
     await world.prod.write("jobs", keyed(NEW));
 
-    const { finished } = startMember(world, world.prod, "second");
+    const { finished, gaps } = startMember(world, world.prod, "second");
     await world.simulation.sleep(60_000);
     expect(finished.sort()).toEqual(["open", ...NEW]);
+    expect(gaps).toMatchObject([LOSS]);
+  }));
+
+it("a later epoch that begins after the finished records is no loss", () =>
+  World.run(async (world) => {
+    await (await finishBeyondOpen(world)).end();
+    await world.simulation.sleep(10_000);
+    await world.prod.cutPower();
+    await world.prod.write("jobs", keyed(NEW));
+
+    const { finished, gaps } = startMember(world, world.prod, "second");
+    await world.simulation.sleep(60_000);
+    expect({ finished: finished.sort(), gaps }).toEqual({ finished: ["open", ...NEW], gaps: [] });
   }));
 
 it("a member that has jumped to a loss hands the epoch on", () =>
@@ -151,7 +161,7 @@ it("a member that has jumped to a loss hands the epoch on", () =>
     const first = startMember(world, prod, "first", () => true);
     await prod.write("jobs", keyed(["lost"]));
     await prod.until(() => first.finished.length === 2);
-    await cutPower(world);
+    await world.prod.cutPower();
     await simulation.sleep(20_000);
     await prod.write("jobs", keyed(["open"]));
     await simulation.sleep(12_000);
@@ -159,7 +169,7 @@ it("a member that has jumped to a loss hands the epoch on", () =>
     await prod.until(() => first.finished.length === 22);
     await simulation.sleep(1_100);
     first.machine.crash();
-    await cutPower(world);
+    await world.prod.cutPower();
     expect(await prod.endOffsets("jobs")).toEqual([2]);
     await prod.write("jobs", keyed(NEW));
 
@@ -175,13 +185,14 @@ it("a loop that has passed the loss drops the run's progress, so a restore repea
     await loseEnd(world);
     await prod.write("jobs", keyed(NEW.slice(0, 10)));
     await simulation.sleep(60_000);
-    const { consumer } = connect(world, prod, "loop");
+    const { consumer, gaps } = connect(world, prod, "loop");
     const seen = [];
     for await (const record of consumer.records({ until: "end" })) {
       seen.push(record.text());
     }
     await consumer.close();
     expect(seen).toEqual(["open", "after", ...NEW.slice(0, 10)]);
+    expect(gaps).toMatchObject([LOSS]);
 
     const { finished } = startMember(world, await places["a restored topic"](world), "third");
     await simulation.sleep(60_000);
@@ -219,7 +230,7 @@ it("a reader of keys whose run has ended reports only real losses", () =>
     await prod.admin.createTopic("jobs", { partitions: 1, config: { flush: "os" } });
     await prod.write("jobs", ["mine=before"]);
     await simulation.sleep(10_000);
-    await cutPower(world);
+    await world.prod.cutPower();
     await prod.write("jobs", [...keyed(numbered(10)), "mine=open"]);
     await simulation.sleep(10_000);
     const gaps = [];
@@ -243,7 +254,7 @@ it("a reader of keys whose run has ended reports only real losses", () =>
 
     await prod.write("jobs", ["other=lost", "mine=lost"]);
     await prod.until(() => seen.length === 2);
-    await cutPower(world);
+    await world.prod.cutPower();
     await prod.write("jobs", ["mine=new", "other=new", "other=new"]);
     await simulation.sleep(30_000);
     expect({ seen, gaps }).toEqual({ seen: ["open", "lost", "new"], gaps: ["truncated"] });
