@@ -252,6 +252,54 @@ describe("a queue whose position was copied runs the jobs that follow a loss", (
   );
 });
 
+it.each([
+  { mode: "queue", lostCount: 2 },
+  { mode: "queue", lostCount: 20 },
+  { mode: "group", lostCount: 2 },
+  { mode: "group", lostCount: 20 },
+])(
+  "a $mode reads every new record after a second unclean election has brought back $lostCount",
+  ({ lostCount, mode }) =>
+    World.run(
+      async (world) => {
+        const { prod, simulation } = world;
+        const config = { "min.insync.replicas": "1" };
+        await prod.admin.createTopic("jobs", { partitions: 1, replicationFactor: 2, config });
+        const [{ replicas }] = (await prod.admin.describeTopic("jobs")).partitions;
+        const [first, second] = replicas.map((id) =>
+          prod.host.hosts.find(({ node }) => node?.nodeId === id),
+        );
+        /** Stops the leader just before the other replica returns, and elects that one. */
+        const handOver = async (leader, atMs: number) => {
+          await simulation.sleep(atMs - 1_000 - simulation.nowMs);
+          leader.crash({}, 201_000);
+          await simulation.sleep(40_000);
+          await prod.admin.electLeaders("unclean");
+        };
+        await prod.write("jobs", ["kept"]);
+        await simulation.sleep(20_000);
+        const returnsAtMs = simulation.nowMs + 100_000;
+        second.crash({}, 100_000);
+        await prod.write("jobs", numbered(lostCount, 200));
+        await handOver(first, returnsAtMs);
+        const worker = startWorker(world, "first", prod, mode);
+        await prod.write("jobs", numbered(8));
+        await prod.until(() => worker.seen.length === 9);
+        await simulation.sleep(10_000);
+        worker.machine.crash();
+        await handOver(second, returnsAtMs + 200_000);
+        expect(await prod.endOffsets("jobs")).toEqual([1 + lostCount]);
+
+        const newJobs = numbered(30, 100);
+        await prod.write("jobs", newJobs);
+        const { seen } = startWorker(world, "second", prod, mode);
+        await simulation.sleep(60_000);
+        expect(seen).toEqual(expect.arrayContaining(newJobs));
+      },
+      { nodes: 3 },
+    ),
+);
+
 it("a reset that finds no leader warns that it cannot notice a loss", async () => {
   const warnings = [];
   const warn = (fields, message) => void warnings.push({ ...fields, message });
