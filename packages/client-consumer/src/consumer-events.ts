@@ -16,9 +16,9 @@ export interface Gap extends TopicPartition {
    * record batch, a segment or a tiered object is damaged, and `onCorrupt` is `"skip"`.
    */
   readonly reason: "deleted" | "recreated" | "beyond-end" | "truncated" | "corrupt";
-  /** The first missing offset. */
+  /** The first missing offset. For `"truncated"`, the offset after the last lost record. */
   readonly fromOffset: Offset;
-  /** The offset at which the consumer continues. */
+  /** The offset at which the consumer continues. Earlier records may still be unfinished, and a `seek` drops them. */
   readonly toOffset: Offset;
   /** At most this many records were passed over; null: unknown, the topic they were in is gone. */
   readonly lostRecords: number | null;

@@ -6,7 +6,7 @@ import type { LeaderEpoch, Offset } from "@millrace/protocol";
 
 interface EpochStart {
   readonly epoch: LeaderEpoch;
-  /** The offset after the last batch that was fetched in an earlier epoch. */
+  /** No fetched record of this epoch lies before it, and none of an earlier epoch from it on. */
   readonly startOffset: Offset;
 }
 

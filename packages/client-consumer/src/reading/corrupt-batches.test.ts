@@ -109,6 +109,16 @@ describe("a compressed batch that cannot be read", () => {
       }),
   );
 
+  it.each(["close", "abort"])("a listener of its gap can %s a loop at once", (how) =>
+    inTime({ onCorrupt: "skip" }, async ({ consumer, log, sleep }) => {
+      log.append(["a"]).bytes[RECORDS_AT + 8] ^= 1;
+      const stop = new AbortController();
+      consumer.on("gap", () => void (how === "close" ? consumer.close() : stop.abort()));
+      const ended = consumer.records({ signal: stop.signal }).next();
+      expect(await Promise.race([ended, sleep(1_000)])).toMatchObject({ done: true });
+    }),
+  );
+
   it("ends the loop otherwise, with its place and the way on, which works", () =>
     inTime({}, async ({ consumer, log }) => {
       log.append(["a"]);

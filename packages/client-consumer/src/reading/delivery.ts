@@ -298,7 +298,10 @@ export class Delivery {
         if ((!isHeld && this.#isExhausted(owner)) || owner.hasEnough === true) {
           return undefined;
         }
-        await this.#news(signal);
+        // A listener of a gap may have ended the reading, and its news has passed.
+        if (!isOver()) {
+          await this.#news(signal);
+        }
         continue;
       }
       this.#options.onTaken();

@@ -32,12 +32,12 @@ interface StoredBatch {
   bytes: Uint8Array;
 }
 
-/** One partition: batches of given values, and where the log starts. */
 interface AppendOptions {
   readonly isControl?: boolean;
   readonly headers?: readonly { readonly key: string; readonly value: string }[];
 }
 
+/** One partition: batches of given values, and where the log starts. */
 export class Partition {
   readonly batches: StoredBatch[] = [];
   startOffset = 0;

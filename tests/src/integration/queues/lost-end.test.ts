@@ -312,16 +312,17 @@ it("a reset that finds no leader warns that it cannot notice a loss", async () =
     await world.simulation.sleep(5_000);
     machine.crash();
     await world.simulation.sleep(50_000);
-    const reset = async () => {
-      await site.admin.alterGroupOffsets("jobs", [{ topic: "jobs", partition: 0, offset: 3 }]);
+    const reset = async (offset: number) => {
+      await site.admin.alterGroupOffsets("jobs", [{ topic: "jobs", partition: 0, offset }]);
       return warnings.filter(({ message }) => message.includes("repeat the reset"));
     };
-    expect(await reset()).toEqual([]);
+    expect(await reset(3)).toEqual([]);
 
     const [{ replicas }] = (await site.admin.describeTopic("jobs")).partitions;
     site.host.hosts.find(({ node }) => node?.nodeId === replicas[0]).crash({}, 1e9);
     await world.simulation.sleep(30_000);
-    expect(await reset()).toMatchObject([{ group: "jobs", partitions: ["jobs-0"] }]);
+    expect(await reset(0)).toEqual([]);
+    expect(await reset(3)).toMatchObject([{ group: "jobs", partitions: ["jobs-0"] }]);
   });
 });
 

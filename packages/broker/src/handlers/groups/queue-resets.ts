@@ -25,16 +25,15 @@ export async function withEpochs<Each extends Start>(
   const places = starts.map((start) => ({ ...start, epoch: leaderOf(start)?.leaderEpoch ?? -1 }));
   const ends = EpochEnds.inOwnCluster(broker);
   await ends.ask(places, leaderOf);
-  const unchecked = places.filter((place) => ends.get(place) === undefined);
+  const unchecked = places.flatMap((place) => {
+    const topic = broker.controller.image.topicsById.get(place.topicId);
+    const isUnchecked = topic !== undefined && place.offset > 0 && ends.get(place) === undefined;
+    return isUnchecked ? `${topic.name}-${place.partition}` : [];
+  });
   if (unchecked.length > 0) {
-    const { topicsById } = broker.controller.image;
-    const partitions = unchecked.flatMap(({ partition, topicId }) => {
-      const topic = topicsById.get(topicId);
-      return topic === undefined ? [] : `${topic.name}-${partition}`;
-    });
     broker.runtime.logger.warn(
-      { group: groupId, partitions: partitions.slice(0, NAMED_MAX), count: partitions.length },
-      "a queue is reset in partitions whose leaders do not respond; if those logs lose their ends, it skips new jobs below its new offsets, so repeat the reset when the leaders are back",
+      { group: groupId, partitions: unchecked.slice(0, NAMED_MAX), count: unchecked.length },
+      "the reset of a queue finds no leader in some partitions, so it could not notice if those logs lost their ends; repeat the reset when the leaders are back",
     );
   }
   return places.map((place) => {
