@@ -346,9 +346,8 @@ export class ConsumerCore {
   /** Finds the loss of records that were finished beyond the position, which a fetch does not show. */
   #checkProgress(state: PartitionState, { baseOffset, leaderEpoch }: BatchHeader): void {
     const found = this.group?.positions.found(state);
-    const toOffset = Math.max(baseOffset, state.position);
-    if (found?.describes(leaderEpoch) === false && toOffset < found.endOffset) {
-      this.#jumped(truncatedGap(state, found.endOffset, toOffset));
+    if (found?.describes(leaderEpoch) === false && baseOffset < found.endOffset) {
+      this.#jumped(truncatedGap(state, found.endOffset, baseOffset));
     }
   }
 

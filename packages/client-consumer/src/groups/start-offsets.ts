@@ -3,7 +3,6 @@
 
 import type { Backoff } from "@millrace/client-core";
 import { decodeOffsetProgress, MillraceError, type ResponseOf } from "@millrace/protocol";
-import { progressEpochOf } from "@millrace/protocol/internal";
 import { retry } from "@millrace/runtime/internal";
 import type { ClusterPort } from "../cluster-port.js";
 import type { ConsumerConfig } from "../consumer-config.js";
@@ -140,10 +139,12 @@ export class StartOffsets {
     place: { readonly topic: string; readonly partition: number; readonly offset: number },
   ): FoundProgress | undefined {
     try {
-      return new FoundProgress(place.offset, {
-        ...decodeOffsetProgress(progress),
-        leaderEpoch: progressEpochOf({ leaderEpoch, progress }),
-      });
+      const stored = decodeOffsetProgress(progress);
+      // A commit without an epoch may have been copied from another log: see `progressEpochOf`.
+      return new FoundProgress(
+        place.offset,
+        leaderEpoch < 0 ? { ...stored, leaderEpoch: undefined } : stored,
+      );
     } catch (error) {
       this.#options.client.runtime.logger.warn(
         { group: this.#options.member.groupId, ...place, error: String(error) },

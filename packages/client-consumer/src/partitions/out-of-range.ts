@@ -56,12 +56,8 @@ export function resume(
 }
 
 /** Returns the gap of a consumer that is at a loss already, and had read up to `offset` before it. */
-export function truncatedGap(
-  { topic, partition }: TopicPartition,
-  offset: Offset,
-  truncatedTo: Offset,
-): Gap {
-  const position = { topic, partition, offset, truncatedTo, isOfEarlierTopic: false };
+export function truncatedGap(place: TopicPartition, offset: Offset, truncatedTo: Offset): Gap {
+  const position = { ...place, offset, isOfEarlierTopic: false, truncatedTo };
   return resume(position, { startOffset: 0, endOffset: offset }, undefined).gap as Gap;
 }
 

@@ -298,10 +298,7 @@ export class Delivery {
         if ((!isHeld && this.#isExhausted(owner)) || owner.hasEnough === true) {
           return undefined;
         }
-        // A listener of a gap may have ended the reading, and its news has passed.
-        if (!isOver()) {
-          await this.#news(signal);
-        }
+        await this.#news(signal, isOver);
         continue;
       }
       this.#options.onTaken();
@@ -350,7 +347,7 @@ export class Delivery {
   }
 
   /** Resolves at the next `notify`, or when `signal` aborts. */
-  #news(signal: AbortSignalLike | undefined): Promise<void> {
+  #news(signal: AbortSignalLike | undefined, isOver: () => boolean): Promise<void> {
     return new Promise((resolve) => {
       const done = (): void => {
         stopListening();
@@ -358,6 +355,10 @@ export class Delivery {
       };
       const stopListening = onAbort(signal, done);
       this.#wake = done;
+      // A listener of a gap may have ended the reading just before.
+      if (isOver()) {
+        done();
+      }
     });
   }
 }
