@@ -65,7 +65,6 @@ export class ConsumerCore {
   readonly expiry: Expiry | undefined;
   readonly #supervisor: Supervisor;
   readonly #buffer: PrefetchBuffer;
-  readonly #reader: BatchReader;
   readonly delivery: Delivery;
   readonly subscription: Subscription;
   readonly group: Group | undefined;
@@ -106,7 +105,7 @@ export class ConsumerCore {
     const expiry = new Expiry(client, (record) => this.events.tell("expired", record));
     this.expiry = config.onExpired === "skip" ? expiry : undefined;
     this.#buffer = new PrefetchBuffer(this.config);
-    this.#reader = new BatchReader({
+    const reader = new BatchReader({
       ...this.config,
       compute: runtime.compute,
       buffer: this.#buffer,
@@ -124,7 +123,7 @@ export class ConsumerCore {
       onPassed: (state) => this.onPassed?.(state),
     });
     this.delivery = new Delivery({
-      reader: this.#reader,
+      reader,
       clock: runtime.clock,
       slicer: this.#supervisor.slicer,
       work: this.#supervisor.work,
@@ -346,8 +345,10 @@ export class ConsumerCore {
   /** Finds the loss of records that were finished beyond the position, which a fetch does not show. */
   #checkProgress(state: PartitionState, { baseOffset, leaderEpoch }: BatchHeader): void {
     const found = this.group?.positions.found(state);
-    if (found?.describes(leaderEpoch) === false && baseOffset < found.endOffset) {
-      this.#jumped(truncatedGap(state, found.endOffset, baseOffset));
+    // The log may begin inside the batch.
+    const toOffset = Math.max(baseOffset, state.position);
+    if (found?.describes(leaderEpoch) === false && toOffset < found.endOffset) {
+      this.#jumped(truncatedGap(state, found.endOffset, toOffset));
     }
   }
 

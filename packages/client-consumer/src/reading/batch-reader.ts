@@ -16,6 +16,7 @@ import type { Compute } from "@millrace/runtime";
 import { ConsumerBatch, type CorruptRange, type RecordFilter } from "../consumer-batch.js";
 import type { Gap } from "../consumer-events.js";
 import type { NextChunk, PrefetchBuffer } from "../fetching/prefetch-buffer.js";
+import { corruptGap } from "../partitions/damaged-range.js";
 import { asMillraceError, errorAt } from "../partitions/partition-failure.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 import { DecompressAhead, isWorthDecompressingAhead } from "./decompress-ahead.js";
@@ -217,14 +218,6 @@ export class BatchReader {
         details: { ...range },
       });
     }
-    this.#options.onGap({
-      topic,
-      partition,
-      reason: "corrupt",
-      fromOffset,
-      toOffset,
-      lostRecords: toOffset - fromOffset,
-      message: `${problem}; reading continues at offset ${toOffset}`,
-    });
+    this.#options.onGap(corruptGap(range, fromOffset, toOffset, problem));
   }
 }

@@ -261,11 +261,12 @@ export class Poller implements LoopOwner {
         return maxCount;
       }
       const { done, value: record } = records.next();
+      // A listener of a skipped record may have called `seek`.
+      if (!isCurrent(part)) {
+        break;
+      }
       if (done === true) {
-        // A listener of a skipped record may have called `seek`.
-        if (isCurrent(part)) {
-          state.passTo(batch.lastOffset + 1);
-        }
+        state.passTo(batch.lastOffset + 1);
         break;
       }
       const item = decode === undefined ? record : await decode(record);

@@ -1,3 +1,4 @@
+import { EXPIRY_HEADER } from "@millrace/protocol/internal";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { json, Millrace } from "millrace";
 import { describe, expect, it } from "vitest";
@@ -109,6 +110,17 @@ it.each([
     expect(await committed(shop)).toEqual([offset]);
   }),
 );
+
+it("does not decode a record that a listener's seek has passed", () =>
+  Shop.run({ records: 2 }, async (shop) => {
+    const client = clientOf(shop);
+    const expired = { value: "2", headers: [{ key: EXPIRY_HEADER, value: "1" }] };
+    const records = [expired, { value: "{" }, { value: "4" }];
+    await client.producer().send(records.map((record) => ({ topic: "orders", ...record })));
+    const consumer = client.topic("orders", { value: json() }).consumer({ from: { offset: 2 } });
+    consumer.on("expired", () => consumer.seek("orders", 0, 4));
+    expect((await consumer.poll(long)).map(({ value }) => value)).toEqual([4]);
+  }));
 
 it.each([
   ["SIGTERM", ({ client }) => client.close(), { mayRepeat: false }],

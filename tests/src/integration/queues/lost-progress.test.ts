@@ -33,7 +33,7 @@ function startMember(world: World, site: Site, name: string, isFailing = () => f
     }
     finished.push(record.text());
   };
-  const retry = { attempts: 10_000, maxDelayMs: 1_000 };
+  const retry = { attempts: 10_000, backoffMaxMs: 1_000 };
   const run = consumer.run(handle, { concurrency: 8, orderBy: "key", retry, signal: stop.signal });
   const end = async () => {
     stop.abort();
@@ -138,6 +138,21 @@ it("a run that was ended by its signal hands the epoch on, and its successor rep
     await world.simulation.sleep(60_000);
     expect(finished.sort()).toEqual(["open", ...NEW]);
     expect(gaps).toMatchObject([LOSS]);
+  }));
+
+it("a gap names where reading continues, also if the log begins inside the new batch", () =>
+  World.run(async (world) => {
+    await (await finishBeyondOpen(world)).end();
+    await loseEnd(world);
+    const runtime = world.simulation.node("sender").runtime();
+    const producer = new Millrace({ runtime, bootstrap: world.prod.host.urls }).producer();
+    await producer.send(NEW.map((value) => ({ topic: "jobs", value })));
+    await world.prod.admin.deleteRecords("jobs", [{ partition: 0, beforeOffset: 10 }]);
+
+    const { finished, gaps } = startMember(world, world.prod, "second");
+    await world.simulation.sleep(60_000);
+    expect(finished.sort()).toEqual(NEW.slice(7));
+    expect(gaps).toMatchObject([{ reason: "deleted" }, { ...LOSS, toOffset: 10 }]);
   }));
 
 it("a later epoch that begins after the finished records is no loss", () =>
