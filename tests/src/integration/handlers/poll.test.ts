@@ -191,6 +191,25 @@ describe("an invalid record beside busy partitions", () => {
       expect(await consumer.poll(long)).not.toEqual([]);
     }),
   );
+
+  it("is thrown by the next owner alone if its partition is revoked", () =>
+    Shop.run({ records: 0, partitions: 2 }, async (shop) => {
+      const join = () =>
+        clientOf(shop)
+          .topic("orders", { value: json() })
+          .consumer({ group: "warehouse", from: "earliest" });
+      const values = async (member) => (await member.poll(long)).map(({ value }) => value);
+      await shop.site.write("orders", ["0", "{"], 1);
+      const first = join();
+      expect(await values(first)).toEqual([0]);
+      const second = join();
+      const refusal = second.poll(long).catch((error) => error);
+      await shop.sleep(2_000);
+      await shop.site.write("orders", ["1"], 0);
+      expect(await values(first)).toEqual([1]);
+      expect(await refusal).toMatchObject({ code: "INVALID_RECORD" });
+      expect(second.position("orders", 1)).toBe(1);
+    }));
 });
 
 describe("a list during a rebalance", () => {

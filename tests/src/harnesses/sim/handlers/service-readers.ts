@@ -70,8 +70,10 @@ export class ServiceReader {
   #join(options: TypedConsumerOptions = {}): Member {
     const { autoCommit, commitIntervalMs, listenerMs, name } = this.#plan;
     const listen = (): unknown => listenerMs > 0 && this.#process.sleep(listenerMs);
-    const leave = (): unknown => {
-      this.#invalid &&= { ...this.#invalid, lists: 0 };
+    const leave = (partitions: readonly { readonly partition: number }[]): unknown => {
+      // The error goes with its partition: the next owner meets the record.
+      const isGone = partitions.some(({ partition }) => partition === this.#invalid?.partition);
+      this.#invalid &&= isGone ? undefined : { ...this.#invalid, lists: 0 };
       return listen();
     };
     const member = this.#process.client.topic(name, { value: json<number>() }).consumer({
@@ -81,9 +83,9 @@ export class ServiceReader {
       ...(autoCommit && { commitIntervalMs }),
       onAssigned: listen,
       onRevoked: leave,
-      onLost: () => {
+      onLost: (partitions) => {
         this.#lossCount += 1;
-        return leave();
+        return leave(partitions);
       },
       ...options,
     });
