@@ -226,9 +226,13 @@ async function runSeed({ bug, log, seed }: SeedOptions): Promise<SeedResult> {
     seed % 2 === 0
       ? drawService(simulation, ledger, bug)
       : drawReader(simulation, ledger, (seed + 1) / 2);
+  // A dead letter holds its error's stack, and V8 may omit the "new" of a frame once its code is hot.
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 0;
   await simulation
     .run(async () => drawn.play(await Site.start(simulation, "eu", { nodes: drawn.nodes })))
     .catch((error: unknown) => ledger.report("the run did not end", String(error)));
+  Error.stackTraceLimit = stackTraceLimit;
   const problems = Array.from(ledger.problems, ([kind, example]) => `${kind} (${example})`);
   return {
     seed,
