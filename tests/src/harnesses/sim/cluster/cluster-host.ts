@@ -112,6 +112,21 @@ export class ClusterHost {
     });
   }
 
+  /**
+   * Sets the clocks that are behind the middle one to its time, so that most clocks agree. A clock
+   * that is ahead stays wrong. Returns how many were set.
+   */
+  correctSlowClocks(): number {
+    const machines = this.#members.map(({ machine }) => machine);
+    const times = machines.map(({ clock }) => clock.nowMs()).sort((one, other) => one - other);
+    const middleMs = times[times.length >> 1] ?? 0;
+    const slow = machines.filter(({ clock }) => clock.nowMs() < middleMs);
+    for (const { clock } of slow) {
+      clock.jump(middleMs - clock.nowMs());
+    }
+    return slow.length;
+  }
+
   /** The network is whole, and disks have room. */
   calm(): void {
     this.#simulation.calm();

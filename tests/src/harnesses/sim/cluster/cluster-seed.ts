@@ -61,6 +61,7 @@ export async function runClusterSeed(options: SeedOptions): Promise<SeedResult> 
       ...simulation.faultCounts,
       ...world.host.counts,
       ["elections", world.rules.elections],
+      ["slow clock corrected", world.correctedClocks],
     ]),
     acknowledged,
     read,
@@ -71,6 +72,7 @@ class World {
   readonly history = new History();
   readonly host: ClusterHost;
   readonly rules: ReplicaRules;
+  correctedClocks = 0;
   readonly #minInsyncReplicas: number;
   readonly #simulation: Simulation;
   readonly #plan: Plan;
@@ -193,11 +195,7 @@ class World {
     await this.#inSync(admin);
     this.#phase = "waiting for the replicas of the trimmed topic";
     const trimProblem = await trimmed?.check();
-    this.#phase = "waiting for the compacted topic";
-    const clients = { surroundings: simulation, runtime, bootstrap, admin };
-    const keyProblem = this.#plan.isCompacting
-      ? await new CompactedTopic(clients).check()
-      : undefined;
+    const keyProblem = this.#plan.isCompacting ? await this.#compacted(admin, runtime) : undefined;
     await admin.close();
     return group.problem ?? this.#anomalies() ?? this.#differences() ?? trimProblem ?? keyProblem;
   }
@@ -223,6 +221,14 @@ class World {
     await unbalance(admin, BALLAST);
     const clients = { surroundings: this.#simulation, runtime, bootstrap: this.host.urls, admin };
     return isTrimming ? await TrimmedTopic.start({ ...clients, replicationFactor }) : undefined;
+  }
+
+  #compacted(admin: Admin, runtime: ServerRuntime): Promise<string | undefined> {
+    this.#phase = "waiting for the compacted topic";
+    // A broker keeps its tombstones for as long as its clock is behind (docs/reference/clocks.md).
+    this.correctedClocks = this.host.correctSlowClocks();
+    const clients = { surroundings: this.#simulation, runtime, bootstrap: this.host.urls, admin };
+    return new CompactedTopic(clients).check();
   }
 
   /** Each change of a partition of records is held against the rules, on the node where it happens. */
