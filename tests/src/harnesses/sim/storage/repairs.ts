@@ -32,7 +32,7 @@ export async function repairSome(
   if (looked !== undefined && !looked.isDamaged) {
     const plan = await planned(tools, looked);
     if (plan !== undefined) {
-      checkPlan(looked, plan);
+      checkPlan(looked, plan, []);
       tools.tally.count("nothing to repair");
     }
   }
@@ -72,7 +72,7 @@ async function planned(tools: RepairTools, model: ModelLog): Promise<RepairRepor
 
 async function repair(tools: RepairTools, model: ModelLog, plan: RepairReport): Promise<void> {
   const { node, random, tally } = tools;
-  checkPlan(model, plan);
+  checkPlan(model, plan, tornBatches(node, model));
   if (random.float() < 0.4) {
     await interrupted(tools, model);
   }
@@ -80,7 +80,11 @@ async function repair(tools: RepairTools, model: ModelLog, plan: RepairReport): 
   const isWhole = report.ranges.length === plan.ranges.length;
   tally.count(isWhole ? "repaired at once" : "repaired in two goes");
   for (const range of plan.ranges) {
-    replace(model, range, placeholderIn(node, model, range));
+    if (range.lastOffset < range.firstOffset) {
+      model.cutTo(range.firstOffset);
+    } else {
+      replace(model, range, placeholderIn(node, model, range));
+    }
   }
   tally.count("damaged range given up", plan.ranges.length);
   model.version++;
@@ -105,15 +109,35 @@ async function interrupted(tools: RepairTools, model: ModelLog): Promise<void> {
   stop();
 }
 
-/** Every range is made of damaged batches, and of whole ones. */
-function checkPlan(model: ModelLog, { ranges }: RepairReport): void {
+/**
+ * A power cut may tear batches that were never synced. Behind other damage they are not cut as a torn tail, so a repair gives
+ * them up. Only what was not promised, and is not on the disk as it was written, counts.
+ */
+function tornBatches({ disk }: SimNode, model: ModelLog): ModelBatch[] {
+  const segments = disk
+    .paths()
+    .filter((path) => path.includes(`/${model.name}/`) && path.endsWith(".log"))
+    .map((path) => Buffer.from(disk.peek(path)));
+  const floor = Math.max(model.promised, model.promisedOnKill);
+  return model.batches.filter(
+    ({ baseOffset, bytes }) =>
+      baseOffset >= floor && !segments.some((segment) => segment.includes(Buffer.from(bytes))),
+  );
+}
+
+/** Every range is made of damaged or torn batches, and of whole ones. */
+function checkPlan(model: ModelLog, { ranges }: RepairReport, torn: readonly ModelBatch[]): void {
   for (const { firstOffset, lastOffset, problem } of ranges) {
-    const hit = within(model, firstOffset, lastOffset);
-    const undamaged = hit.find(({ isDamaged }) => !isDamaged);
+    // A range without offsets is a tail past the recovery point. All of it goes, so none of it may have been promised.
+    const isTail =
+      lastOffset < firstOffset && firstOffset >= Math.max(model.promised, model.promisedOnKill);
+    const last = isTail ? model.end - 1 : lastOffset;
+    const hit = within(model, firstOffset, last);
+    const undamaged = hit.find((batch) => !batch.isDamaged && !torn.includes(batch));
     // Of a lost log it begins where the log does, which may be within a batch, and later than was promised when the broker died.
     const isLogStart = firstOffset >= model.start && firstOffset <= model.startMax;
     const isAtStart = isLogStart || hit[0]?.baseOffset === firstOffset;
-    const isWhole = isAtStart && hit.at(-1)?.lastOffset === lastOffset;
+    const isWhole = isAtStart && hit.at(-1)?.lastOffset === last;
     if (undamaged !== undefined || !isWhole) {
       throw model.violation(
         `a repair would give up ${firstOffset} to ${lastOffset} (${problem}), which is not damaged`,
