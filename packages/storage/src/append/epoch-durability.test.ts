@@ -1,5 +1,6 @@
-import { createSimRuntime } from "@millrace/simulation";
+import { createSimRuntime, type SimNode } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
+import { repairLog } from "../inspect/repair-log.js";
 import type { Log } from "../log/log.js";
 import { loadEpochs } from "../state/epoch-checkpoint.js";
 import { batchOf, createLog, openManager } from "../testdata/harness.js";
@@ -174,6 +175,72 @@ describe("leader epochs", () => {
       expect(log.latestEpoch).toBe(2);
       expect(log.logEndOffset).toBe(2);
       await manager.close();
+    });
+  });
+});
+
+describe("a log without a file of epochs, whose first epoch is in the commit journal", () => {
+  const directory = "/data/events-19";
+  const file = `${directory}/leader-epoch-checkpoint`;
+
+  async function withNewLogs(work: (node: SimNode, logs: Log[]) => Promise<void>): Promise<void> {
+    const { simulation, node } = createSimRuntime();
+    await simulation.run(async () => {
+      const manager = await openManager({ runtime: node.runtime() });
+      const logs = await Promise.all(
+        Array.from({ length: 20 }, (_, partition) => createLog(manager, {}, partition)),
+      );
+      await work(node, logs);
+    });
+  }
+
+  /** The kill comes before the batch is in the journal, which would heal it. Epoch 1 becomes 257. */
+  async function killAndFlipEpoch(node: SimNode, logs: Log[]): Promise<void> {
+    const segment = `${directory}/00000000000000000000.log`;
+    await new Promise<void>((resolve) => {
+      const stop = node.disk.onOperation(() => {
+        if (node.disk.peek(segment).length > 0) {
+          stop();
+          node.crash();
+          resolve();
+        }
+      });
+      void appendToAll(logs, 1);
+    });
+    expect(node.disk.paths()).not.toContain(file);
+    node.disk.flipBit(segment, 14 * 8);
+  }
+
+  it("does not believe a flipped bit in the epoch of its first batch", async () => {
+    await withNewLogs(async (node, logs) => {
+      await killAndFlipEpoch(node, logs);
+      const log = (await openManager({ runtime: node.runtime() })).getLog("events", 19);
+      expect(log?.damage).toContain("the checkpoint says 1");
+      expect(log?.latestEpoch).toBe(1);
+    });
+  });
+
+  it("is judged by a repair as by a start", async () => {
+    await withNewLogs(async (node, logs) => {
+      await killAndFlipEpoch(node, logs);
+      const partition = { path: "/data", topic: "events", partition: 19 };
+      const { ranges } = await repairLog({ ...partition, runtime: node.runtime(), apply: false });
+      expect(ranges.map(({ problem }) => problem)).toEqual([
+        expect.stringContaining("the checkpoint says 1"),
+      ]);
+    });
+  });
+
+  it("keeps a later epoch that only its deleted file knew", async () => {
+    await withNewLogs(async (node, logs) => {
+      await appendToAll(logs, 1);
+      // Too large for the journal, so its epoch goes to the file.
+      logs[19].append(batchOf({ values: ["x".repeat(500_000)] }), { leaderEpoch: 3 });
+      await logs[19].whenFlushed(1);
+      node.crash();
+      node.disk.loseFile(file);
+      const log = (await openManager({ runtime: node.runtime() })).getLog("events", 19);
+      expect([log?.damage, log?.logEndOffset, log?.latestEpoch]).toEqual([undefined, 2, 3]);
     });
   });
 });

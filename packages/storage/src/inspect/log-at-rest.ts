@@ -6,10 +6,16 @@ import type { Compute, FileSystem } from "@millrace/runtime";
 import { splitPath } from "@millrace/runtime/internal";
 import { hasFiles } from "../directory/found-log.js";
 import { readQuarantine } from "../files/quarantine-marker.js";
-import { FLUSH_OS_FILE, LOG_SUFFIX, segmentBases, segmentFileName } from "../files/segment-name.js";
+import {
+  EPOCH_CHECKPOINT_FILE,
+  FLUSH_OS_FILE,
+  LOG_SUFFIX,
+  segmentBases,
+  segmentFileName,
+} from "../files/segment-name.js";
 import { loadStoredOffsets, type StoredOffsets } from "../files/stored-offsets.js";
 import type { EpochEntry } from "../files/text-checkpoints.js";
-import { journaledEpochs, newerEpochs } from "../journal/journal-reader.js";
+import { coversBatches, journaledEpochs, newerEpochs } from "../journal/journal-reader.js";
 import { rebuildEpochs } from "../recovery/epoch-rebuild.js";
 import { LeaderEpochs } from "../segment/leader-epochs.js";
 import { type SegmentSurvey, surveySegment, type VisitGood } from "../segment/survey.js";
@@ -69,6 +75,11 @@ export async function openLogAtRest(
   const all = segmentBases(entries);
   const bases = all.filter((_, index) => (all[index + 1] ?? Infinity) > (logStartOffset ?? 0));
   const stored = await loadEpochs(fileSystem, directory);
+  const journaled = offsets.journaledEpochs.get(name) ?? [];
+  const own = stored ?? (await rebuildEpochs({ ...runtime, directory, bases })).epochs;
+  const isJournaled = entries.some((entry) => entry.name === EPOCH_CHECKPOINT_FILE)
+    ? stored !== undefined && newerEpochs(stored.entries, journaled) === journaled
+    : coversBatches(journaled, own.entries);
   return {
     directory,
     isMissing,
@@ -77,10 +88,7 @@ export async function openLogAtRest(
     mayHaveHoles:
       offsets.recoveryPoints !== undefined && entries.some((entry) => entry.name === FLUSH_OS_FILE),
     logStartOffset,
-    epochs:
-      stored === undefined
-        ? (await rebuildEpochs({ ...runtime, directory, bases })).epochs
-        : new LeaderEpochs(newerEpochs(stored.entries, offsets.journaledEpochs.get(name))),
+    epochs: isJournaled ? new LeaderEpochs(journaled) : own,
     quarantine: await readQuarantine(fileSystem, directory),
   };
 }

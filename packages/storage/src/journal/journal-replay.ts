@@ -3,6 +3,7 @@
 // when all of them are synced. `removeJournal` keeps that true for a crash between its two files.
 
 import { createTextDecoder, type FileHandle, type FileSystem } from "@millrace/runtime";
+import { finishSwaps } from "../compaction/compaction-swap.js";
 import { storeDoubt } from "../files/doubt-marker.js";
 import {
   exists,
@@ -13,12 +14,19 @@ import {
   writeFully,
 } from "../files/files.js";
 import { storeQuarantine } from "../files/quarantine-marker.js";
-import { EPOCH_CHECKPOINT_FILE, LOG_SUFFIX, segmentFileName } from "../files/segment-name.js";
-import { decodeEpochCheckpoint } from "../files/text-checkpoints.js";
+import {
+  EPOCH_CHECKPOINT_FILE,
+  LOG_SUFFIX,
+  segmentBases,
+  segmentFileName,
+} from "../files/segment-name.js";
+import { decodeEpochCheckpoint, type EpochEntry } from "../files/text-checkpoints.js";
+import { rebuildEpochs } from "../recovery/epoch-rebuild.js";
 import type { StorageRuntime } from "../storage-config.js";
 import { JOURNAL_FILES, JOURNAL_HEADER_BYTES } from "./commit-journal-format.js";
 import {
   collectExtents,
+  coversBatches,
   type ExtentPlace,
   journalFrames,
   lastSegment,
@@ -153,19 +161,29 @@ async function replayLog(
   name: string,
   extents: readonly ExtentPlace[],
 ): Promise<number> {
-  const { fileSystem, logger } = options.runtime;
+  const { runtime } = options;
   const directory = `${options.path}/${name}`;
-  const last = await lastSegment(fileSystem, directory);
-  const epochs = extents.findLast(({ kind }) => kind === "epochs");
-  if (last !== undefined && epochs !== undefined) {
-    await replayEpochs(fileSystem, directory, epochs);
+  const last = await lastSegment(runtime.fileSystem, directory);
+  if (last === undefined) {
+    return 0;
   }
   // A sealed segment was synced before its successor was made, and may have been compacted or
   // removed since.
   const due = extents.filter(({ baseOffset, kind }) => kind === "extent" && baseOffset === last);
-  if (last === undefined || due.length === 0) {
-    return 0;
+  const bytes = due.length === 0 ? 0 : await replayExtents(runtime, { directory, last }, due);
+  // After the batches, which may have to show whether these epochs are the latest.
+  const epochs = extents.findLast(({ kind }) => kind === "epochs");
+  if (epochs !== undefined) {
+    await replayEpochs(runtime, directory, epochs);
   }
+  return bytes;
+}
+
+async function replayExtents(
+  { fileSystem, logger }: ReplayOptions["runtime"],
+  { directory, last }: { readonly directory: string; readonly last: number },
+  due: readonly ExtentPlace[],
+): Promise<number> {
   const file = await fileSystem.open(
     `${directory}/${segmentFileName(last, LOG_SUFFIX)}`,
     "readWrite",
@@ -192,22 +210,38 @@ async function replayLog(
 }
 
 /**
- * The log's own file may have been stored later: it knows newer ones then. Without it the journal's
- * epochs may be outdated, so the log reads them from its batches.
+ * The log's own file may have been stored later: it knows newer ones then. If it is damaged, the
+ * journal's epochs may be outdated, so the log reads them from its batches.
  */
 async function replayEpochs(
-  fileSystem: FileSystem,
+  runtime: ReplayOptions["runtime"],
   directory: string,
   place: ExtentPlace,
 ): Promise<void> {
+  const { fileSystem } = runtime;
   const name = EPOCH_CHECKPOINT_FILE;
   const text = await readTextIfPresent(fileSystem, `${directory}/${name}`);
   const stored = decodeEpochCheckpoint(text ?? "");
   const content = createTextDecoder().decode(await read(place));
   const journaled = decodeEpochCheckpoint(content);
-  if (stored !== undefined && newerEpochs(stored, journaled) === journaled) {
+  const isDue =
+    text === undefined
+      ? coversBatches(journaled ?? [], await epochsOfBatches(runtime, directory))
+      : stored !== undefined && newerEpochs(stored, journaled) === journaled;
+  if (isDue) {
     await replaceFile(fileSystem, { directory, name, content });
   }
+}
+
+async function epochsOfBatches(
+  { compute, fileSystem }: ReplayOptions["runtime"],
+  directory: string,
+): Promise<readonly EpochEntry[]> {
+  const location = { compute, fileSystem, directory };
+  // An interrupted compaction may hide a segment.
+  await finishSwaps(location);
+  const bases = segmentBases(await fileSystem.readDirectory(directory));
+  return (await rebuildEpochs({ ...location, bases })).epochs.entries;
 }
 
 async function copy(extent: ExtentPlace, file: FileHandle): Promise<void> {

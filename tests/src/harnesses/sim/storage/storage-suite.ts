@@ -96,7 +96,7 @@ export const storageSuite: Suite<StorageBug> = {
   unit: "batches",
   bugs: storageBugs,
   plantedSeedsMax: 400,
-  rareBugs: { "journal-emptied-before-landing": 339 },
+  rareBugs: { "journal-emptied-before-landing": 353 },
   requiredFaults,
   faultsSeenWithin: 200,
   run: runStorageSeed,
