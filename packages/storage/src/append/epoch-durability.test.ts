@@ -2,7 +2,8 @@ import { createSimRuntime, type SimNode } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { repairLog } from "../inspect/repair-log.js";
 import type { Log } from "../log/log.js";
-import { loadEpochs } from "../state/epoch-checkpoint.js";
+import { LeaderEpochs } from "../segment/leader-epochs.js";
+import { EpochCheckpoint, loadEpochs } from "../state/epoch-checkpoint.js";
 import { batchOf, createLog, openManager } from "../testdata/harness.js";
 
 /** A record of 500 bytes to each. */
@@ -82,6 +83,23 @@ describe("leader epochs", () => {
         ]);
       }
       await again.close();
+    });
+  });
+
+  it("are not due in the journal once their file has them, or a deleted log's would return", async () => {
+    const { simulation, node } = createSimRuntime();
+    await simulation.run(async () => {
+      const { fileSystem } = node.runtime();
+      await fileSystem.createDirectory("/data");
+      const known = { epochs: new LeaderEpochs(), isStored: true };
+      const epochs = new EpochCheckpoint({ fileSystem, directory: "/data", ...known });
+      epochs.assign(5, 0);
+      // A round after a rollback leaves the journal, and then offers it the epochs.
+      await epochs.store();
+      expect(await epochs.storeInJournal(() => Promise.resolve(true))).toBe(true);
+      // The log's removal.
+      await epochs.store();
+      expect(epochs.isFileBehind).toBe(false);
     });
   });
 

@@ -69,6 +69,10 @@ export class EpochCheckpoint extends LeaderEpochs {
 
   /** Gives the file's content to `write`, which returns whether it is durable now. */
   async storeInJournal(write: (content: Uint8Array) => Promise<boolean>): Promise<boolean> {
+    if (this.#isStored) {
+      // `store` would find nothing to do, so the file would count as behind for good.
+      return true;
+    }
     this.#isJournaled = true;
     this.#isFileBehind = true;
     let isDone = false;
