@@ -32,8 +32,8 @@ export interface DamageTools {
   readonly tally: Tally;
   /** Older contents of index files, by path. */
   readonly stale: Map<string, Uint8Array>;
-  /** Hint files that were damaged; one that no start had to read stays so. */
-  readonly hit: Set<string>;
+  /** Hint files that were damaged, and what that left in them; one that no start had to read stays so. */
+  readonly hit: Map<string, Uint8Array>;
   /** The commit journal may be damaged: told when it was. Undefined: it is left alone. */
   readonly onJournal: (() => void) | undefined;
   /** What an operator can put back: files that say whose the data are. */
@@ -71,7 +71,6 @@ function damageHint(tools: DamageTools): boolean {
   const isIndex = /index/.test(kind);
   const stale = tools.stale.get(path);
   tellModel(tools, kind, path);
-  tools.hit.add(path);
   if (isIndex && stale !== undefined && random.float() < 0.4) {
     disk.replaceContent(path, stale);
     tally.count("stale index file");
@@ -85,6 +84,7 @@ function damageHint(tools: DamageTools): boolean {
     disk.flipBit(path, random.below(disk.peek(path).length * 8));
     tally.count(`bit flip in ${kind}`);
   }
+  tools.hit.set(path, disk.paths().includes(path) ? disk.peek(path) : new Uint8Array(0));
   tools.note(`damaged ${path}`);
   return true;
 }
@@ -113,7 +113,15 @@ function damageJournal({ disk, random, tally, note, onJournal }: DamageTools): b
 }
 
 /** All files of a log are gone, as after a partial restore: it ends where it is known to have ended, and all of it is lost. */
-function loseLog({ disk, random, models, tally, note }: DamageTools): boolean {
+function loseLog({ disk, hit, random, models, tally, note }: DamageTools): boolean {
+  // A full disk may have kept every start from replacing damaged recovery points. Then no end is known.
+  const isEndUnknown = disk
+    .paths()
+    .filter((path) => path.endsWith("/recovery-point-offset-checkpoint"))
+    .some((path) => isEqual(disk.peek(path), hit.get(path) ?? new Uint8Array(0)));
+  if (isEndUnknown) {
+    return false;
+  }
   const known = [...models.values()].filter(
     (model) => model.state === "present" && storedRecoveryPoint(disk, model) !== undefined,
   );

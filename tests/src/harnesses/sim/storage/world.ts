@@ -84,7 +84,7 @@ export class StorageWorld {
       stale: new Map(),
       // What becomes of a compacted log then, its model cannot tell.
       onJournal: options.hazards.isCompacting ? undefined : () => this.#journalDamaged(),
-      hit: new Set(),
+      hit: new Map(),
       originals: new Map(),
       note: options.note,
     };
