@@ -30,12 +30,12 @@ import {
 import { SmallIo } from "./files/small-io.js";
 import { loadStoredOffsets } from "./files/stored-offsets.js";
 import { CommitJournal } from "./journal/commit-journal.js";
-import { replayJournal } from "./journal/journal-replay.js";
 import { Log } from "./log/log.js";
 import { applyRetentionTo } from "./log/retention-round.js";
 import type { LogConfig } from "./log-config.js";
 import type { LogId, StorageFailure } from "./log-types.js";
 import { NameIndexes } from "./names/name-indexes.js";
+import { replayJournal } from "./recovery/journal-replay.js";
 import { type LogEnvironment, recoverLog } from "./recovery/log-recovery.js";
 import { FirstFailure } from "./state/first-failure.js";
 import type { LogServices } from "./state/log-state.js";

@@ -49,8 +49,8 @@ import {
   type JournalEntry,
   type JournalExtent,
 } from "./commit-journal-format.js";
-import { removeJournal } from "./journal-replay.js";
 import { landLogs } from "./land-logs.js";
+import { removeJournal } from "./remove-journal.js";
 import { WaitingFrame } from "./waiting-frame.js";
 
 /**

@@ -2,17 +2,10 @@
 // are recovered. Idempotent: the same bytes go to the same places, and the journal is removed only
 // when all of them are synced. `removeJournal` keeps that true for a crash between its two files.
 
-import { createTextDecoder, type FileHandle, type FileSystem } from "@millrace/runtime";
+import { createTextDecoder, type FileHandle } from "@millrace/runtime";
 import { finishSwaps } from "../compaction/compaction-swap.js";
 import { storeDoubt } from "../files/doubt-marker.js";
-import {
-  exists,
-  readFully,
-  readTextIfPresent,
-  removeIfPresent,
-  replaceFile,
-  writeFully,
-} from "../files/files.js";
+import { exists, readFully, readTextIfPresent, replaceFile, writeFully } from "../files/files.js";
 import { storeQuarantine } from "../files/quarantine-marker.js";
 import {
   EPOCH_CHECKPOINT_FILE,
@@ -21,9 +14,7 @@ import {
   segmentFileName,
 } from "../files/segment-name.js";
 import { decodeEpochCheckpoint, type EpochEntry } from "../files/text-checkpoints.js";
-import { rebuildEpochs } from "../recovery/epoch-rebuild.js";
-import type { StorageRuntime } from "../storage-config.js";
-import { JOURNAL_FILES, JOURNAL_HEADER_BYTES } from "./commit-journal-format.js";
+import { JOURNAL_FILES, JOURNAL_HEADER_BYTES } from "../journal/commit-journal-format.js";
 import {
   collectExtents,
   coversBatches,
@@ -33,7 +24,10 @@ import {
   newerEpochs,
   type OpenJournal,
   openJournals,
-} from "./journal-reader.js";
+} from "../journal/journal-reader.js";
+import { removeJournal } from "../journal/remove-journal.js";
+import type { StorageRuntime } from "../storage-config.js";
+import { rebuildEpochs } from "./epoch-rebuild.js";
 
 interface ReplayOptions {
   readonly runtime: Pick<StorageRuntime, "fileSystem" | "compute" | "logger">;
@@ -129,31 +123,6 @@ async function findCurrent(
     }
   }
   return undefined;
-}
-
-/**
- * Removes the journal's files durably. The current one goes last, because it may hold a `forget` for
- * extents of the other. A replay of the other alone would put truncated records over acknowledged ones.
- * @param currentPath the file with the newest frames, if there is one
- */
-export async function removeJournal(
-  fileSystem: FileSystem,
-  path: string,
-  currentPath: string | undefined,
-): Promise<void> {
-  const paths = JOURNAL_FILES.map((name) => `${path}/${name}`);
-  let wasThere = false;
-  for (const otherPath of paths.filter((each) => each !== currentPath)) {
-    wasThere = (await removeIfPresent(fileSystem, otherPath)) || wasThere;
-  }
-  if (currentPath !== undefined) {
-    // Even if the other file was missing: a killed process may have removed it without a sync.
-    await fileSystem.syncDirectory(path);
-    wasThere = (await removeIfPresent(fileSystem, currentPath)) || wasThere;
-  }
-  if (wasThere) {
-    await fileSystem.syncDirectory(path);
-  }
 }
 
 async function replayLog(
