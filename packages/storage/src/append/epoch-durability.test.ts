@@ -249,6 +249,19 @@ describe("a log without a file of epochs, whose first epoch is in the commit jou
     });
   });
 
+  it("starts on a full disk, which has no room for that file", async () => {
+    await withNewLogs(async (node, logs) => {
+      await appendToAll(logs, 1);
+      node.crash();
+      expect(node.disk.paths()).not.toContain(file);
+      node.disk.setCapacity(node.disk.usedBytes);
+      const again = await openManager({ runtime: node.runtime() });
+      expect(again.logs().map((log) => [log.damage, log.logEndOffset, log.latestEpoch])).toEqual(
+        logs.map(() => [undefined, 1, 1]),
+      );
+    });
+  });
+
   it("keeps a later epoch that only its deleted file knew", async () => {
     await withNewLogs(async (node, logs) => {
       await appendToAll(logs, 1);

@@ -2,10 +2,18 @@
 // are recovered. Idempotent: the same bytes go to the same places, and the journal is removed only
 // when all of them are synced. `removeJournal` keeps that true for a crash between its two files.
 
-import { createTextDecoder, type FileHandle } from "@millrace/runtime";
+import { createTextDecoder, type FileHandle, type FileSystem } from "@millrace/runtime";
 import { finishSwaps } from "../compaction/compaction-swap.js";
 import { storeDoubt } from "../files/doubt-marker.js";
-import { exists, readFully, readTextIfPresent, replaceFile, writeFully } from "../files/files.js";
+import {
+  exists,
+  isFileError,
+  readFully,
+  readTextIfPresent,
+  replaceFile,
+  writeFully,
+} from "../files/files.js";
+import { forEachBounded } from "../files/for-each-bounded.js";
 import { storeQuarantine } from "../files/quarantine-marker.js";
 import {
   EPOCH_CHECKPOINT_FILE,
@@ -28,6 +36,9 @@ import {
 import { removeJournal } from "../journal/remove-journal.js";
 import type { StorageRuntime } from "../storage-config.js";
 import { rebuildEpochs } from "./epoch-rebuild.js";
+
+/** As many as a start recovers at once by default. */
+const FIRST_EPOCHS_AT_ONCE_MAX = 4;
 
 interface ReplayOptions {
   readonly runtime: Pick<StorageRuntime, "fileSystem" | "compute" | "logger">;
@@ -58,6 +69,10 @@ export async function replayJournal(
     for (const [name, extents] of found) {
       bytes += await replayLog(options, name, extents);
     }
+    // Last, because the batches must be in place, and these files must not take their space.
+    await forEachBounded([...found], FIRST_EPOCHS_AT_ONCE_MAX, ([name, extents]) =>
+      replayFirstEpochs(runtime, `${path}/${name}`, extents),
+    );
   } finally {
     await Promise.all(journals.map(({ file }) => file.close()));
   }
@@ -136,16 +151,14 @@ async function replayLog(
   if (last === undefined) {
     return 0;
   }
+  const epochs = extents.findLast(({ kind }) => kind === "epochs");
+  if (epochs !== undefined) {
+    await replayEpochs(runtime.fileSystem, directory, epochs);
+  }
   // A sealed segment was synced before its successor was made, and may have been compacted or
   // removed since.
   const due = extents.filter(({ baseOffset, kind }) => kind === "extent" && baseOffset === last);
-  const bytes = due.length === 0 ? 0 : await replayExtents(runtime, { directory, last }, due);
-  // After the batches, which may have to show whether these epochs are the latest.
-  const epochs = extents.findLast(({ kind }) => kind === "epochs");
-  if (epochs !== undefined) {
-    await replayEpochs(runtime, directory, epochs);
-  }
-  return bytes;
+  return due.length === 0 ? 0 : await replayExtents(runtime, { directory, last }, due);
 }
 
 async function replayExtents(
@@ -183,22 +196,50 @@ async function replayExtents(
  * journal's epochs may be outdated, so the log reads them from its batches.
  */
 async function replayEpochs(
-  runtime: ReplayOptions["runtime"],
+  fileSystem: FileSystem,
   directory: string,
   place: ExtentPlace,
 ): Promise<void> {
-  const { fileSystem } = runtime;
   const name = EPOCH_CHECKPOINT_FILE;
   const text = await readTextIfPresent(fileSystem, `${directory}/${name}`);
   const stored = decodeEpochCheckpoint(text ?? "");
   const content = createTextDecoder().decode(await read(place));
   const journaled = decodeEpochCheckpoint(content);
-  const isDue =
-    text === undefined
-      ? coversBatches(journaled ?? [], await epochsOfBatches(runtime, directory))
-      : stored !== undefined && newerEpochs(stored, journaled) === journaled;
-  if (isDue) {
+  if (stored !== undefined && newerEpochs(stored, journaled) === journaled) {
     await replaceFile(fileSystem, { directory, name, content });
+  }
+}
+
+/**
+ * Gives a log without a file of epochs those of the journal. A full disk must not stop the start
+ * for that: the log reads them from its batches then.
+ */
+async function replayFirstEpochs(
+  runtime: ReplayOptions["runtime"],
+  directory: string,
+  extents: readonly ExtentPlace[],
+): Promise<void> {
+  const { fileSystem, logger } = runtime;
+  const name = EPOCH_CHECKPOINT_FILE;
+  const place = extents.findLast(({ kind }) => kind === "epochs");
+  if (
+    place === undefined ||
+    (await exists(fileSystem, `${directory}/${name}`)) ||
+    (await lastSegment(fileSystem, directory)) === undefined
+  ) {
+    return;
+  }
+  const content = createTextDecoder().decode(await read(place));
+  const journaled = decodeEpochCheckpoint(content) ?? [];
+  try {
+    if (coversBatches(journaled, await epochsOfBatches(runtime, directory))) {
+      await replaceFile(fileSystem, { directory, name, content });
+    }
+  } catch (error) {
+    if (!isFileError(error, "STORAGE_FULL") && !isFileError(error, "TOO_MANY_OPEN_FILES")) {
+      throw error;
+    }
+    logger.warn({ directory, error }, "leader epochs not stored");
   }
 }
 
