@@ -300,7 +300,7 @@ export class ConsumerCore {
     const requests = Promise.all([this.group?.close(onCommitted), this.expiry?.reports.flush()]);
     // The commit waits for `onRevoked`, which may itself await the end of the run or loop.
     const release = this.client.runtime.clock.setTimer(GRACE_MS, () => {
-      if (this.group?.hasRunningListener === true) {
+      if (this.group?.isInListener === true) {
         onCommitted();
       }
     });

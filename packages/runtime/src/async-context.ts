@@ -4,19 +4,11 @@
 /** Calls `work` in a context that was captured earlier. Changes to it end with that work. */
 export type InContext = <T>(work: () => T) => T;
 
-/** Tells whether code descends from one call. It slows down all promises until it is closed. */
-export interface ContextMark {
-  readonly run: InContext;
-  isSet(): boolean;
-  close(): void;
-}
-
 export interface AsyncContexts {
   /** Captures the caller's context. */
   capture(): InContext;
   /** Starts background work, which belongs to no caller. */
   readonly detached: InContext;
-  readonly createMark?: () => ContextMark;
 }
 
 const directly: InContext = (work) => work();

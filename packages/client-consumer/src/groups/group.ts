@@ -99,7 +99,6 @@ export class Group implements PartitionSource {
       member: this.#member,
       taken: this.#taken,
       backoff: this.#backoff,
-      isListDone: () => this.#news.isListDone(),
       onFenced: (owned) => {
         if (this.#member.fenced(owned)) {
           this.#handover.lose([owned]);
@@ -159,10 +158,6 @@ export class Group implements PartitionSource {
 
   get isInListener(): boolean {
     return this.#news.isInListener;
-  }
-
-  get hasRunningListener(): boolean {
-    return this.#news.hasRunningListener;
   }
 
   get memberId(): string {

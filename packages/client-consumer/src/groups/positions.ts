@@ -40,8 +40,6 @@ const COMMIT_MS = 10_000;
 const LAST_COMMIT_MS = 5_000;
 
 export interface PositionsOptions {
-  /** Returns whether the caller of `commit` is done with the poll's list, if there is one. */
-  isListDone?(): boolean | Promise<boolean>;
   readonly runtime: ClientRuntime;
   readonly config: GroupConfig;
   readonly link: CoordinatorLink;
@@ -144,10 +142,7 @@ export class Positions implements GroupJournal {
   async commit(positions?: readonly (TopicPartition & CommittedPosition)[]): Promise<void> {
     const { delivery, states, taken } = this.#options;
     if (positions === undefined) {
-      const isListDone = this.#options.isListDone?.() ?? true;
-      if (isListDone === true || (await isListDone)) {
-        delivery.settle();
-      }
+      delivery.settle();
       await this.#persist(() => this.#news(states()));
       return;
     }

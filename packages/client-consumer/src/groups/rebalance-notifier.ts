@@ -1,42 +1,22 @@
 // Tells the user which partitions come and go: one listener after the other, so that no partition
 // is told to go before it was told to come.
 //
-// A listener and the code between two polls may both call `commit()`, which must include the poll's
-// list only if that code calls it. Async contexts tell the two apart. Without them, the two take turns.
+// A listener and the code between two polls take turns. Both may call `commit()`, which must include
+// the poll's list only if that code calls it, and the SDK cannot see who does.
 
 import { describeError, watchCallback } from "@millrace/client-core/internal";
 import type { ClientRuntime } from "@millrace/runtime";
-import {
-  type ContextMark,
-  contextsOf,
-  type InContext,
-  Mutex,
-  settlesWithin,
-} from "@millrace/runtime/internal";
+import { contextsOf, type InContext, Mutex, settlesWithin } from "@millrace/runtime/internal";
 import type { GroupConfig } from "../group-options.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 import type { Delivery } from "../reading/delivery.js";
 
-export type PolledLists = Pick<
-  Delivery,
-  "areListsHeld" | "hasList" | "isPolled" | "whenListIsDone"
->;
-
-/** A listener that runs beside the code between two polls. */
-interface Beside {
-  readonly mark: ContextMark;
-  readonly ended: Promise<unknown>;
-}
-
-/** A commit waits this long for a listener, which may in turn be waiting for that commit. */
-const CALLER_KNOWN_MS = 10_000;
-const CALLER_UNKNOWN =
-  "commit() leaves out the list of the last poll, because a slow listener such as onRevoked runs and may be its caller; the list counts as processed at the next poll, or is delivered again";
+export type PolledLists = Pick<Delivery, "areListsHeld" | "hasList" | "whenListIsDone">;
 
 type ListenerName = "onAssigned" | "onRevoked" | "onLost";
 
 export class RebalanceNotifier {
-  /** Whether `onRevoked` or another listener runs, and no poll's list begins meanwhile. */
+  /** Whether `onRevoked` or another listener runs. */
   isInListener = false;
   readonly #config: GroupConfig;
   readonly #runtime: ClientRuntime;
@@ -50,42 +30,12 @@ export class RebalanceNotifier {
   #urgentCount = 0;
   #holdCount = 0;
   #endWait: (() => void) | undefined;
-  #beside: Beside | undefined;
 
   constructor(config: GroupConfig, runtime: ClientRuntime, lists: PolledLists) {
     this.#config = config;
     this.#runtime = runtime;
     this.#lists = lists;
     this.#inContext = contextsOf(runtime).capture();
-  }
-
-  get hasRunningListener(): boolean {
-    return this.isInListener || this.#beside !== undefined;
-  }
-
-  /**
-   * Returns whether the caller of a commit is done with the poll's list. A callback can lose the
-   * listener's context, so any other caller is known only once the listener has ended.
-   */
-  isListDone(): boolean | Promise<boolean> {
-    const beside = this.#beside;
-    if (beside === undefined || !this.#lists.hasList) {
-      return true;
-    }
-    return beside.mark.isSet() ? false : this.#outlasts(beside);
-  }
-
-  async #outlasts({ ended }: Beside): Promise<boolean> {
-    const { clock, logger } = this.#runtime;
-    let isSameList = true;
-    const nextPoll = this.#lists.whenListIsDone().then(() => {
-      isSameList = false;
-    });
-    const isKnown = await settlesWithin(Promise.race([ended, nextPoll]), clock, CALLER_KNOWN_MS);
-    if (!isKnown) {
-      logger.warn({ group: this.#config.id }, CALLER_UNKNOWN);
-    }
-    return isKnown && isSameList;
   }
 
   /** Like `tell`, but neither this listener nor an earlier one waits for a poll's list. */
@@ -98,15 +48,15 @@ export class RebalanceNotifier {
   }
 
   /**
-   * Calls `onRevoked` if `areLeft` resolves to true, and resolves to that. If the listener must take
-   * turns with the lists, none begins meanwhile.
+   * Calls `onRevoked` if `areLeft` resolves to true, and resolves to that. No list begins meanwhile,
+   * because the listener would have to wait for it too.
    */
   async tellRevoked(
     states: readonly PartitionState[],
     areLeft: Promise<boolean>,
   ): Promise<boolean> {
     const sinceMs = this.#runtime.clock.monotonicMs();
-    const hold = this.#config.onRevoked === undefined || this.#createMark !== undefined ? 0 : 1;
+    const hold = this.#config.onRevoked === undefined ? 0 : 1;
     this.#addHolds(hold);
     const isTold = await areLeft;
     if (isTold) {
@@ -154,40 +104,17 @@ export class RebalanceNotifier {
   ): Promise<void> {
     const partitions = states.map(({ partition, topic }) => ({ topic, partition }));
     const consequence = `the member of group ${this.#config.id} takes and hands over no partition`;
-    const listen = (): unknown => this.#config[name]?.(partitions);
-    const watch = (call: () => unknown): Promise<unknown> =>
-      watchCallback(this.#inContext(call), this.#runtime, { name, consequence });
-    const mark = this.#urgentCount === 0 ? this.#createMark?.() : undefined;
-    if (mark !== undefined) {
-      await this.#runBeside(mark, () => watch(() => mark.run(listen)));
-      return;
-    }
     this.#addHolds(1);
     try {
       if (this.#lists.hasList && this.#urgentCount === 0) {
         await this.#awaitList(sinceMs);
       }
       this.isInListener = true;
-      await watch(listen);
+      const result = this.#inContext(() => this.#config[name]?.(partitions));
+      await watchCallback(result, this.#runtime, { name, consequence });
     } finally {
       this.isInListener = false;
       this.#addHolds(-1);
-    }
-  }
-
-  /** Undefined unless a listener can run beside a poll's list. */
-  get #createMark(): (() => ContextMark) | undefined {
-    return this.#lists.isPolled ? contextsOf(this.#runtime).createMark : undefined;
-  }
-
-  async #runBeside(mark: ContextMark, call: () => Promise<unknown>): Promise<void> {
-    const result = Promise.resolve().then(call);
-    this.#beside = { mark, ended: result.catch(() => undefined) };
-    try {
-      await result;
-    } finally {
-      this.#beside = undefined;
-      mark.close();
     }
   }
 

@@ -133,10 +133,6 @@ export class Delivery {
     return this.#owner?.hasList === true;
   }
 
-  get isPolled(): boolean {
-    return this.#owner?.hasList !== undefined;
-  }
-
   /** While it is true, a poll begins no list and adds nothing to one. */
   get areListsHeld(): boolean {
     return this.#areListsHeld;
@@ -292,7 +288,7 @@ export class Delivery {
         await this.#nextTurn();
         continue;
       }
-      const isHeld = this.#areListsHeld && this.isPolled;
+      const isHeld = this.#areListsHeld && owner.hasList !== undefined;
       const next = isHeld ? undefined : this.#options.reader.next();
       if (next === undefined) {
         if ((!isHeld && this.#isExhausted(owner)) || owner.hasEnough === true) {

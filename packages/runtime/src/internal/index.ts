@@ -3,7 +3,7 @@
  * @packageDocumentation
  */
 
-export { type ContextMark, contextsOf, type InContext } from "../async-context.js";
+export { contextsOf, type InContext } from "../async-context.js";
 export { Budget, type BudgetOverride, withBudgets } from "../budget.js";
 export { joined, totalBytes } from "../chunks.js";
 export { kafkaFramingProblem } from "../codecs/kafka-framing.js";

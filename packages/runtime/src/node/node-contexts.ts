@@ -1,8 +1,8 @@
 // Node's async contexts. An `AsyncResource` carries the stores of all `AsyncLocalStorage` instances,
 // and does not switch on the promise hooks that slow down a process without any.
 
-import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
-import type { AsyncContexts, ContextMark, InContext } from "../async-context.js";
+import { AsyncResource } from "node:async_hooks";
+import type { AsyncContexts, InContext } from "../async-context.js";
 
 const RESOURCE_TYPE = "Millrace";
 /** Looking up the default trigger is a third of the cost of a call. */
@@ -27,16 +27,7 @@ function capture(): InContext {
   return <T>(work: () => T): T => captured.runInAsyncScope(inOwnResource<T>, undefined, work);
 }
 
-function createMark(): ContextMark {
-  const storage = new AsyncLocalStorage<true>();
-  return {
-    run: (work) => storage.run(true, work),
-    isSet: () => storage.getStore() === true,
-    close: () => storage.disable(),
-  };
-}
-
 /** The context in which Millrace was loaded. Timers and sockets are created in it. */
 export const background: AsyncResource = new Context(RESOURCE_TYPE);
 
-export const nodeContexts: AsyncContexts = { capture, createMark, detached: capture() };
+export const nodeContexts: AsyncContexts = { capture, detached: capture() };

@@ -1,5 +1,4 @@
 import { EXPIRY_HEADER } from "@millrace/protocol/internal";
-import { createNodeRuntime } from "@millrace/runtime/node";
 import { json, Millrace } from "millrace";
 import { describe, expect, it } from "vitest";
 import { Shop } from "./shop.js";
@@ -262,6 +261,23 @@ describe("a list during a rebalance", () => {
       expect(events).toEqual(["revoked", 1]);
     }));
 
+  it("does not begin while onRevoked runs, so that the two can share a buffer", () =>
+    Shop.run({ records: 2, partitions: 2 }, async (shop) => {
+      const events = [];
+      const onRevoked = async () => {
+        events.push("flushing");
+        await shop.site.write("orders", ["2"], 0);
+        await shop.site.write("orders", ["3"], 1);
+        await shop.sleep(3_000);
+        events.push("flushed");
+      };
+      const consumer = clientOf(shop).consumer({ ...manual, onRevoked });
+      await poll(consumer);
+      void clientOf(shop).consumer(manual).ready();
+      events.push((await poll(consumer)).length);
+      expect(events).toEqual(["flushing", "flushed", 1]);
+    }));
+
   it("holds up queued listeners for half of rebalanceTimeoutMs in all", () =>
     Shop.run({ records: 1, partitions: 4 }, async (shop) => {
       const times = [];
@@ -315,57 +331,5 @@ describe("a list during a rebalance", () => {
       await consumer.commit();
       await closed;
       expect((await committed(shop)).sort()).toEqual([0, 1]);
-    }));
-});
-
-describe("a list beside a listener, where async contexts exist", () => {
-  const { contexts } = createNodeRuntime();
-
-  /** The consumer has a list of one partition, and then a second member takes the other. */
-  async function loseBeside(shop, listener) {
-    const { options, process } = shop.app();
-    const client = new Millrace({ ...options, runtime: { ...options.runtime, contexts } });
-    const onRevoked = () => listener(consumer);
-    const consumer = client.consumer({ ...group, autoCommit: false, onRevoked });
-    await shop.site.write("orders", ["0", "1"], 0);
-    expect(await poll(consumer, 1)).toEqual([0]);
-    const other = clientOf(shop).consumer(group);
-    void other.ready();
-    await shop.sleep(2_000);
-    return { consumer, other, warnings: process.warnings };
-  }
-  const run = (test) => Shop.run({ records: 0, partitions: 2 }, test);
-
-  it("lets the other partition go, and the listener's commit leaves the list out", () =>
-    run(async (shop) => {
-      const { consumer, other, warnings } = await loseBeside(shop, async (own) => {
-        await shop.sleep(100);
-        await own.commit();
-      });
-      expect(other.partitions()).toMatchObject([{ partition: 1 }]);
-      expect(await committed(shop)).toEqual([0, 0]);
-      await consumer.commit();
-      expect(await committed(shop)).toEqual([1, 0]);
-      expect(warnings).toEqual([]);
-    }));
-
-  it("goes on polling during a slow listener, and commits after it", () =>
-    run(async (shop) => {
-      const { consumer, other } = await loseBeside(shop, () => shop.sleep(8_000));
-      expect(await poll(consumer, 1)).toEqual([1]);
-      expect(other.partitions()).toEqual([]);
-      await consumer.commit();
-      expect(await committed(shop)).toEqual([2, 0]);
-    }));
-
-  it("is left out by a listener's commit that has lost its context", () =>
-    run(async (shop) => {
-      const { other, warnings } = await loseBeside(shop, (own) =>
-        contexts.detached(() => own.commit()),
-      );
-      await shop.sleep(12_000);
-      expect(other.partitions()).toHaveLength(1);
-      expect(await committed(shop)).toEqual([0, 0]);
-      expect(warnings.filter((text) => text.startsWith("commit()"))).toHaveLength(1);
     }));
 });
