@@ -22,7 +22,7 @@ import {
   reachedFiles,
   withModules,
 } from "./embedded-packages.js";
-import { npmCommand } from "./programs.js";
+import { environment, npmCommand } from "./programs.js";
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
@@ -30,17 +30,6 @@ const SDK = "millrace";
 
 /** @typedef {import("./embedded-packages.js").Built} Built */
 /** @typedef {{ name: string, filename: string, files: { path: string }[] }} Packed */
-
-/**
- * The environment without the settings that an outer npm command passes on, such as `--global`.
- * The settings of the registry and the cache stay.
- */
-export const environment = Object.fromEntries(
-  Object.entries(process.env).filter(
-    ([name]) =>
-      !/^npm_config_(global|location|(local_)?prefix|dry_run|omit|workspaces?|json)$/i.test(name),
-  ),
-);
 
 /** @returns {Map<string, string>} the folder of each publishable package, by name */
 function packageFolders() {

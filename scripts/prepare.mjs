@@ -5,7 +5,10 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, realpathSync } from "node:fs";
 import { join } from "node:path";
-import { environment, fillBundle, root } from "./packing.js";
+import { fileURLToPath } from "node:url";
+import { environment } from "./programs.js";
+
+const root = fileURLToPath(new URL("..", import.meta.url));
 
 const {
   npm_config_local_prefix: project = "",
@@ -31,5 +34,7 @@ if (!isInClone || event === "prepack") {
     env: environment,
     stdio: ["ignore", 2, 2],
   });
+  // npm also runs this script before `npm run pack`, when a fresh clone lacks what packing imports.
+  const { fillBundle } = await import("./packing.js");
   fillBundle(join(root, "bundle"));
 }

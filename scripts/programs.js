@@ -7,6 +7,17 @@ import { fileURLToPath } from "node:url";
 
 const modules = fileURLToPath(new URL("../node_modules", import.meta.url));
 
+/**
+ * The environment without the settings that an outer npm command passes on, such as `--global`.
+ * The settings of the registry and the cache stay.
+ */
+export const environment = Object.fromEntries(
+  Object.entries(process.env).filter(
+    ([name]) =>
+      !/^npm_config_(global|location|(local_)?prefix|dry_run|omit|workspaces?|json)$/i.test(name),
+  ),
+);
+
 /** @typedef {[file: string, parameters: string[]]} Command the first two arguments of `spawn` */
 
 /**
