@@ -1,9 +1,9 @@
-// npm run test:behaviour -- [TABLE...] [--release VERSION] [--released FOLDER] [--checkout FOLDER]
+// npm run test:behaviour -- [TABLE...] [--released FOLDER] [--checkout FOLDER]
 //
-// Runs the tables of tests/src/integration/tables with a release's SDK and broker, and with today's. It compares
-// what a program can see. A difference is a break, unless the release's behaviour.json explains it.
+// Runs the tables of tests/src/integration/tables with the previous release's SDK and broker, and with today's. It compares
+// what a program can see. Each difference needs a reason in the release's behaviour.json.
 // In the table of costs, only a count that has doubled is a difference.
-// The default is the newest release, which is built from git unless `--released` names a built checkout.
+// The release is built from git unless `--released` names a built checkout.
 // `--checkout` takes another built checkout in the place of today's.
 
 import { spawnSync } from "node:child_process";
@@ -12,12 +12,13 @@ import { tmpdir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { isDeepStrictEqual, parseArgs } from "node:util";
+import { previousRelease } from "../tests/dist/integration/releases/checkout.js";
+import { buildPreviousRelease } from "./previous-release.js";
 import { toolCommand } from "./programs.js";
-import { buildRelease, versions } from "./release-plans.js";
 
 /**
  * @typedef {{ table: string, row: string, column: string, isRight: boolean, seen: unknown }} Cell
- * @typedef {{ table: string, rows: string[], columns: string[], corrects?: string, adds?: string }} Entry
+ * @typedef {{ table: string, rows: string[], columns: string[], reason: string }} Entry
  */
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
@@ -25,7 +26,6 @@ const { positionals, values: flags } = parseArgs({
   allowPositionals: true,
   options: {
     checkout: { type: "string", default: root },
-    release: { type: "string", default: versions.at(-1) },
     released: { type: "string" },
   },
 });
@@ -80,8 +80,8 @@ function observe(checkout) {
 }
 
 /** @param {Entry} entry @param {Cell} cell */
-const explains = ({ adds, columns, corrects, rows, table }, cell) =>
-  Boolean(corrects ?? adds) &&
+const explains = ({ columns, reason, rows, table }, cell) =>
+  Boolean(reason) &&
   cell.isRight &&
   table === cell.table &&
   rows.includes(cell.row) &&
@@ -97,12 +97,12 @@ const hasDoubled = (earlier, costs) =>
     ([kind, count]) => Number(costs[kind]) >= Math.max(2 * count, count + 2),
   );
 
-const list = join("tests", "releases", flags.release, "behaviour.json");
+const list = join("tests", "releases", previousRelease.version, "behaviour.json");
 /** @type {Entry[]} */
 const entries = existsSync(join(root, list))
   ? JSON.parse(readFileSync(join(root, list), "utf8"))
   : [];
-const released = observe(flags.released ?? buildRelease(flags.release));
+const released = observe(flags.released ?? buildPreviousRelease());
 const today = observe(flags.checkout);
 // Two results that both keep the rule differ only where it allows that, as in a message's wording.
 const differences = [...today].filter(([name, { isRight, seen, table }]) => {
@@ -116,21 +116,21 @@ const differences = [...today].filter(([name, { isRight, seen, table }]) => {
 let problemCount = 0;
 for (const entry of entries.filter(({ table }) => tables.includes(table))) {
   const { length } = differences.filter(([, cell]) => explains(entry, cell));
-  const reason =
-    entry.corrects === undefined ? `adds: ${entry.adds}` : `corrects: ${entry.corrects}`;
-  console.log(`${length === 0 ? "UNUSED " : ""}${entry.table}, ${length} cells, ${reason}`);
+  console.log(`${length === 0 ? "UNUSED " : ""}${entry.table}, ${length} cells: ${entry.reason}`);
   problemCount += length === 0 ? 1 : 0;
 }
 for (const [name, cell] of differences) {
   if (!entries.some((entry) => explains(entry, cell))) {
     problemCount += 1;
     console.log(`DIFFERS ${name}`);
-    console.log(`  ${flags.release}: ${JSON.stringify(released.get(name)?.seen)}`);
+    console.log(`  ${previousRelease.version}: ${JSON.stringify(released.get(name)?.seen)}`);
     console.log(`  today: ${JSON.stringify(cell.seen)}`);
   }
 }
-console.log(`${differences.length} of ${today.size} cells differ from ${flags.release}.`);
+console.log(`${differences.length} of ${today.size} cells differ from ${previousRelease.version}.`);
 if (problemCount > 0) {
-  console.error(`${problemCount} problems: restore the released behaviour, or correct ${list}.`);
+  console.error(
+    `${problemCount} problems: undo each unintended difference, and give the others a reason in ${list}.`,
+  );
   process.exitCode = 1;
 }

@@ -22,13 +22,13 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { parseArgs } from "node:util";
 import ts from "typescript";
+import { previousRelease } from "../tests/dist/integration/releases/checkout.js";
 import { freePort, freePortRange } from "../tests/dist/support/process/ports.js";
 import { followDockerfile } from "./newcomer/dockerfile.js";
 import { stepsOf } from "./newcomer/document.js";
 import { isServing } from "./newcomer/is-serving.js";
 import { Shell } from "./newcomer/shell.js";
 import { packInto, root } from "./packing.js";
-import { planOf, versions } from "./release-plans.js";
 
 /** What a reader reads, one page after the other, in the same folder. `#` selects a section. */
 const readers = [
@@ -177,7 +177,7 @@ function textOf(file) {
   if (!flags.previous) {
     return readFileSync(join(root, file), "utf8");
   }
-  const { commit } = planOf(versions.at(-1));
+  const { commit } = previousRelease;
   const git = (...words) => execFileSync("git", words, { cwd: root, encoding: "utf8" });
   return git("ls-tree", commit, file) === "" ? "" : git("show", `${commit}:${file}`);
 }

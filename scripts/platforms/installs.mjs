@@ -2,7 +2,8 @@
 //
 // Installs Millrace in each way with each package manager, into a folder with a space. The README's
 // hello.mjs must then run, or the failure must name a way that works. No install may ask a registry
-// for one of Millrace's names. The git URL installs the last commit, not the working tree.
+// for one of Millrace's names. The SDK alone, which is a bundle, also runs the releases' programs.
+// A run that includes the git URL packs the last commit in a fresh clone. Others pack the working tree.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -10,8 +11,13 @@ import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { createTestBroker } from "@millrace/testing";
+import { recordedFiles } from "../../tests/dist/integration/releases/checkout.js";
+import {
+  expectedOutput,
+  runFrozenProgram,
+} from "../../tests/dist/integration/releases/frozen-program.js";
 import { freePort } from "../../tests/dist/support/process/ports.js";
 import { isServing } from "../newcomer/is-serving.js";
 import { Shell } from "../newcomer/shell.js";
@@ -129,6 +135,18 @@ function projectFor(name, way) {
   });
 }
 
+/** @param {string} project one that has the SDK alone */
+async function runRecordedPrograms(project) {
+  // The SDK alone leaves these to packages of their own.
+  mkdirSync(join(project, "node_modules/@millrace"));
+  for (const name of ["streams", "testing"]) {
+    symlinkSync(join(root, "packages", name), join(project, "node_modules/@millrace", name));
+  }
+  for (const release of recordedFiles("program.out").map(dirname)) {
+    assert.equal(await runFrozenProgram(release, root, root, project), expectedOutput(release));
+  }
+}
+
 /** Installs, and runs hello.mjs against the installed broker. @param {string} name @param {string} way */
 async function sayHello(name, way) {
   const { command, linker, options = "" } = managers[name];
@@ -146,6 +164,9 @@ async function sayHello(name, way) {
       await shell.start(`${millrace} start --port ${port}`, () => isServing(port));
     }
     assert.match(await shell.run(`${node} hello.mjs`), /^0 hello$/m);
+    if (name === "npm" && way === "sdk") {
+      await runRecordedPrograms(shell.folder);
+    }
   } finally {
     await shell.interruptAll();
     await ownBroker?.close();
@@ -172,7 +193,10 @@ try {
     `git daemon --verbose --export-all --base-path="$PWD" --listen=127.0.0.1 --port=${gitPort}`,
     (output) => output.includes("Ready"),
   );
-  if (chosenOf(ways).some((way) => way !== "git")) {
+  if (chosenOf(ways).includes("git")) {
+    outputOf("git", ["clone", "--quiet", root, clone]);
+    outputOf(...npmCommand("run", "--prefix", clone, "pack"));
+  } else {
     packInto(clone);
   }
   for (const name of chosenOf(managers)) {

@@ -32,22 +32,6 @@ export function parseReport(text: string): string[][] {
     });
 }
 
-/** The packages that only the server needs. Their promised names are those of 0.4.0 and before. */
-export const serverPackages: readonly string[] = [
-  "broker",
-  "controller",
-  "coordinator",
-  "groups",
-  "kafka-protocol",
-  "raft",
-  "schema-registry",
-  "storage",
-  "transactions",
-];
-
-export const isServerPath = ([entry = ""]: readonly string[]): boolean =>
-  serverPackages.some((name) => `${entry}/`.startsWith(`@millrace/${name}/`));
-
 export interface Api {
   paths(): string[][];
   has(path: readonly string[]): boolean;

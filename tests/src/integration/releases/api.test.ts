@@ -1,46 +1,24 @@
-// Promise 1: every public name of a release still exists. It reads the built packages.
+// Promise 1: every name that the previous release gave to users still exists, or has its upgrade step.
+// It reads the built packages.
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, it } from "vitest";
-import {
-  type Api,
-  apiOf,
-  isServerPath,
-  parseReport,
-  serverPackages,
-  vanished,
-} from "./api-report.js";
-import { ownRoot, recordedFiles, recordsFolder } from "./checkout.js";
+import { type Api, apiOf, parseReport, vanished } from "./api-report.js";
+import { ownRoot, previousRelease, recordsFolder, upgradeSteps } from "./checkout.js";
 
-const read = (path: string) => parseReport(readFileSync(join(recordsFolder, path), "utf8"));
-const exceptions = read("exceptions.txt").map((path) => path.join(" "));
 let api: Api;
 
 beforeAll(async () => {
   api = await apiOf(ownRoot);
 });
 
-it.each(recordedFiles("api.txt"))("every name in %s still exists", (report) => {
-  const recorded = read(report);
+it("every name of the previous release still exists, or has its upgrade step", () => {
+  const report = readFileSync(join(recordsFolder, previousRelease.version, "api.txt"), "utf8");
+  const recorded = parseReport(report);
   expect(recorded.length).toBeGreaterThan(1000);
-  // Bring a name back as a deprecated alias: see CONTRIBUTING.md, "Compatibility".
-  expect(vanished(recorded, api).filter((name) => !exceptions.includes(name))).toEqual([]);
-});
-
-it("the server's packages export no name that a release lacks", () => {
-  const exportsIn = (paths: string[][]) =>
-    paths.filter((path) => path.length === 2 && isServerPath(path)).map((path) => path.join(" "));
-  const released = new Set(exportsIn(recordedFiles("api.txt").flatMap(read)));
-  const today = exportsIn(api.paths());
-  expect(today.length).toBeGreaterThan(100);
-  // Export a new name from the package's entry `/internal` instead.
-  expect(today.filter((name) => !released.has(name))).toEqual([]);
-});
-
-it.each(serverPackages)("the README of %s warns applications", (name) => {
-  const readme = readFileSync(join(ownRoot, "packages", name, "README.md"), "utf8");
-  expect(readme).toContain("Applications should not import this package");
+  const removed = upgradeSteps.names.flatMap(({ names }) => names);
+  expect(vanished(recorded, api).sort()).toEqual(removed.sort());
 });
 
 it("notices each kind of name that is missing", () => {

@@ -1,7 +1,7 @@
 // A built checkout of Millrace: this one, or that of a release.
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 
 /** The root of this checkout. */
@@ -10,21 +10,31 @@ export const ownRoot: string = fileURLToPath(new URL("../../../../", import.meta
 /** The folder with one subfolder of records for each release. */
 export const recordsFolder: string = join(ownRoot, "tests", "releases");
 
-export interface Package {
-  readonly name: string;
-  readonly folder: string;
-  readonly exports: Readonly<Record<string, unknown>>;
+const readRecord = <T>(...path: string[]): T =>
+  JSON.parse(readFileSync(join(recordsFolder, ...path), "utf8"));
+
+const previousVersion = dirname(recordedFiles("release.json").at(-1) ?? "");
+
+/** The release whose programs and running clusters today's code must serve. */
+export const previousRelease: { readonly version: string; readonly commit: string } = {
+  version: previousVersion,
+  ...readRecord<{ commit: string }>(previousVersion, "release.json"),
+};
+
+interface UpgradeSteps {
+  /** Names of `api.txt` that are gone. */
+  readonly names: readonly { readonly names: readonly string[]; readonly step: string }[];
+  /** Edits that examples of the release's manual need. */
+  readonly examples: readonly {
+    readonly section: string;
+    readonly recorded: string;
+    readonly upgraded: string;
+    readonly step: string;
+  }[];
 }
 
-export function packagesOf(root: string): Package[] {
-  return ["packages", "apps"].flatMap((parent) =>
-    readdirSync(join(root, parent)).map((name) => {
-      const folder = join(root, parent, name);
-      const manifest = JSON.parse(readFileSync(join(folder, "package.json"), "utf8")) as Package;
-      return { name: manifest.name, folder, exports: manifest.exports };
-    }),
-  );
-}
+/** The deliberate breaks since the previous release. */
+export const upgradeSteps: UpgradeSteps = readRecord(previousVersion, "upgrade-steps.json");
 
 interface Modules {
   "apps/broker": typeof import("@millrace/server");
@@ -62,5 +72,5 @@ export function load<Folder extends keyof Modules>(
 export function recordedFiles(ending: string): string[] {
   return readdirSync(recordsFolder, { recursive: true, encoding: "utf8" })
     .filter((path) => path.endsWith(ending))
-    .sort();
+    .sort((one, other) => one.localeCompare(other, "en", { numeric: true }));
 }

@@ -12,30 +12,20 @@ import { recordsFolder } from "./checkout.js";
 const CLI = "packages/cli/dist/main.cjs";
 const TIMEOUT_MS = 100_000;
 
-/** Returns the recorded output, with the corrections of results that were wrong. */
-export function expectedOutput(release: string): string {
-  let output = readFileSync(join(recordsFolder, release, "program.out"), "utf8");
-  const file = join(recordsFolder, release, "corrections.json");
-  for (const { recorded, right } of existsSync(file)
-    ? JSON.parse(readFileSync(file, "utf8"))
-    : []) {
-    if (output.split(recorded).length !== 2) {
-      throw new Error(`${file} corrects "${recorded}", which the output must have exactly once`);
-    }
-    output = output.replace(recorded, right);
-  }
-  return output;
-}
+export const expectedOutput = (release: string): string =>
+  readFileSync(join(recordsFolder, release, "program.out"), "utf8");
 
 /**
  * Returns the program's standard output.
  * @param brokerRoot the checkout whose broker serves the SDK and the CLI of `root`
+ * @param project the folder whose packages the program imports
  * @throws Error with its standard error if it fails
  */
 export async function runFrozenProgram(
   release: string,
   root: string,
   brokerRoot: string = root,
+  project: string = root,
 ): Promise<string> {
   const directory = mkdtempSync(join(tmpdir(), "millrace-program-"));
   const env = { PATH: process.env["PATH"], TZ: "UTC", XDG_CONFIG_HOME: directory };
@@ -50,7 +40,7 @@ export async function runFrozenProgram(
   try {
     for await (const line of createInterface(broker.stdout)) {
       const { url } = JSON.parse(line) as { readonly url: string };
-      return await run(release, root, { ...env, BROKER: url, CLI: join(root, CLI) });
+      return await run(release, project, { ...env, BROKER: url, CLI: join(root, CLI) });
     }
     throw new Error(`the broker did not start: ${await brokerErrors}`);
   } finally {
@@ -61,8 +51,8 @@ export async function runFrozenProgram(
 }
 
 /** A program on standard input imports the packages of the working directory. */
-async function run(release: string, root: string, env: NodeJS.ProcessEnv): Promise<string> {
-  const options = { cwd: root, env, timeout: TIMEOUT_MS };
+async function run(release: string, cwd: string, env: NodeJS.ProcessEnv): Promise<string> {
+  const options = { cwd, env, timeout: TIMEOUT_MS };
   const program = spawn(process.execPath, ["--input-type=module"], options);
   program.stdin.end(readFileSync(join(recordsFolder, release, "program.mjs")));
   const [output, errors, [code]] = await Promise.all([

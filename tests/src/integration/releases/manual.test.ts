@@ -1,17 +1,17 @@
-// Promise 1: the examples of each release's manual still run. Each one runs on a broker as it comes,
+// Promise 1: the examples of the previous release's manual still run. Each one runs on a broker as it comes,
 // and again as in production: with a login, only the rights that its manual lists, changed defaults,
 // and topics that have settings of their own. It uses the built packages.
 
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { silentLogger } from "@millrace/runtime";
 import { startServer } from "@millrace/server";
 import * as sdkTraceNode from "@opentelemetry/sdk-trace-node";
 import * as sdk from "millrace";
 import ts from "typescript";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { recordedFiles, recordsFolder } from "./checkout.js";
+import { previousRelease, recordsFolder, upgradeSteps } from "./checkout.js";
 import type { Example } from "./manual-examples.js";
 
 const DAY_MS = 86_400_000;
@@ -30,13 +30,19 @@ const OWN_SETTINGS = {
   "max.message.bytes": 2_000_000,
 };
 
-const read = (...path: string[]) => JSON.parse(readFileSync(join(recordsFolder, ...path), "utf8"));
+const read = (name: string) =>
+  JSON.parse(readFileSync(join(recordsFolder, previousRelease.version, name), "utf8"));
 
-/** An example that several releases share runs once, with the rights of the first. */
-const examples = recordedFiles("examples.json")
-  .sort((one, other) => one.localeCompare(other, "en", { numeric: true }))
-  .flatMap((file) => read(file).map((each: Example) => ({ ...each, release: dirname(file) })))
-  .filter(({ code }, index, all) => all.findIndex((each) => each.code === code) === index);
+const examples: Example[] = read("examples.json");
+for (const { recorded, section, upgraded } of upgradeSteps.examples) {
+  const index = examples.findIndex(
+    (each) => each.section === section && each.code.includes(recorded),
+  );
+  if (index < 0) {
+    throw new Error(`upgrade-steps.json edits "${recorded}", which no example of ${section} has`);
+  }
+  examples[index] = { section, code: examples[index].code.replace(recorded, upgraded) };
+}
 
 /** @param right as for `millrace acls add`, such as `read,write topic:orders-*` */
 function aclsOf(principal: string, right: string) {
@@ -157,14 +163,14 @@ async function run(code: string, bootstrap: string, auth?: object): Promise<numb
   return log.mock.calls.length + handle.mock.calls.length;
 }
 
-describe.each(examples)("the example $section of $release", ({ code, release, section }) => {
+describe.each(examples)("the example $section", ({ code, section }) => {
   it("runs on a broker as it comes", async () => {
     expect(await run(code, await startBroker(code))).toBeGreaterThan(0);
   });
 
   it("runs with its manual's rights, and changed defaults", async () => {
-    const rights = read(release, "rights.json")[section];
-    expect(rights, `list "${section}" in ${release}/rights.json`).toBeDefined();
+    const rights = read("rights.json")[section];
+    expect(rights, `list "${section}" in rights.json`).toBeDefined();
     const url = await startBroker(code, CHANGED_DEFAULTS, OWN_SETTINGS);
     expect(await run(code, url, await userWith(url, rights))).toBeGreaterThan(0);
   });

@@ -5,7 +5,7 @@ import { expect, it } from "vitest";
 import { ownRoot, recordedFiles } from "./checkout.js";
 import { expectedOutput, runFrozenProgram } from "./frozen-program.js";
 
-it.each(recordedFiles("api.txt").map(dirname))(
+it.each(recordedFiles("program.out").map(dirname))(
   "the program of %s has its recorded output",
   async (release) => {
     expect(await runFrozenProgram(release, ownRoot)).toBe(expectedOutput(release));

@@ -1,6 +1,6 @@
 // npm run record-release -- NAME [CHECKOUT] [--data-only | --program-only | --commands-only]
 //
-// Records a release in tests/releases/NAME: the report of its public API, its type declarations, its
+// Records a release in tests/releases/NAME: the report of its public API, its
 // manual's examples, data directories that it wrote, and the output of its commands and of the
 // program.mjs that is there. CHECKOUT is a built checkout of the release; the default is this one.
 
@@ -9,10 +9,9 @@ import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { createNodeRuntime } from "@millrace/runtime/node";
-import { apiOf, formatReport, isServerPath } from "./api-report.js";
+import { apiOf, formatReport } from "./api-report.js";
 import { load, ownRoot, recordsFolder } from "./checkout.js";
 import { recordCommands } from "./command-outputs.js";
-import { packDeclarations } from "./declarations.js";
 import { runFrozenProgram } from "./frozen-program.js";
 import { examplesOf } from "./manual-examples.js";
 import { loadCode } from "./sample-cluster.js";
@@ -119,7 +118,7 @@ if (values["data-only"] !== true) {
   writeFileSync(join(folder, "commands.json"), await recordCommands(root));
 }
 const api = values["data-only"] === true ? undefined : await apiOf(root);
-const report = api && formatReport(api.paths().filter((path) => !isServerPath(path)));
+const report = api && formatReport(api.paths());
 
 mkdirSync(folder, { recursive: true });
 for (const sample of samples) {
@@ -130,7 +129,6 @@ for (const sample of samples) {
 }
 if (report !== undefined) {
   writeFileSync(join(folder, "api.txt"), report);
-  writeFileSync(join(folder, "types.br"), packDeclarations(root));
   writeFileSync(join(folder, "examples.json"), `${JSON.stringify(examplesOf(root), null, 2)}\n`);
 }
 console.log(`Recorded ${name} in ${folder}.`);

@@ -1,13 +1,13 @@
-// The exports of all packages with their members, as the TypeScript compiler sees their declarations.
+// The exports of `millrace` with their members, as the TypeScript compiler sees their declarations.
 //
 // A name is a path of steps: the entry, the export (`type:X` or `value:X`), and then members,
 // parameters (`(0)`, `new(0)`), results (`()`), and type arguments of built-in types (`<0>`).
 // A recorded path is checked by walking it. A type may therefore move or gain a name, as long as a
 // program can still reach the member.
 
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";
-import { packagesOf } from "./checkout.js";
 
 /** Steps below an export. Deeper members belong to types that are exported themselves. */
 const DEPTH_MAX = 5;
@@ -22,46 +22,34 @@ function declarationsOf(target: unknown, platform: string): string {
   return declarationsOf(chosen, platform);
 }
 
-/** Returns the declaration file of each public entry. */
+/** Returns the declaration file of each entry that applications import. */
 export function entriesOf(root: string): Map<string, string> {
   const entries = new Map<string, string>();
-  for (const { name, folder, exports } of packagesOf(root)) {
-    for (const [path, target] of Object.entries(exports)) {
-      if (path !== "./package.json" && path !== "./internal") {
-        const [node, browser] = [declarationsOf(target, "node"), declarationsOf(target, "browser")];
-        entries.set(name + path.slice(1), join(folder, node));
-        if (browser !== node) {
-          entries.set(`${name + path.slice(1)}#browser`, join(folder, browser));
-        }
+  const folder = join(root, "apps/sdk");
+  const { name, exports } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
+  for (const [path, target] of Object.entries(exports)) {
+    if (path !== "./package.json" && path !== "./internal") {
+      const [node, browser] = [declarationsOf(target, "node"), declarationsOf(target, "browser")];
+      entries.set(name + path.slice(1), join(folder, node));
+      if (browser !== node) {
+        entries.set(`${name + path.slice(1)}#browser`, join(folder, browser));
       }
     }
   }
   return entries;
 }
 
-/**
- * @param texts the content of those files that are not on the disk
- * @param earlier a program whose files need not be parsed again
- */
-export function programOf(
-  paths: readonly string[],
-  texts?: ReadonlyMap<string, string>,
-  earlier?: ts.Program,
-): ts.Program {
+export function programOf(paths: readonly string[]): ts.Program {
   const options = {
     module: ts.ModuleKind.NodeNext,
     lib: ["lib.esnext.d.ts"],
     types: [],
     strict: true,
   };
-  const host = ts.createCompilerHost(options);
-  host.readFile = (path) => texts?.get(path) ?? ts.sys.readFile(path);
-  const parse = host.getSourceFile.bind(host);
-  host.getSourceFile = (path, version) => earlier?.getSourceFile(path) ?? parse(path, version);
-  return ts.createProgram(paths, options, host);
+  return ts.createProgram(paths, options);
 }
 
-export const isOurs = (node: ts.Node): boolean =>
+const isOurs = (node: ts.Node): boolean =>
   !node.getSourceFile().fileName.includes("/node_modules/");
 
 export function isPublicMember(member: ts.Symbol): boolean {
