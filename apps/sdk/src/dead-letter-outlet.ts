@@ -67,7 +67,11 @@ export function createOutlet(client: Clients): DeadLetterProducer {
     },
     async send(given) {
       // With the time of a wrong clock, the letter would be refused, or deleted as old.
-      const timestamp = client.cluster.brokerClock?.timestampFor(given.timestamp);
+      const { brokerClock } = client.cluster;
+      if (brokerClock?.isStale === true) {
+        await brokerClock.renew();
+      }
+      const timestamp = brokerClock?.timestampFor(given.timestamp);
       const letter = { ...given, timestamp: timestamp ?? given.timestamp };
       try {
         return await write(letter);

@@ -124,6 +124,7 @@ export class ConsumerCore {
     });
     this.delivery = new Delivery({
       reader,
+      expiry: this.expiry,
       clock: runtime.clock,
       slicer: this.#supervisor.slicer,
       work: this.#supervisor.work,

@@ -8,7 +8,7 @@ import {
   type TopicPartition,
 } from "@millrace/protocol";
 import { EXPIRY_HEADER, mayHaveHeader } from "@millrace/protocol/internal";
-import { type Clock, createTextDecoder } from "@millrace/runtime";
+import { type AbortSignalLike, type Clock, createTextDecoder } from "@millrace/runtime";
 import { ExpiryReports, type ReportingClient } from "./expiry-reports.js";
 
 /** A record that the consumer skipped, or sent to its dead-letter topic, because it had expired. */
@@ -64,7 +64,26 @@ export class Expiry {
     if (expiresAt === undefined) {
       return false;
     }
-    return expiresAt <= this.#clock.nowMs() + Math.min(0, this.#brokerClock?.aheadMs() ?? 0);
+    const nowMs = this.#clock.nowMs();
+    if (expiresAt > nowMs) {
+      return false;
+    }
+    return expiresAt <= nowMs + Math.min(0, this.#brokerClock?.aheadMs() ?? 0) && !this.lacksTime;
+  }
+
+  /** Whether the brokers' time is unknown after a jump of the client's clock. No record expires meanwhile. */
+  get lacksTime(): boolean {
+    return this.#brokerClock?.isStale === true;
+  }
+
+  /** Whether only the brokers' time can tell if the record has expired, and `lacksTime` holds. */
+  isInDoubt({ expiresAt }: Expiring): boolean {
+    return expiresAt !== undefined && expiresAt <= this.#clock.nowMs() && this.lacksTime;
+  }
+
+  /** Resolves when `lacksTime` ends, or the signal aborts. */
+  async whenTimeIsKnown(signal: AbortSignalLike | undefined): Promise<void> {
+    await this.#brokerClock?.whenFresh(signal);
   }
 
   /** Counts a record that is not handed out. */

@@ -110,9 +110,11 @@ export class ClusterClient {
       onSilent: (nodeId) => void this.#onSilent(nodeId),
     });
     this.idlePolls = this.#pool.idlePolls;
-    // After a failure the former reading stays.
-    const renew = (): void => void this.metadata.refresh([]).catch(() => undefined);
-    this.brokerClock = new BrokerClock(this.runtime.clock, renew);
+    this.brokerClock = new BrokerClock({
+      clock: this.runtime.clock,
+      closing: this.#closing.signal,
+      refresh: () => this.metadata.refresh([]),
+    });
   }
 
   get isClosed(): boolean {

@@ -289,7 +289,7 @@ export class Producer implements AsyncDisposable {
     signal: AbortSignalLike,
     onFailure: (error: unknown) => void,
   ): Promise<TopicMetadata> {
-    const { metadata } = this.#client;
+    const { brokerClock, metadata } = this.#client;
     if (metadata.cachedTopic(name) !== undefined) {
       // A record exceeds the cached limits. They decide only if the cluster cannot be asked.
       await metadata.refresh([name], { signal }).catch(() => undefined);
@@ -303,6 +303,9 @@ export class Producer implements AsyncDisposable {
     const topic =
       metadata.cachedTopic(name) ??
       (await this.#client.retry(attempt, { signal, operation: `looking up topic ${name}` }));
+    if (brokerClock?.isStale === true) {
+      await brokerClock.whenFresh(signal);
+    }
     this.#sender.lookupSucceeded(name);
     return topic;
   }

@@ -131,7 +131,11 @@ export class ResultWriter<Result> implements ResultKeeper {
     }
     const { cluster, resultProducer } = this.#parts;
     const { clock } = cluster.runtime;
-    const record = withCopiedBytes(this.#recordOf(job, this.#encode(value)));
+    const encoded = withCopiedBytes(this.#recordOf(job, this.#encode(value)));
+    const record =
+      cluster.brokerClock?.isStale === true && (await cluster.brokerClock.renew())
+        ? { ...encoded, timestamp: this.#recordOf(job, null).timestamp }
+        : encoded;
     const startMs = clock.monotonicMs();
     let giveUpAtMs = Number.POSITIVE_INFINITY;
     do {

@@ -2,6 +2,8 @@
 //
 // Each clock is kept as an *offset*: its wall time minus this machine's monotonic time. A jump of
 // this machine's wall clock therefore shows at the next reading, before anybody has acted on it.
+// A sleep of the machine looks the same, but then it is the monotonic clock that is wrong, and with it
+// every offset. So the readings from before a jump have no vote.
 
 import type { NodeId } from "@millrace/protocol";
 import type { AbortSignalLike, Clock, Timer, TimerOptions } from "@millrace/runtime";
@@ -16,7 +18,7 @@ import {
 export const FAR_MS = 60_000;
 /** A clock that no other broker can confirm counts after it has been steady for this long. */
 const STEADY_MS = 3_600_000;
-/** After its registration, a broker waits this long for another to confirm its clock. */
+/** After its registration or a jump, a broker waits this long for another to confirm its clock. */
 const CHECK_MS = 15_000;
 /** A reading of another broker's clock has a vote for this long. */
 const VOTE_MS = 180_000;
@@ -27,8 +29,8 @@ interface Reading {
   readonly offsetMs: number;
   /** By the monotonic clock, which no test advances. */
   readonly heardAtMs: number;
-  /** The broker has failed to respond since. */
-  isMissed: boolean;
+  /** The broker has failed to respond since, or this machine's clock has jumped. It can only delay deletions. */
+  isOutdated: boolean;
 }
 
 /** The clocks that have a vote, each by its distance from the time that this node goes by. */
@@ -52,6 +54,11 @@ export class ClusterClock implements CheckedClock {
   readonly #readings = new Map<NodeId, Reading>();
   /** The brokers that have responded, with or without their time. */
   readonly #heard = new Set<NodeId>();
+  /** The brokers that had a vote before the last jump, and whose new time is awaited. */
+  readonly #awaited = new Set<NodeId>();
+  readonly #onChecked = new Set<() => void>();
+  #checkTimer: Timer | undefined;
+  #jumpCount = 0;
   #awaitsOthers = false;
   /** Is set by the first review, and passes when other brokers vouch for a time. */
   #uncheckedUntilMs: number | undefined;
@@ -76,9 +83,28 @@ export class ClusterClock implements CheckedClock {
     return this.#machine.problem;
   }
 
-  /** Whether the broker has just started, and other brokers are about to confirm or overrule its time. */
+  /** Whether other brokers are about to confirm or overrule the time, after the start or a jump. */
   get isUnchecked(): boolean {
-    return this.#awaitsOthers && this.monotonicMs() < (this.#uncheckedUntilMs ?? 0);
+    const isStarting = this.#awaitsOthers && this.monotonicMs() < (this.#uncheckedUntilMs ?? 0);
+    return isStarting || this.isCheckingJump;
+  }
+
+  /** Whether the clock has jumped, and the other brokers have yet to say whether it is right. */
+  get isCheckingJump(): boolean {
+    if (this.#readings.size > 0) {
+      this.machineMs();
+    }
+    return this.#awaited.size > 0;
+  }
+
+  get jumpCount(): number {
+    this.machineMs();
+    return this.#jumpCount;
+  }
+
+  /** Calls back once, when `isCheckingJump` ends. */
+  afterCheck(callback: () => void): void {
+    this.#onChecked.add(callback);
   }
 
   get report(): ClockReport {
@@ -94,7 +120,15 @@ export class ClusterClock implements CheckedClock {
 
   nowMs(): number {
     const machineMs = this.machineMs();
-    return this.#isOverruled ? this.#timeAt(this.#trustedOffsetMs as number) : machineMs;
+    const offsetMs = this.#trustedOffsetMs;
+    if (offsetMs === undefined) {
+      return machineMs;
+    }
+    if (this.#isOverruled) {
+      return this.#timeAt(offsetMs);
+    }
+    // No sleep sets a clock back, so such a jump counts only after its check.
+    return this.#awaited.size > 0 ? Math.max(machineMs, this.#timeAt(offsetMs)) : machineMs;
   }
 
   machineMs(): number {
@@ -105,6 +139,7 @@ export class ClusterClock implements CheckedClock {
     if (!areNear(formerMs, this.#ownOffsetMs)) {
       this.#trustedOffsetMs ??= formerMs;
       this.#jumpedAtMs = atMs;
+      this.#beginCheck();
       this.#decide();
       this.#machine.defer(() => this.onJump());
     }
@@ -132,25 +167,27 @@ export class ClusterClock implements CheckedClock {
 
   /** Takes a broker's response. Brokers up to 0.9.0 tell no time. */
   heard(nodeId: NodeId, timeMs: number | undefined): void {
+    this.machineMs();
     const atMs = this.#elapsed.monotonicMs();
     this.#heard.add(nodeId);
+    this.#awaited.delete(nodeId);
     if (timeMs === undefined) {
       this.#readings.delete(nodeId);
     } else {
       this.#readings.set(nodeId, {
         offsetMs: timeMs - atMs,
         heardAtMs: this.monotonicMs(),
-        isMissed: false,
+        isOutdated: false,
       });
     }
-    this.machineMs();
     this.#decide();
   }
 
   missed(nodeId: NodeId): void {
     const reading = this.#readings.get(nodeId);
     if (reading !== undefined) {
-      reading.isMissed = true;
+      reading.isOutdated = true;
+      this.#awaited.delete(nodeId);
       this.#decide();
     }
   }
@@ -158,7 +195,7 @@ export class ClusterClock implements CheckedClock {
   /** Whether this time does not fit what is known of the broker's clock. */
   isNews(nodeId: NodeId, timeMs: number): boolean {
     const reading = this.#readings.get(nodeId);
-    return reading?.isMissed !== false || !areNear(timeMs, this.#timeAt(reading.offsetMs));
+    return reading?.isOutdated !== false || !areNear(timeMs, this.#timeAt(reading.offsetMs));
   }
 
   /**
@@ -202,8 +239,29 @@ export class ClusterClock implements CheckedClock {
   #voters(): [NodeId, Reading][] {
     const sinceMs = this.#machine.monotonicMs() - VOTE_MS;
     return [...this.#readings].filter(
-      ([, { heardAtMs, isMissed }]) => !isMissed && heardAtMs >= sinceMs,
+      ([, { heardAtMs, isOutdated }]) => !isOutdated && heardAtMs >= sinceMs,
     );
+  }
+
+  #beginCheck(): void {
+    this.#jumpCount += 1;
+    for (const [nodeId] of this.#voters()) {
+      this.#awaited.add(nodeId);
+    }
+    for (const reading of this.#readings.values()) {
+      reading.isOutdated = true;
+    }
+    this.#checkTimer ??= this.setTimer(CHECK_MS, () => this.#endCheck());
+  }
+
+  #endCheck(): void {
+    this.#checkTimer?.cancel();
+    this.#checkTimer = undefined;
+    this.#awaited.clear();
+    for (const callback of this.#onChecked) {
+      this.defer(callback);
+    }
+    this.#onChecked.clear();
   }
 
   #decide(): void {
@@ -229,6 +287,9 @@ export class ClusterClock implements CheckedClock {
       const endsDoubt = areNear(former, own) || (isSteady && !this.#isOverruled);
       this.#trustedOffsetMs = endsDoubt ? undefined : former;
       this.#isOverruled = false;
+    }
+    if (vouched !== undefined || this.#awaited.size === 0) {
+      this.#endCheck();
     }
   }
 }

@@ -90,6 +90,10 @@ export class RouteTable {
     if (broker === undefined) {
       return route.whileStarting?.() ?? starting(http);
     }
+    const { clock } = broker.fitness;
+    if (http.method !== "GET" && clock.isCheckingJump) {
+      await new Promise<void>((resolve) => clock.afterCheck(resolve));
+    }
     const response = await runOperation(route, request, {
       ...context,
       broker,

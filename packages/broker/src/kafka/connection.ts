@@ -160,7 +160,7 @@ export class KafkaConnection extends BaseConnection {
   get #canServe(): boolean {
     const [next] = this.#waiting;
     const isHeld = this.#pauses > 0 || this.output.isFull || this.output.isCrowded;
-    if (next === undefined || this.#isClosing || isHeld) {
+    if (next === undefined || this.#isClosing || isHeld || this.awaitsClock()) {
       return false;
     }
     const last = this.#inService.at(-1);

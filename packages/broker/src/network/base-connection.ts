@@ -165,6 +165,18 @@ export abstract class BaseConnection implements ConnectionEvents, CallConnection
     return this.outstanding.whenIdle();
   }
 
+  /** Whether a client's requests wait, because they might store a wrong time. Nodes must get their answers. */
+  protected awaitsClock(): boolean {
+    const { clock } = this.options.broker.fitness;
+    if (this.isNode || !clock.isCheckingJump) {
+      return false;
+    }
+    clock.afterCheck(this.#resume);
+    return true;
+  }
+
+  readonly #resume = (): void => this.awaitTurn();
+
   /** Records the arrival of a message, and returns its time by the monotonic clock. */
   protected noteArrival(message: Uint8Array): number {
     this.facts.received(message.length);

@@ -176,7 +176,7 @@ export class ClientConnection extends BaseConnection {
   /** Whether the client takes its responses, and no long message is in the way. */
   get #canServe(): boolean {
     const isHeld = this.#pausedMessages > 0 || this.output.isFull || this.output.isCrowded;
-    return this.#state !== "closed" && !isHeld;
+    return this.#state !== "closed" && !isHeld && !this.awaitsClock();
   }
 
   /** Returns steps between which other connections are served, but no request of this one. */

@@ -324,9 +324,10 @@ export class DeadLetterTopic {
     return letters.filter((letter) => groups.isJob(letter));
   }
 
-  /** @internal Returns the timestamp for a replay. A wrong clock would get it deleted or refused. */
-  replayTime(): number {
+  /** @internal Resolves to the timestamp for a replay. A wrong clock would get it deleted or refused. */
+  async replayTime(): Promise<number> {
     const { brokerClock, runtime } = this.#source.place.client;
+    await brokerClock?.renew();
     const nowMs = Math.floor(runtime.clock.nowMs());
     return brokerClock?.timestampFor(nowMs) ?? nowMs;
   }

@@ -111,19 +111,19 @@ export async function prepareDrop(
 ): Promise<() => Promise<number>> {
   const pages = await readOwnLetters(queue, jobIds);
   let failedByMs: number | undefined;
-  const oldOnes = ({ chosen, letters }: ChosenLetters): readonly FailedRecord[] => {
-    failedByMs ??= letters.replayTime() - olderThanMs;
+  const oldOnes = async ({ chosen, letters }: ChosenLetters): Promise<readonly FailedRecord[]> => {
+    failedByMs ??= (await letters.replayTime()) - olderThanMs;
     const limitMs = failedByMs;
     return olderThanMs === 0 ? chosen : chosen.filter(({ failedAtMs }) => failedAtMs <= limitMs);
   };
   for await (const page of pages) {
-    await page.letters.demandFinish(oldOnes(page));
+    await page.letters.demandFinish(await oldOnes(page));
   }
   return async () => {
     let count = 0;
     for await (const page of pages) {
       throwIfAborted(queue.signal);
-      const dropped = oldOnes(page);
+      const dropped = await oldOnes(page);
       await page.letters.finish(dropped);
       count += dropped.length;
     }

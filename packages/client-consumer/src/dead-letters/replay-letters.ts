@@ -64,6 +64,7 @@ export async function replayLetters(
     letters.checkFinish(chosen);
     for (let from = 0; from < chosen.length; from += STEP.limit) {
       throwIfAborted(options.signal);
+      const timestamp = await letters.replayTime();
       const outcome = await letters.replay(chosen.slice(from, from + STEP.limit), {
         ...options,
         warn: warnOnce,
@@ -79,7 +80,7 @@ export async function replayLetters(
                 verdicts.get(letter),
                 knownId ?? jobId,
               ),
-              timestamp: letters.replayTime(),
+              timestamp,
             },
             letter,
           ),

@@ -71,6 +71,9 @@ export class QueueLoop implements JobSink {
           this.#receive = resolve;
           fetcher.wake();
         });
+        if (job !== undefined && expiry?.isInDoubt(job.record) === true) {
+          await expiry.whenTimeIsKnown(job.signal);
+        }
         if (job !== undefined && expiry?.hasExpired(job.record) === true) {
           expiry.report(job.record);
           job.settle(queueActions.reject);

@@ -238,6 +238,10 @@ export class QueueRun implements JobSink {
     const { record } = job;
     job.startedAtMs = link.nowMs;
     try {
+      if (expiry?.isInDoubt(record) === true) {
+        await expiry.whenTimeIsKnown(this.#stop.signal);
+        await this.#pacer.ownTurn();
+      }
       const fate = this.#fateOnArrival(job);
       if (record.topic === deadLetter) {
         // A pattern may match the run's own dead-letter topic.

@@ -2,12 +2,14 @@
 // none, and ends the wait when records come, the consumer closes, it fails, or the caller's signal
 // aborts.
 
-import { abortSignal, onAbort, optional } from "@millrace/client-core";
+import { AbortSource, abortSignal, onAbort, optional } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, Clock } from "@millrace/runtime";
 import { Budget } from "@millrace/runtime/internal";
 import type { RunningWork } from "../attempts/running-work.js";
 import type { TimeSlicer } from "../attempts/time-slicer.js";
+import type { ConsumerRecord } from "../consumer-record.js";
+import type { Expiry } from "../expiry.js";
 import type { PartitionActivity } from "../partitions/consumer-health.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 import type { BatchReader, OpenBatch } from "./batch-reader.js";
@@ -69,6 +71,7 @@ export interface LoopBound {
 
 export interface DeliveryOptions {
   readonly reader: BatchReader;
+  readonly expiry: Expiry | undefined;
   readonly clock: Pick<Clock, "defer">;
   readonly slicer: TimeSlicer;
   readonly work: RunningWork;
@@ -94,6 +97,8 @@ export class Delivery {
   #wake: (() => void) | undefined;
   #error: MillraceError | undefined;
   #isClosed = false;
+  /** Ends the wait for the brokers' time, which is under way. */
+  #timeWait: AbortSource | undefined;
   #isBoundReached = false;
   #areListsHeld = false;
   /** Handed out since timers and sockets last had a turn. */
@@ -262,6 +267,7 @@ export class Delivery {
   close(lastCommit: Promise<void> | undefined): void {
     this.#lastCommit = lastCommit;
     this.#isClosed = true;
+    this.#timeWait?.abort(undefined);
     this.#isBoundReached ||= this.#bound?.isHandedOut === true;
     this.#endIfIdle();
     this.#liftBound();
@@ -288,7 +294,7 @@ export class Delivery {
         await this.#nextTurn();
         continue;
       }
-      const isHeld = this.#areListsHeld && owner.hasList !== undefined;
+      const isHeld = (this.#areListsHeld && owner.hasList !== undefined) || this.#awaitsTime();
       const next = isHeld ? undefined : this.#options.reader.next();
       if (next === undefined) {
         if ((!isHeld && this.#isExhausted(owner)) || owner.hasEnough === true) {
@@ -305,6 +311,27 @@ export class Delivery {
       }
     }
     return undefined;
+  }
+
+  /** Whether the reader must give its batch back, to get it again when the record's expiry can be judged. */
+  isInDoubt(record: ConsumerRecord): boolean {
+    return this.#error === undefined && this.#options.expiry?.isInDoubt(record) === true;
+  }
+
+  /** A consumer that has failed may never learn the brokers' time. */
+  #awaitsTime(): boolean {
+    const { expiry } = this.#options;
+    if (this.#error !== undefined || expiry?.lacksTime !== true) {
+      return false;
+    }
+    if (this.#timeWait === undefined) {
+      this.#timeWait = new AbortSource();
+      void expiry.whenTimeIsKnown(this.#timeWait.signal).then(() => {
+        this.#timeWait = undefined;
+        this.#options.clock.defer(() => this.notify());
+      });
+    }
+    return true;
   }
 
   /**

@@ -23,7 +23,7 @@ export interface LoopOptions extends IterationOptions {
  */
 abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
   readonly kind = "loop";
-  readonly #delivery: Delivery;
+  protected readonly delivery: Delivery;
   readonly #signal: AbortSignalLike | undefined;
   readonly #createBound: LoopOptions["createBound"];
   readonly #onCutShort: () => void;
@@ -34,7 +34,7 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
   #isDone = false;
 
   constructor(delivery: Delivery, options: LoopOptions) {
-    this.#delivery = delivery;
+    this.delivery = delivery;
     this.#signal = options.signal;
     this.#createBound = options.createBound;
     this.#onFirstRequest = options.onFirstRequest;
@@ -46,7 +46,7 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
   }
 
   next(): Promise<IteratorResult<T, undefined>> {
-    if (this.#waitingCount === 0 && !this.#delivery.slicer.isSpent()) {
+    if (this.#waitingCount === 0 && !this.delivery.slicer.isSpent()) {
       try {
         const value = this.#advance();
         if (value !== undefined) {
@@ -65,7 +65,7 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
   /** Called by `break` and by a throw in the loop's body. */
   async return(): Promise<IteratorResult<T, undefined>> {
     this.#end();
-    await this.#delivery.lastCommit;
+    await this.delivery.lastCommit;
     return { done: true, value: undefined };
   }
 
@@ -74,7 +74,7 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
   }
 
   workIn(): CurrentWork {
-    return { sinceMs: this.#delivery.slicer.sliceStartMs };
+    return { sinceMs: this.delivery.slicer.sliceStartMs };
   }
 
   abstract holds(state: PartitionState): boolean;
@@ -91,13 +91,13 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
       return undefined;
     }
     this.processed();
-    if (this.#signal?.aborted === true || this.#delivery.isClosed) {
+    if (this.#signal?.aborted === true || this.delivery.isClosed) {
       return undefined;
     }
-    this.#delivery.checkSession();
+    this.delivery.checkSession();
     const value = this.take();
     if (value !== undefined) {
-      this.#delivery.work.beginBody();
+      this.delivery.work.beginBody();
     }
     return value;
   }
@@ -114,17 +114,17 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
   async #step(): Promise<IteratorResult<T, undefined>> {
     try {
       while (!this.#isDone) {
-        this.#delivery.begin(this, this.#createBound);
-        if (this.#delivery.slicer.isSpentNow()) {
+        this.delivery.begin(this, this.#createBound);
+        if (this.delivery.slicer.isSpentNow()) {
           this.processed();
-          await this.#delivery.slicer.next();
+          await this.delivery.slicer.next();
           continue;
         }
         const value = this.#advance();
         if (value !== undefined) {
           return { done: false, value };
         }
-        const batch = await this.#delivery.next(this, this.#signal);
+        const batch = await this.delivery.next(this, this.#signal);
         if (batch === undefined) {
           break;
         }
@@ -138,19 +138,19 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
     }
     const wasLeft = this.#isDone || this.#signal?.aborted === true;
     const isBounded = this.#createBound !== undefined;
-    if (isBounded && !wasLeft && !this.#delivery.isBoundReached) {
+    if (isBounded && !wasLeft && !this.delivery.isBoundReached) {
       this.#onCutShort();
     }
     const end = await this.return();
     if (!wasLeft) {
-      await this.#delivery.work.confirmEnd({ isBounded });
+      await this.delivery.work.confirmEnd({ isBounded });
     }
     return end;
   }
 
   #end(): void {
     this.#isDone = true;
-    this.#delivery.end(this);
+    this.delivery.end(this);
   }
 }
 
@@ -199,6 +199,10 @@ export class RecordIteration extends Iteration<ConsumerRecord> {
         return undefined;
       }
       if (result?.done === false) {
+        if (this.delivery.isInDoubt(result.value)) {
+          this.#open = undefined;
+          return undefined;
+        }
         this.#handedOut = result.value.offset + 1;
         state.handedOut(this.#handedOut);
         return result.value;

@@ -269,6 +269,9 @@ export class Poller implements LoopOwner {
         state.passTo(batch.lastOffset + 1);
         break;
       }
+      if (this.#options.delivery.isInDoubt(record)) {
+        break;
+      }
       const item = decode === undefined ? record : await decode(record);
       if (mayRead()) {
         part.endOffset = record.offset + 1;

@@ -20,7 +20,7 @@ import { ANY_PARTITION, type BufferSpace, type SpaceWaiter } from "./buffer-spac
 import { choosePartition, isPlacedByKey, type Partitioner } from "./partitioner.js";
 import { makeFit } from "./record-marks.js";
 import { refuseAll, type SendCall, SingleCall } from "./send-calls.js";
-import { correctSlowClock } from "./slow-clock.js";
+import { awaitsClock, correctSlowClock } from "./slow-clock.js";
 import { exceedsMetadata } from "./stale-metadata.js";
 import type { TakenRecord } from "./taken-record.js";
 
@@ -109,7 +109,11 @@ export class RecordIntake {
     }
     const line = this.#lines.get(topic);
     const metadata = line === undefined ? this.#options.cachedTopic(topic) : undefined;
-    if (metadata === undefined || call.some((record) => exceedsMetadata(record, metadata))) {
+    const { brokerClock } = this.#options;
+    if (
+      metadata === undefined ||
+      call.some((record) => exceedsMetadata(record, metadata) || awaitsClock(record, brokerClock))
+    ) {
       this.#waitForTopic(call, line ?? this.#startSearch(topic));
     } else {
       this.#appendAll(call, metadata);

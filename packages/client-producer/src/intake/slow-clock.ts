@@ -26,3 +26,9 @@ export function correctSlowClock(
     record.headers = [...others, { key: EXPIRY_HEADER, value }];
   }
 }
+
+/** Whether the record's times cannot be corrected until the brokers' time has been read again. */
+export const awaitsClock = (
+  { addedAtMs, expiresAtMs }: TakenRecord,
+  brokerClock: ClusterPort["brokerClock"],
+): boolean => (addedAtMs ?? expiresAtMs) !== undefined && brokerClock?.isStale === true;

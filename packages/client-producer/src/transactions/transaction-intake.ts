@@ -7,7 +7,7 @@ import type { MillraceError } from "@millrace/protocol";
 import type { ClusterPort } from "../cluster-port.js";
 import { type Enclosed, Envelopes } from "../intake/envelopes.js";
 import { choosePartition, StickyPartitioner } from "../intake/partitioner.js";
-import { correctSlowClock } from "../intake/slow-clock.js";
+import { awaitsClock, correctSlowClock } from "../intake/slow-clock.js";
 import { exceedsMetadata } from "../intake/stale-metadata.js";
 import type { TakenRecord } from "../intake/taken-record.js";
 import type { RetryLimit, StoreOptions } from "./store-options.js";
@@ -73,9 +73,13 @@ export class TransactionIntake {
   /** @throws MillraceError for a topic that cannot be looked up */
   async inspect(writes: readonly Write[], options: StoreOptions): Promise<Inspection> {
     let topics = await this.#lookUp(writes, options);
+    const { brokerClock } = this.#client;
+    if (writes.some((write) => write.some((record) => awaitsClock(record, brokerClock)))) {
+      await brokerClock?.renew();
+    }
     for (const write of writes) {
       for (const record of write) {
-        correctSlowClock(record, this.#client.brokerClock);
+        correctSlowClock(record, brokerClock);
       }
     }
     const topicOf = (record: TakenRecord): TopicMetadata =>

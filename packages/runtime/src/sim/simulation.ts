@@ -140,6 +140,16 @@ export class Simulation {
     this.network.heal();
   }
 
+  /**
+   * All machines sleep together, as on one laptop. Only their wall clocks show it: the monotonic
+   * clocks, the timers and the messages in flight go on where they were.
+   */
+  suspend(durationMs: number): void {
+    for (const node of this.#nodes.values()) {
+      node.jumpClock(durationMs);
+    }
+  }
+
   /** Virtual time passes for the caller, who is no machine and never paused. */
   sleep(delayMs: number): Promise<void> {
     return new Promise((resolve) => {

@@ -377,7 +377,7 @@ export class Scheduler implements OrderedScheduler, IndexLeader {
       return;
     }
     const { clock } = this.#services.runtime;
-    // A clock that is ahead at the start would deliver early, and with timestamps from the future.
+    // A clock that is ahead at the start or after a jump would deliver early, and with timestamps from the future.
     const nowMs = clock instanceof ClusterClock && clock.isUnchecked ? 0 : clock.nowMs();
     const due: Offset[] = [];
     this.#clockCheck.look();
