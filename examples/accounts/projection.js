@@ -2,7 +2,7 @@
 
 /** Runs until the client closes. Several servers share the partitions. */
 export function project(client, balances) {
-  const consumer = client.consumer({ topics: "accounts", group: "balances", from: "earliest" });
+  const consumer = client.consumer({ topics: "accounts", group: "balances" });
   return consumer.run(async (record) => {
     // An entry may arrive again after a crash, so each row has the offset of its last one.
     await balances.update(record.keyText(), (row = { cents: 0, offset: -1 }) =>

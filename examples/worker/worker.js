@@ -5,7 +5,7 @@ import { Millrace } from "millrace";
 
 const client = new Millrace(process.argv[2] ?? "ws://127.0.0.1:9092");
 await client.admin().createTopic("payments", { partitions: 3, ifNotExists: true });
-const consumer = client.consumer({ group: "billing", topics: "payments", from: "earliest" });
+const consumer = client.consumer({ group: "billing", topics: "payments" });
 
 process.once("SIGINT", () => client.close());
 process.once("SIGTERM", () => client.close());

@@ -306,7 +306,7 @@ export abstract class Client implements AsyncDisposable {
    * @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED`
    * @example
    * ```ts
-   * const consumer = client.consumer({ group: "billing", topics: "orders", from: "earliest" });
+   * const consumer = client.consumer({ group: "billing", topics: "orders" });
    * await consumer.run((record) => console.log(record.text()));
    * ```
    */

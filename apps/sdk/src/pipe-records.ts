@@ -154,7 +154,7 @@ function webWriter<Chunk>(sink: WebSink<Chunk>, onFailed: (error: unknown) => vo
  * @throws the error of the sink or of the source; MillraceError `INVALID_ARGUMENT`
  * @example
  * ```ts
- * const consumer = client.consumer({ group: "archive", topics: "orders", from: "earliest" });
+ * const consumer = client.consumer({ group: "archive", topics: "orders" });
  * await pipeRecords(consumer, new WritableStream({ write: (record) => console.log(record.text()) }));
  * ```
  */

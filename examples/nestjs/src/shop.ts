@@ -25,7 +25,7 @@ export class Shop {
   }
 
   @GroupHandler(
-    { group: "shop", topics: "shop-orders", from: "earliest" },
+    { group: "shop", topics: "shop-orders" },
     { retry: { attempts: 8 }, deadLetter: "shop-dead" },
   )
   async ordered(order: ConsumerRecord): Promise<void> {

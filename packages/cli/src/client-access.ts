@@ -23,6 +23,12 @@ function recordWarnings(terminal: CommandContext["terminal"]): Logger {
         terminal.note(`warning: ${printable(message, WARNING_LENGTH_MAX)}`);
       }
     },
+    info(fields, message) {
+      // The backlog of a new group.
+      if ("group" in fields && "records" in fields) {
+        terminal.note(terminal.noteColors.dim(`Note: ${message}.`));
+      }
+    },
     child: () => logger,
   };
   return logger;

@@ -68,7 +68,8 @@ export interface ConsumerOptions<Time = number> extends GroupOptions<Time> {
    * Where to begin, looked up once, at the start: `"earliest"`, `"latest"` (records that arrive
    * from now on), `{ offset }`, `{ timestamp }` (the first record at or after it), `{ last: n }`
    * (the last n of each partition). It holds for a group's very first start only. Partitions and
-   * topics that appear later begin at their earliest record. Default `"latest"`.
+   * topics that appear later begin at their earliest record. Default: `"earliest"` in a group, and
+   * if a loop with `until: "end"` or a past time starts the consumer; else `"latest"`.
    */
   readonly from?: StartPosition<Time> | undefined;
   /**
@@ -169,7 +170,7 @@ export const consumerOptions = {
   topics: optional(topics),
   keys: optional(keysRule),
   partitions: optional(listOf(objectOf<AssignedPartition>(assignedPartition))),
-  from: withDefault(startPosition, "latest"),
+  from: optional(startPosition),
   onOutOfRange: optional(oneOf("earliest", "latest", "fail")),
   onUnconfirmedEnd: withDefault(oneOf("fail", "accept"), "fail"),
   isolation: withDefault(oneOf("committed", "uncommitted"), "committed"),
@@ -206,7 +207,7 @@ const consumerHints: OptionHints = {
   isolationLevel: 'write isolation: "committed" or "uncommitted"',
   "isolation.level": 'write isolation: "committed" or "uncommitted"',
   readUncommitted: 'write isolation: "uncommitted"',
-  fromBeginning: 'write from: "earliest"',
+  fromBeginning: 'write from: "earliest" for true, or "latest" for false',
   autoOffsetReset: 'write from: "earliest" or "latest"',
   "auto.offset.reset": 'write from: "earliest" or "latest"',
   maxWaitTimeInMs: "write maxWaitMs",
@@ -230,8 +231,6 @@ export type ConsumerConfig = Omit<
   readonly topics: readonly string[];
   readonly group: GroupConfig | undefined;
   readonly keys?: readonly Uint8Array[] | undefined;
-  /** Whether the caller has named a start, with `from` or with the offset of a partition. */
-  readonly hasChosenStart: boolean;
   /** Whether `requestTimeoutMs` is the default, which limits only silence. */
   readonly isIdleTimeout: boolean;
   /** Whether the options leave the wait of an idle fetch to the broker. */
@@ -305,8 +304,6 @@ export function readConsumerOptions(options: ConsumerConstructorOptions<Duration
     waitsLongWhenIdle:
       options.maxWaitMs === undefined && rest.minBytes === 1 && given.keys === undefined,
     isIdleTimeout: options.requestTimeoutMs === undefined,
-    hasChosenStart:
-      options.from !== undefined || partitions.some(({ offset }) => offset !== undefined),
   };
   warnOfUndefinedKeys(options, client.runtime.logger);
   return { client, ownsClient, config };

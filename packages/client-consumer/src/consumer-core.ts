@@ -11,7 +11,12 @@ import { stopReasons } from "./attempts/stop-reasons.js";
 import { warnIfStreamed } from "./attempts/stream-warning.js";
 import { Supervisor } from "./attempts/supervisor.js";
 import { ReadBound } from "./bounds/read-bound.js";
-import { type ConsumerIterationOptions, type EndPosition, endPosition } from "./bounds/until.js";
+import {
+  type ConsumerIterationOptions,
+  type EndPosition,
+  endPosition,
+  isInPast,
+} from "./bounds/until.js";
 import type { ClusterPort } from "./cluster-port.js";
 import {
   type ConsumerConfig,
@@ -68,6 +73,8 @@ export class ConsumerCore {
   readonly delivery: Delivery;
   readonly subscription: Subscription;
   readonly group: Group | undefined;
+  /** The partitions to read without a group. */
+  readonly #chosen: ChosenPartitions;
   readonly #fetcher: Fetcher;
   readonly readiness: Readiness;
   #run: { readonly run: Run; readonly done: Promise<void> } | undefined;
@@ -137,8 +144,9 @@ export class ConsumerCore {
       onStarved: () => this.#fetcher.starved(),
     });
     this.group = this.#createGroup();
+    this.#chosen = new ChosenPartitions(this.config);
     this.subscription = new Subscription({
-      source: this.group ?? new ChosenPartitions(this.config),
+      source: this.group ?? this.#chosen,
       client: this.client,
       config: this.config,
       isPaused: (partition) => this.pauses.has(partition),
@@ -368,11 +376,8 @@ export class ConsumerCore {
 
   createBound(until: EndPosition): ReadBound {
     const { client, config, group, subscription } = this;
-    if (until === "end" && !this.#hasStarted && !config.hasChosenStart && group === undefined) {
-      client.runtime.logger.warn(
-        { topics: config.topics },
-        'a consumer starts at the end by default, so until: "end" reads nothing; add from: "earliest"',
-      );
+    if (!this.#hasStarted && isInPast(until, client.runtime.clock.nowMs())) {
+      this.#chosen.defaultStart = "earliest";
     }
     const unfetch = (state: PartitionState): void => {
       // It begins a new generation, in which a run's records would no longer count.

@@ -112,8 +112,6 @@ export interface GroupConfig extends Omit<Given, "group" | "instanceId" | "assig
   readonly assignor: string | null;
   /** A glob; topics that match are read as soon as they exist. null: none. */
   readonly pattern: string | null;
-  /** The user said where to begin. */
-  readonly isStartChosen: boolean;
 }
 
 export const isPattern = (topic: string): boolean => /[*?]/.test(topic);
@@ -170,8 +168,7 @@ export function readGroupConfig(
       `rebalanceGraceMs: the group takes a partition away after rebalanceTimeoutMs, which is ${rest.rebalanceTimeoutMs} ms; raise that too`,
     );
   }
-  const isStartChosen = named.has("from");
-  return { ...rest, id, instanceId, assignor, pattern: patterns[0] ?? null, isStartChosen };
+  return { ...rest, id, instanceId, assignor, pattern: patterns[0] ?? null };
 }
 
 export const KEYS_IN_GROUP =

@@ -42,6 +42,10 @@ export type ListedEnd = PartitionOffset & Pick<EndOffset, "isUnconfirmed">;
 export const isOffsetList = (until: unknown): until is readonly PartitionOffset[] =>
   Array.isArray(until);
 
+/** Returns whether the bound lies before every record that is still to be sent. */
+export const isInPast = (until: EndPosition, nowMs: number): boolean =>
+  until === "end" || ("timestamp" in until && until.timestamp <= nowMs);
+
 const count = integerFrom(0, Number.MAX_SAFE_INTEGER);
 
 const offsetList = listOf(

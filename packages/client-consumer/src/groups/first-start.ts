@@ -18,8 +18,6 @@ import type { CoordinatorLink } from "./coordinator-link.js";
 import type { GroupTopic } from "./group-topics.js";
 import type { OwnedPartition } from "./member.js";
 
-const SKIPPED =
-  'the group has no offsets, because it is new or they have expired, so it reads only what is sent from now on; with from: "earliest" it would begin with what is there';
 /** A partition without a leader delays the first start of the others for at most this long. */
 const LEADER_WAIT_MS = 5_000;
 
@@ -49,10 +47,11 @@ export class FirstStart {
    * @throws MillraceError what a request throws; `LEADER_NOT_AVAILABLE`
    */
   async prepare(topics: readonly GroupTopic[]): Promise<void> {
-    if (this.#options.config.from === "earliest" || (await this.#groupExists())) {
+    const { from = "earliest" } = this.#options.config;
+    if (from === "earliest" || (await this.#groupExists())) {
       return;
     }
-    const found = await this.#lookUp(topics);
+    const found = await this.#lookUp(topics, from);
     if (!(await this.#groupExists())) {
       await this.#commit(found);
     }
@@ -63,13 +62,16 @@ export class FirstStart {
   }
 
   /** Returns the partitions whose start is known. */
-  async #lookUp(topics: readonly GroupTopic[]): Promise<readonly PartitionState[]> {
+  async #lookUp(
+    topics: readonly GroupTopic[],
+    from: StartPosition,
+  ): Promise<readonly PartitionState[]> {
     const { client, config } = this.#options;
     const { clock } = client.runtime;
     const states = topics.flatMap(({ name, partitions, topicId }) =>
       partitions.map((leader) => {
         const state = new PartitionState(name, topicId, leader.partition);
-        state.restart(config.from);
+        state.restart(from);
         state.follow(leader);
         return state;
       }),
@@ -87,20 +89,14 @@ export class FirstStart {
       throw problem;
     }
     for (const { isStarted, key, position } of states) {
-      this.#starts.set(key, isStarted ? { offset: position } : config.from);
+      this.#starts.set(key, isStarted ? { offset: position } : from);
     }
     return found;
   }
 
   async #commit(states: readonly PartitionState[]): Promise<void> {
-    const { client, config, link } = this.#options;
+    const { config, link } = this.#options;
     const groupId = config.group.id;
-    const skipped = states.filter(({ position }) => position > 0);
-    if (skipped.length > 0 && !config.group.isStartChosen) {
-      // Newcomers send some records, start their first consumer, and wait.
-      const topics = [...new Set(skipped.map(({ topic }) => topic))];
-      client.runtime.logger.warn({ group: groupId, topics }, SKIPPED);
-    }
     const commits = states.map(({ partition, position, topicId }) => ({
       owned: { topicId, partition, epoch: -1 },
       offset: position,

@@ -323,6 +323,7 @@ export class Group implements PartitionSource {
 
   async #admitAll(): Promise<void> {
     for (let states = this.#starting(); states.length > 0; states = this.#starting()) {
+      void this.#starts.reportBacklog(states);
       // A restart must not begin elsewhere, however few records were processed by then.
       await this.positions.begin(states);
       this.checkSession();

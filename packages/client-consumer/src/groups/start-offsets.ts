@@ -3,12 +3,13 @@
 
 import type { Backoff } from "@millrace/client-core";
 import { decodeOffsetProgress, MillraceError, type ResponseOf } from "@millrace/protocol";
-import { retry } from "@millrace/runtime/internal";
+import { counted, retry } from "@millrace/runtime/internal";
 import type { ClusterPort } from "../cluster-port.js";
 import type { ConsumerConfig } from "../consumer-config.js";
 import type { GroupConfig } from "../group-options.js";
 import { FetchHealth, isRetriable } from "../partitions/contact.js";
-import { partitionKey } from "../partitions/partition-state.js";
+import { queryEndOffsets } from "../partitions/offset-query.js";
+import { type PartitionState, partitionKey } from "../partitions/partition-state.js";
 import { FoundProgress } from "../processing/run-progress.js";
 import type { CoordinatorLink } from "./coordinator-link.js";
 import { FirstStart } from "./first-start.js";
@@ -99,6 +100,31 @@ export class StartOffsets {
     }
     this.#takingCount--;
     this.#options.onChanged();
+  }
+
+  /**
+   * Logs how much the member will read of partitions that are new to its group, unless the user has
+   * chosen the start. A mistyped name of a group would otherwise repeat a topic unnoticed. Never rejects.
+   */
+  async reportBacklog(states: readonly PartitionState[]): Promise<void> {
+    const { client, config, taken } = this.#options;
+    const fresh = states.filter((state) => taken.of(state)?.start === "earliest");
+    if (config.from !== undefined || fresh.length === 0) {
+      return;
+    }
+    const starts = new Map(fresh.map(({ key, position }) => [key, position]));
+    // The fetches report a leader that does not respond.
+    const ends = await queryEndOffsets(client, config, fresh).catch(() => []);
+    const records = ends.reduce(
+      (sum, end) => sum + end.offset - (starts.get(partitionKey(end.topicId, end.partition)) ?? 0),
+      0,
+    );
+    if (records > 0) {
+      client.runtime.logger.info(
+        { group: config.group.id, topics: [...new Set(fresh.map(({ topic }) => topic))], records },
+        `the group has no committed offsets, so it starts at the earliest record, with a backlog of up to ${counted(records, "record")}`,
+      );
+    }
   }
 
   #takeOne(owned: OwnedPartition, committed: FetchedOffset | undefined): void {

@@ -34,6 +34,8 @@ export class ChosenPartitions implements PartitionSource {
   readonly topics: readonly string[];
   readonly isKnown = true;
   readonly outlivesTopics = false;
+  /** The start if the option `from` is absent. */
+  defaultStart: StartPosition = "latest";
   readonly #config: ConsumerConfig;
 
   constructor(config: ConsumerConfig) {
@@ -46,7 +48,7 @@ export class ChosenPartitions implements PartitionSource {
 
   /** Partitions that are added later begin at their first record. */
   assign(topic: TopicMetadata, isFirstLook: boolean): readonly Assignment[] {
-    const { from, partitions } = this.#config;
+    const { from = this.defaultStart, partitions } = this.#config;
     if (partitions.length === 0) {
       const start = isFirstLook ? from : "earliest";
       return topic.partitions.map(({ partition }) => ({ partition, start }));

@@ -217,9 +217,10 @@ describe("millrace produce and consume", () => {
     expect(await read("--from", "last:1")).toBe("three\n");
     expect(await read("--from", "timestamp:0", "--max", "2")).toBe("zero\none\n");
     expect(await read("--from", "latest")).toBe("");
-    expect((await run(["consume", "positions", "--until-end"])).stderr).toContain(
-      "add --from earliest",
-    );
+    expect(await read()).toBe("zero\none\ntwo\nthree\n");
+    const member = await run(["consume", "positions", "--group", "newcomer", "--max", "1"]);
+    expect(member.stdout).toBe("zero\n");
+    expect(member.stderr).toContain("up to 4 records");
     expect(await read("--from", "earliest", "-p", "0", "--json", "-n", "1")).toMatch(
       /^\{"topic":"positions","partition":0,"offset":0,.*"value":"zero"/,
     );

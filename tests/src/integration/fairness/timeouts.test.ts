@@ -142,16 +142,17 @@ const clientCalls = {
     client
       .consumer({ group: `g${++names}`, topics: "mail", from: "earliest" })
       .run(() => {}, options),
+  // These two get no record. A run that has results waits until they are stored.
   runTransactional: (client, options) =>
     client
-      .consumer({ group: `g${++names}`, topics: "mail" })
+      .consumer({ group: `g${++names}`, topics: "mail", from: "latest" })
       .run((_, { send }) => send({ topic: "wide", value: "v" }), {
         ...options,
         transactional: true,
       }),
   runDeadLetter: (client, options) =>
     client
-      .consumer({ group: `g${++names}`, topics: "mail" })
+      .consumer({ group: `g${++names}`, topics: "mail", from: "latest" })
       .run(() => Promise.reject(new Error("fails")), {
         ...options,
         deadLetter: "dead",

@@ -110,17 +110,20 @@ describe("a consumer group", () => {
     await running;
   });
 
-  it("says that it skips what is there, unless that was asked for", async () => {
+  it("begins with the earliest record, and says once how many there are", async () => {
     await send(...numbers(0, 5));
-    const warnings: string[] = [];
-    const warn = (_: object, message: string): void => void warnings.push(message);
-    const other = broker.client({ logger: { ...silentLogger, warn } });
-    for (const options of [{ from: "latest" }, { group: "new" }, { group: "new" }] as const) {
+    const logged: object[] = [];
+    const info = (fields: object): void => void logged.push(fields);
+    const other = broker.client({ logger: { ...silentLogger, info, warn: info } });
+    const first = other.consumer({ group: "billing", topics: "orders" });
+    expect(await read(first, 5)).toEqual(numbers(0, 5));
+    await first.close();
+    for (const options of [{}, { group: "chosen", from: "earliest" }] as const) {
       const consumer = other.consumer({ group: "billing", topics: "orders", ...options });
-      await consumer.ready();
+      await consumer.lag();
       await consumer.close();
     }
-    expect(warnings).toEqual([expect.stringContaining('from: "earliest"')]);
+    expect(logged).toEqual([{ group: "billing", topics: ["orders"], records: 5 }]);
   });
 
   it("commits where it began, so that a restart skips nothing", async () => {

@@ -65,7 +65,7 @@ describe("a group that returns after eight days", () => {
 
   it("has expired, with a log line, if an operator has set the retention of offsets", () =>
     afterBreak({ "offsets.retention.minutes": "10080" }, "30d", (values, logged) =>
-      expect([values, logged.length]).toEqual([[], 1]),
+      expect([values, logged.length]).toEqual([["waiting", "new"], 1]),
     ));
 });
 

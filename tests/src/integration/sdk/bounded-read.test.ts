@@ -235,13 +235,26 @@ describe("a loop with until", () => {
     ),
   );
 
-  it("reports a position beyond the end, and a start that reads nothing", () =>
-    simulated(async ({ client, warnings }) => {
+  it("reports a position beyond the end", () =>
+    simulated(async ({ client }) => {
       await create(client, "a");
       const beyond = client.consumer({ topics: topic, from: { offset: 9 } });
       await expect(read(beyond)).rejects.toMatchObject({ code: "OFFSET_OUT_OF_RANGE" });
-      expect(await read(client.consumer({ topics: topic }))).toBe("");
-      expect(warnings.join()).toContain('add from: "earliest"');
+    }));
+
+  it("begins at the earliest record, unless the consumer has a start already", () =>
+    simulated(async ({ client, sleep }) => {
+      await create(client, "a");
+      await sleep(1_000);
+      expect(await read(client.consumer({ topics: topic }))).toBe("a");
+      const lists = [];
+      const collect = (records) => void lists.push(records.length);
+      await client.consumer({ topics: topic }).runBatches(collect, { until: "end" });
+      expect(lists).toEqual([1]);
+      expect(await read(client.consumer({ topics: topic, from: "latest" }))).toBe("");
+      const started = client.consumer({ topics: topic });
+      await started.ready();
+      expect(await read(started)).toBe("");
     }));
 
   it("ends by its signal while the broker is away, and reports the stall", () =>

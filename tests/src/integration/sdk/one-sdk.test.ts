@@ -283,7 +283,7 @@ describe("settings", () => {
     await using broker = await createTestBroker();
     await using client = new Millrace({ bootstrap: broker.url, logger });
     await client.admin().createTopic("t");
-    await all(client.consumer({ topics: "t" }).records({ until: "end" }));
-    expect(lines).toEqual([expect.stringContaining('add from: "earliest"')]);
+    client.consumer({ topics: "t", readUncommitted: true } as never);
+    expect(lines).toEqual([expect.stringContaining('write isolation: "uncommitted"')]);
   });
 });

@@ -9,7 +9,7 @@ import { usageError } from "../../cli-error.js";
 import { withClient } from "../../client.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import { parseFrom, parsePartitions, parsePositiveCount, type StartPosition } from "../../parse.js";
+import { parseFrom, parsePartitions, parsePositiveCount } from "../../parse.js";
 import { jsonLine } from "../../terminal/json.js";
 import { formatCount } from "../../terminal/numbers.js";
 import { Progress } from "../../terminal/progress.js";
@@ -157,14 +157,14 @@ async function consume(
 }
 
 const examples = [
-  "millrace consume orders --from earliest --until-end",
+  "millrace consume orders --until-end",
   "millrace consume orders --from 10m --partition 0,2",
-  "millrace consume orders --group billing --from earliest",
+  "millrace consume orders --group billing",
   "millrace consume orders payments --format '%t %v\\n'",
   "millrace consume accounts --key acct-17",
   "millrace consume emails --queue --group mailers",
   "millrace consume orders --from last:10 --format '%p@%o %k=%v\\n'",
-  "millrace consume orders --from earliest --until-end --out ./orders --json",
+  "millrace consume orders --until-end --out ./orders --json",
   "millrace consume orders --json | jq .value",
 ];
 
@@ -175,12 +175,13 @@ export const consumeCommand: Definition = (command) =>
     .addOption(
       new Option(
         "--from <position>",
-        "earliest, latest, offset:N, last:N (of each partition), 10m (back from now), a date, a Unix time",
-      )
-        .argParser(parseFrom)
-        .default("latest" as StartPosition, "latest"),
+        "earliest, latest, offset:N, last:N (of each partition), 10m (back from now), a date, a Unix time (default: latest)",
+      ).argParser(parseFrom),
     )
-    .option("-g, --group <name>", "consume as a member of this group, from its committed offsets")
+    .option(
+      "-g, --group <name>",
+      "consume as a member of this group, from its committed offsets; a new one starts at earliest",
+    )
     .addOption(
       new Option(
         "--queue",
@@ -205,7 +206,7 @@ export const consumeCommand: Definition = (command) =>
         .default("committed"),
     )
     .option("-n, --max <n>", "stop after this many records", parsePositiveCount)
-    .option("--until-end", "stop at the end of the topic as it is now")
+    .option("--until-end", "stop at the end of the topic as it is now; starts at earliest")
     .option(
       "--accept-unconfirmed-end",
       "with --until-end, succeed even if the broker cannot confirm that it still leads",

@@ -12,7 +12,7 @@ import { RecordDecoding } from "./record-decoding.js";
 import type { RecordSink } from "./record-printer.js";
 
 export interface ReadOptions {
-  readonly from: StartPosition;
+  readonly from?: StartPosition;
   readonly group?: string;
   readonly queue?: boolean;
   readonly partition?: readonly number[];
@@ -135,7 +135,8 @@ export async function readRecords(
   for (const topic of topics) {
     await checkPartitions(context, client, topic, options);
   }
-  const { from, group, isolation, partition: chosen, skipCorrupt } = options;
+  const { group, isolation, partition: chosen, skipCorrupt } = options;
+  const from = options.from ?? (options.untilEnd && group === undefined ? "earliest" : undefined);
   const what =
     chosen === undefined
       ? { topics }
@@ -165,10 +166,8 @@ export async function readRecords(
   await consumer.ready();
   signal.removeEventListener("abort", leave);
   signal.throwIfAborted();
-  if (from === "latest" && group === undefined && (terminal.isTerminal || options.untilEnd)) {
-    const hint = options.untilEnd
-      ? "Reading starts at the end, so --until-end shows nothing; add --from earliest."
-      : "Waiting for new records; --from earliest shows those that are there.";
+  if (from === undefined && group === undefined && terminal.isTerminal) {
+    const hint = "Waiting for new records; --from earliest shows those that are there.";
     terminal.note(terminal.noteColors.dim(hint));
   }
   const decoding = options.raw ? undefined : new RecordDecoding(context, client);
