@@ -4,8 +4,10 @@ import type { Transaction } from "@millrace/client-producer";
 import { expectTypeOf, it } from "vitest";
 import { z } from "zod";
 import {
+  type AsJson,
   defineQueue,
   type Job,
+  json,
   type Millrace,
   type Queue,
   type QueueDefinition,
@@ -41,4 +43,26 @@ it("keeps the types of a queue without results", () => {
     void queue.work(() => 17);
     return queue.add("a", { transaction, id: "a" });
   }).toBeFunction();
+});
+
+it("types JSON as its reader gets it", () => {
+  interface Mail {
+    at: Date;
+    id?: bigint;
+    span: [Date, number];
+    replies: Mail[];
+    extra: unknown;
+  }
+  type Nested = Date | Nested[];
+  expectTypeOf(async (client: Millrace, mail: Mail) => {
+    const queue = client.queue(defineQueue("mails", { data: json<Mail>() }));
+    await queue.add(mail);
+    await queue.work(({ data }) => {
+      expectTypeOf(data.replies[0]?.at).toEqualTypeOf<string | undefined>();
+      expectTypeOf(data.id).toEqualTypeOf<bigint | number | undefined>();
+      expectTypeOf(data.span).toEqualTypeOf<[string, number]>();
+      expectTypeOf(data.extra).toBeUnknown();
+    });
+  }).toBeFunction();
+  expectTypeOf([["text"]]).toExtend<AsJson<Nested>>();
 });

@@ -1,6 +1,7 @@
 // Keys and values as CBOR (RFC 8949), through cbor-x. Bundlers drop this module when it is unused.
 
-import { describeError } from "@millrace/client-core/internal";
+import { kindOf } from "@millrace/client-core";
+import { describeError, hidesContent } from "@millrace/client-core/internal";
 import { createCborX } from "@millrace/protocol/internal";
 import { InvalidDataError, present, type Serde, validate, validateAsRead } from "./serde.js";
 import type { StandardSchema } from "./standard-schema.js";
@@ -55,7 +56,7 @@ export function cbor(schema?: StandardSchema): Serde<unknown> {
   };
 }
 
-/** Refuses the two things that cbor-x would read back changed. */
+/** Refuses what cbor-x would read back changed. */
 function checked(value: unknown): unknown {
   if (typeof value === "string" && value.startsWith("\uFEFF")) {
     throw new InvalidDataError([{ message: "a text begins with a byte-order mark; remove it" }]);
@@ -67,8 +68,15 @@ function checked(value: unknown): unknown {
     throw new InvalidDataError([{ message: "an object has the key __proto__; use a Map" }]);
   }
   const isCollection = Array.isArray(value) || value instanceof Map || value instanceof Set;
+  if (!isCollection && value.constructor !== Object && !isTagged(value) && hidesContent(value)) {
+    const message = `CBOR cannot hold the content of ${kindOf(value)}; copy what you need into a plain object`;
+    throw new InvalidDataError([{ message }]);
+  }
   for (const member of isCollection ? value : Object.entries(value)) {
     checked(member);
   }
   return value;
 }
+
+const isTagged = (value: object): boolean =>
+  [Date, RegExp, Error, ArrayBuffer].some((kind) => value instanceof kind);

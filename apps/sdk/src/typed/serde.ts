@@ -2,9 +2,11 @@
 // that records keep the order of their `send` calls.
 
 import { isBytes, kindOf, readArgument, rule } from "@millrace/client-core";
-import { synchronous } from "@millrace/client-core/internal";
+import { JsonLoss, losslessJson, parseJson, synchronous } from "@millrace/client-core/internal";
 import type { SchemaSerde } from "@millrace/client-schemas";
 import { createTextDecoder } from "@millrace/runtime";
+import type { AsJson } from "./as-json.js";
+import { acceptJson } from "./large-integers.js";
 import type { Issue, StandardSchema } from "./standard-schema.js";
 
 /** Data does not fit: `issues` say why. */
@@ -119,11 +121,12 @@ export const bytes = (): Serde<Uint8Array> => ({
 
 /**
  * JSON, trusted to be a `T`: give a Standard Schema validator instead where it has to be checked.
- * Values whose content JSON would lose (`Map`, `Set`, `NaN`, `Infinity`) are refused.
+ * A value whose content JSON would lose is refused, such as a `Map`, an `Error`, bytes or `NaN`. A `Date`
+ * is read as its ISO text. An integer whose digits a number would change is read as a `bigint`.
  */
-export const json = <T>(): Serde<T> => ({
+export const json = <T>(): Serde<T, AsJson<T>> => ({
   serialize: writeJson,
-  deserialize: (content) => readJson(present(content)) as T,
+  deserialize: (content) => readJson(present(content)) as AsJson<T>,
   encoding: "json",
 });
 
@@ -185,18 +188,25 @@ export function checkedJson<In, Out>(
       // transformations.
       validate(schema, data);
       const content = writeJson(data);
-      const parsed: unknown = JSON.parse(content);
-      // This check runs first, because a validator may change its input.
-      checkSent?.(parsed);
-      validateAsRead(schema, parsed, JSON_ADVICE);
+      checkSent?.(JSON.parse(content));
+      acceptJson(content, (value) => validateAsRead(schema, value, JSON_ADVICE));
       return content;
     },
-    deserialize: (content) => validate(schema, readJson(present(content))),
+    deserialize(content) {
+      const bytes = present(content);
+      let isLarge = false;
+      const value = readJson(bytes, () => {
+        isLarge = true;
+      });
+      return isLarge
+        ? acceptJson(decode(bytes), (exact) => validate(schema, exact))
+        : validate(schema, value);
+    },
   };
 }
 
 const JSON_ADVICE =
-  "after the conversion to JSON; let the schema convert it back, as z.coerce.date() does, or use cbor(schema)";
+  "after the conversion to JSON; let the schema convert it back, as z.coerce.date() and z.coerce.bigint() do, or use cbor(schema)";
 
 /** Checks a value as consumers will get it. `advice` is added to each issue. */
 export function validateAsRead(schema: StandardSchema, value: unknown, advice: string): void {
@@ -228,10 +238,10 @@ export function validate<In, Out>(schema: StandardSchema<In, Out>, value: unknow
 function writeJson(data: unknown): string {
   let content: string | undefined;
   try {
-    content = JSON.stringify(data, refuseLoss);
+    content = losslessJson(data);
   } catch (cause) {
-    throw cause instanceof InvalidDataError
-      ? cause
+    throw cause instanceof JsonLoss
+      ? new InvalidDataError([{ message: cause.message, path: cause.path }])
       : new InvalidDataError([{ message: `not JSON: ${String(cause)}` }], { cause });
   }
   if (content === undefined) {
@@ -240,35 +250,9 @@ function writeJson(data: unknown): string {
   return content;
 }
 
-/** The kinds of objects that `JSON.stringify` writes as `{}`, whatever they hold. */
-const opaqueKinds: ReadonlySet<string> = new Set([
-  "a Map",
-  "a Set",
-  "a RegExp",
-  "an ArrayBuffer",
-  "a Promise",
-]);
-
-function refuseLoss(key: string, value: unknown): unknown {
-  const isLost =
-    typeof value === "number"
-      ? !Number.isFinite(value)
-      : typeof value === "object" && mayBeOpaque(value) && opaqueKinds.has(kindOf(value));
-  if (isLost) {
-    const kind = typeof value === "number" ? String(value) : kindOf(value);
-    const message = `JSON cannot hold ${kind}; convert it, or use cbor()`;
-    throw new InvalidDataError([{ message, path: key === "" ? [] : [key] }]);
-  }
-  return value;
-}
-
-/** Spares plain objects and arrays the closer look. */
-const mayBeOpaque = (value: object | null): boolean =>
-  value !== null && value.constructor !== Object && !Array.isArray(value);
-
-function readJson(content: Uint8Array): unknown {
+function readJson(content: Uint8Array, integerOf?: () => void): unknown {
   try {
-    return JSON.parse(decode(content));
+    return parseJson(decode(content), integerOf);
   } catch (cause) {
     throw cause instanceof InvalidDataError
       ? cause

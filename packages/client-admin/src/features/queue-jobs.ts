@@ -1,6 +1,7 @@
 // Lists the jobs of a queue. The leaders of their partitions know their states.
 
 import type { Duration } from "@millrace/client-core";
+import { parseJson } from "@millrace/client-core/internal";
 import {
   isMillraceError,
   MillraceError,
@@ -40,7 +41,7 @@ export const withoutUndefined = <T extends object>(fields: T): Defined<T> =>
 /** A worker of another library may report text that is not JSON. */
 function parsedProgress(text: string): unknown {
   try {
-    return JSON.parse(text);
+    return parseJson(text);
   } catch {
     return text;
   }

@@ -1,7 +1,7 @@
 // The texts that a worker sends to the leader beside a job's lock: its progress and its last error.
 
 import { kindOf, textBytes } from "@millrace/client-core";
-import { describeError } from "@millrace/client-core/internal";
+import { describeError, losslessJson } from "@millrace/client-core/internal";
 import { MillraceError, reasonOf } from "@millrace/protocol";
 import { JOB_NOTE_BYTES_MAX } from "@millrace/protocol/internal";
 import { createTextDecoder } from "@millrace/runtime";
@@ -18,7 +18,7 @@ const invalid = (problem: string): MillraceError =>
 export function progressNote(value: unknown): string {
   let text: string | undefined;
   try {
-    text = JSON.stringify(value);
+    text = losslessJson(value);
   } catch (error) {
     throw invalid(`expected a value that JSON can hold: ${reasonOf(error)}`);
   }

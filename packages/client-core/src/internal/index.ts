@@ -55,6 +55,7 @@ export { type PasswordKeys, passwordKeys } from "./password-keys.js";
 export { plainConfig, plainSetting } from "./plain-setting.js";
 export { commonPosition, partitionPosition } from "./position-rule.js";
 export { parseCount, parseOffset, parseRate, sizePerSecond, tryParseSize } from "./quantity.js";
+export { exactInteger, parseJson } from "./read-json.js";
 export {
   base64Of,
   type DecodedRecord,
@@ -83,3 +84,4 @@ export {
   synchronous,
   watchCallback,
 } from "./user-callbacks.js";
+export { hidesContent, JsonLoss, losslessJson, stringifyJson } from "./write-json.js";

@@ -1,30 +1,12 @@
 // JSON in which 64-bit integers keep all their digits.
 
 import { isBytes } from "@millrace/client-core";
-import { base64Of } from "@millrace/client-core/internal";
-
-const BIGINT_KEY = "\u0000bigint";
-/** Escapes, quotes and numbers. A pattern for whole strings would need stack for each escape. */
-const tokens = /\\.|"|-?\d[\d.eE+-]*/g;
+import { base64Of, parseJson } from "@millrace/client-core/internal";
 
 /** Parses JSON; an integer above 2^53 becomes a bigint. @throws SyntaxError */
-export function parseExactJson(text: string): unknown {
-  const plain: unknown = JSON.parse(text);
-  if (!/\d{16}/.test(text)) {
-    return plain;
-  }
-  let isInString = false;
-  const marked = text.replace(tokens, (token) => {
-    isInString = isInString !== (token === '"');
-    const digits = isInString ? undefined : /^(-?\d{16,20})(?:\.0+)?$/.exec(token)?.[1];
-    return digits === undefined || Number.isSafeInteger(Number(digits))
-      ? token
-      : JSON.stringify({ [BIGINT_KEY]: digits });
-  });
-  return JSON.parse(marked, (_, value) =>
-    typeof value?.[BIGINT_KEY] === "string" ? BigInt(value[BIGINT_KEY]) : value,
-  );
-}
+export const parseExactJson = (text: string): unknown =>
+  // Longer digits fit no 64-bit type, so they are those of a double.
+  parseJson(text, (digits) => (/\d{21}/.test(digits) ? Number(digits) : BigInt(digits)));
 
 /** Writes a bigint as a number, bytes as base64, and `NaN` and the infinities as strings. */
 export function exactJson(value: unknown): string {

@@ -1,6 +1,7 @@
 // Converts between events and records, by the conventions of NestJS' Kafka transport.
 
-import type { ConsumerRecord, ProducerRecord } from "millrace";
+import { KafkaParser } from "@nestjs/microservices";
+import { type ConsumerRecord, json, type ProducerRecord } from "millrace";
 
 type HeaderValue = string | Uint8Array | undefined;
 
@@ -38,6 +39,18 @@ export function messageOf(record: ConsumerRecord): object {
   };
 }
 
+const anyJson = json();
+
+/** NestJS' parser, which reads JSON by Millrace's rule, so that no integer is rounded. */
+export class ExactParser extends KafkaParser {
+  override decode(value: Buffer): ReturnType<KafkaParser["decode"]> {
+    const decoded = super.decode(value);
+    const isJson = typeof decoded === "object" && decoded !== null && decoded !== value;
+    const text = isJson ? value.toString() : "";
+    return /\d{16}/.test(text) ? (anyJson.deserialize(Buffer.from(text)) as object) : decoded;
+  }
+}
+
 function encode(part: unknown): string | Uint8Array | null {
   if (part === undefined || part === null || part instanceof Uint8Array) {
     return part ?? null;
@@ -45,7 +58,7 @@ function encode(part: unknown): string | Uint8Array | null {
   const { toString: own } = part as { toString?: () => string };
   const isData =
     Array.isArray(part) || typeof own !== "function" || own === Object.prototype.toString;
-  return isData ? JSON.stringify(part) : own.call(part);
+  return isData ? anyJson.serialize(part) : own.call(part);
 }
 
 function isMessage(event: unknown): event is Message {

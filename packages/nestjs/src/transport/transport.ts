@@ -1,7 +1,6 @@
 import {
   type CustomTransportStrategy,
   type Deserializer,
-  KafkaParser,
   type MessageHandler,
   Server,
   Transport,
@@ -32,7 +31,7 @@ import { MillraceHealth } from "../millrace-health.js";
 import { closeOptionsOf, RunningHandler, type ShutdownOptions } from "../running-handler.js";
 import { MillraceContext, type ParsedMessage } from "./context.js";
 import { errorOf, retriesEndlessly, retryOf } from "./failures.js";
-import { messageOf } from "./payloads.js";
+import { ExactParser, messageOf } from "./payloads.js";
 import { assertServable, keyOf, routesOf } from "./routes.js";
 import { type EventHandler, furtherHandlers, namedTags } from "./tagged-handlers.js";
 
@@ -81,7 +80,7 @@ export class MillraceTransport extends Server implements CustomTransportStrategy
   readonly #options: MillraceTransportOptions;
   readonly #client: Millrace;
   readonly #closeOptions: ReaderCloseOptions;
-  readonly #parser: KafkaParser;
+  readonly #parser: ExactParser;
   readonly #running: RunningHandler[] = [];
   readonly #expressions = new Map<string, RegExp>();
   #routes: ReadonlyMap<string, string> = new Map();
@@ -123,7 +122,7 @@ export class MillraceTransport extends Server implements CustomTransportStrategy
     }
     idleStrategies.add(this);
     this.#options = options;
-    this.#parser = new KafkaParser({ ...parser, maxMessageSize: Number.POSITIVE_INFINITY });
+    this.#parser = new ExactParser({ ...parser, maxMessageSize: Number.POSITIVE_INFINITY });
     this.#client = createClient(options.client ?? {});
     this.health = new MillraceHealth(this.#client, this.#running);
   }

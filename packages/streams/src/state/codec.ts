@@ -1,6 +1,7 @@
 // Converts the values of state to text. State is always stored serialized, so an operator that
 // changes a value and then throws leaves no trace, and a value is the same after a restart.
 
+import { exactInteger, parseJson, stringifyJson } from "@millrace/client-core/internal";
 import { reasonOf } from "@millrace/protocol";
 import { InvalidDataError, type Serde } from "millrace";
 import { FatalError } from "./fatal-error.js";
@@ -60,7 +61,7 @@ export function codecOf<Value>(serde: Serde<Value> | undefined): Codec<Value> {
       return tag === undefined ? null : unpackBytes(text.slice(tag.length));
     }
     // The operator had no serde when it stored this value. The round trip validates it.
-    const content = serde.serialize(JSON.parse(text));
+    const content = serde.serialize(parseJson(text) as Value);
     return content === null ? null : unpackBytes(pack(content));
   };
   return {
@@ -88,19 +89,28 @@ function readJson<Value>(text: string): Value {
   if (hasSerde(text)) {
     throw new ChangedEncoding("a value was stored with a serde that its operator no longer has");
   }
-  return JSON.parse(text);
+  return parseJson(text) as Value;
 }
 
-/** @throws InvalidDataError for a value that `JSON.parse` would not return equal */
+/** @throws InvalidDataError for a value that would not be read back equal */
 export function writeExactJson(value: unknown): string {
-  // This call comes first because it rejects cycles.
-  const text = JSON.stringify(value);
+  // This comes first because it rejects cycles.
+  let text: string;
+  try {
+    text = JSON.stringify(value);
+  } catch {
+    // Only a value with a `bigint` takes the slower way.
+    text = stringifyJson(value);
+  }
   assertExact(value);
   return text;
 }
 
 function assertExact(value: unknown): void {
   if (typeof value === "string" || typeof value === "boolean" || value === null) {
+    return;
+  }
+  if (typeof value === "bigint" && exactInteger(String(value)) === value) {
     return;
   }
   if (Array.isArray(value)) {

@@ -441,6 +441,15 @@ describe("MillraceTransport", () => {
     await expect.poll(() => seen).toEqual([...expected, ...expected]);
   });
 
+  it("keeps the digits of a large id", async () => {
+    const seen = [];
+    await listen(classWith([EventPattern("orders")], (event) => seen.push(event)));
+    const client = new MillraceClientProxy({ bootstrap: broker.url });
+    client.emit("orders", { id: 9_007_199_254_740_993n });
+    await client.close();
+    await expect.poll(() => seen).toEqual([{ id: 9_007_199_254_740_993n }]);
+  });
+
   it("sends an event that was emitted just before the close", async () => {
     const client = new MillraceClientProxy({ bootstrap: broker.url });
     client.emit("orders", "tea");

@@ -73,3 +73,21 @@ it("a corrected job keeps its id, and a job with its forwarded headers does not 
     expect(seen.map(({ jobId }) => jobId === "invoice")).toEqual([true, true, true, false]);
     expect(await queue.job("invoice")).toMatchObject({ state: "done", data: 5, result: 5 });
   }));
+
+it("a job's data, progress and result keep a large integer, and an Error is refused", () =>
+  simulated(async ({ client }) => {
+    const id = 9_007_199_254_740_993n;
+    const queue = client.queue(defineQueue("tweets", { result: json() }));
+    await expect(queue.add({ cause: new Error("declined") })).rejects.toMatchObject({
+      code: "INVALID_RECORD",
+    });
+    const { jobId } = await queue.add({ id });
+    void queue.work((job) => {
+      expect(() => job.progress({ seen: new Set([1]) })).toThrow("a Set");
+      job.progress({ id });
+      return { data: job.data };
+    });
+    expect(await queue.result(jobId)).toEqual({ data: { id } });
+    const [record] = await client.consumer({ topics: "tweets", from: "earliest" }).poll();
+    expect(record.json()).toEqual({ id });
+  }));

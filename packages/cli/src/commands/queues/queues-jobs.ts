@@ -20,6 +20,7 @@ import {
   waitText,
 } from "@millrace/client-admin/internal";
 import type { ClusterClient } from "@millrace/client-core";
+import { stringifyJson } from "@millrace/client-core/internal";
 import { isMillraceError, reasonOf } from "@millrace/protocol";
 import { resultsTopicOf } from "@millrace/protocol/internal";
 import { Option } from "commander";
@@ -106,7 +107,7 @@ const stateColumns: Partial<Record<QueueJob["state"], readonly Column<QueueJob>[
   running: [
     timeColumn("StartedAt", (job) => job.startedAt),
     textColumn("Worker", (job) => job.worker ?? job.memberId),
-    textColumn("Progress", (job) => JSON.stringify(job.progress)),
+    textColumn("Progress", (job) => stringifyJson(job.progress)),
   ],
   retrying: [timeColumn("RetryAt", (job) => job.retryAt), errorColumn],
   failed: [timestampColumn, errorColumn],

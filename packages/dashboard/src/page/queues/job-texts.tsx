@@ -1,5 +1,6 @@
 // The short forms of a job's times and progress.
 
+import { json } from "millrace";
 import type { JSX } from "preact";
 import { duration, fullTime } from "../data/format.js";
 
@@ -15,5 +16,5 @@ export function progressText(progress: unknown): string {
     const more = Object.keys(rest).length === 0 ? "" : ` ${JSON.stringify(rest)}`;
     return `${Math.floor(percent)} %${more}`;
   }
-  return typeof progress === "string" ? progress : JSON.stringify(progress);
+  return typeof progress === "string" ? progress : String(json().serialize(progress));
 }

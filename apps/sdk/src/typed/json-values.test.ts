@@ -1,0 +1,136 @@
+import { runInNewContext } from "node:vm";
+import { describe, expect, it } from "vitest";
+import { z } from "zod";
+import { cbor } from "./cbor-serde.js";
+import { json, toSerde } from "./serde.js";
+
+const read = (serde, text) => toSerde(serde).deserialize(new TextEncoder().encode(text));
+const ID = 9_007_199_254_740_993n;
+
+class Money {
+  #cents = 500;
+  get cents() {
+    return this.#cents;
+  }
+}
+
+function refusalOf(work) {
+  try {
+    work();
+  } catch (error) {
+    return error;
+  }
+  throw new Error("the value was accepted");
+}
+
+describe("writing JSON", () => {
+  it.each([
+    ["a Buffer", Buffer.from("pdf")],
+    ["a Uint8Array", Uint8Array.of(1)],
+    ["an Error", new Error("declined")],
+    ["an Error with fields", Object.assign(new TypeError("declined"), { code: 1 })],
+    ["an Error of another realm", runInNewContext('new Error("declined")')],
+    ["URLSearchParams", new URLSearchParams("a=1")],
+    ["Headers", new Headers({ a: "1" })],
+    ["a Blob", new Blob(["pdf"])],
+    ["private fields", new Money()],
+    ["inherited private fields", new (class extends Money {})()],
+    ["an invalid Date", new Date(Number.NaN)],
+    ["a Map with a field", Object.assign(new Map([[1, 2]]), { name: "m" })],
+    ["a Map from toJSON", { toJSON: () => new Map() }],
+    ["an iterator", [1].values()],
+    ["a symbol", Symbol("s")],
+    ["NaN", Number.NaN],
+  ])("refuses %s, and names its place", (_, field) => {
+    const { issues } = refusalOf(() => json().serialize({ a: {}, items: [1, { field }] }));
+    expect(issues).toMatchObject([{ path: ["items", "1", "field"] }]);
+  });
+
+  it("refuses undefined in a list", () => {
+    expect(refusalOf(() => json().serialize([1, undefined])).issues[0].path).toEqual(["1"]);
+  });
+
+  it("passes what loses nothing", () => {
+    class Point {
+      x = 1;
+      move = () => {};
+    }
+    class Declined extends Error {
+      toJSON() {
+        return { message: this.message };
+      }
+    }
+    const value = {
+      at: new Date(0),
+      url: new URL("https://example.com/"),
+      point: new Point(),
+      marker: new (class Ping {})(),
+      error: new Declined("no"),
+      empty: [Object.create(null), runInNewContext("({})"), null],
+      missing: undefined,
+    };
+    expect(JSON.parse(json().serialize(value))).toEqual(JSON.parse(JSON.stringify(value)));
+  });
+
+  it("writes a bigint as digits, and leaves strings that look like its mark", () => {
+    const value = { id: ID, small: [-5n], texts: ["~1", "~~2", '"~~~3', "4"], "~5": 1 };
+    expect(read(json(), json().serialize(value))).toEqual({ ...value, small: [-5] });
+    expect(json().serialize(ID)).toBe("9007199254740993");
+  });
+
+  it("has a sibling in CBOR, which refuses hidden content too", () => {
+    expect(refusalOf(() => cbor().serialize([new Money()])).name).toBe("InvalidDataError");
+    const kept = { at: new Date(0), pattern: /a/, set: new Set([1]) };
+    expect(cbor().deserialize(cbor().serialize(kept))).toEqual(kept);
+  });
+});
+
+describe("reading JSON", () => {
+  it("returns a bigint only where a number would change the digits", () => {
+    const text = `[${ID},-${ID},${2 ** 60},${2n ** 60n},1e300,0.30000000000000004,"${ID}"]`;
+    expect(read(json(), text)).toEqual([ID, -ID, 2 ** 60, 2n ** 60n, 1e300, 0.1 + 0.2, `${ID}`]);
+  });
+
+  it("keeps the digits of every integer", () => {
+    for (let value = 7n; value < 10n ** 40n; value = value * 3n + (value % 2n)) {
+      for (const each of [value, 10n ** BigInt(String(value).length)]) {
+        expect(BigInt(String(read(json(), json().serialize({ each })).each))).toBe(each);
+      }
+    }
+  });
+
+  it("keeps a member named __proto__ as a member", () => {
+    expect(Object.entries(read(json(), `{"__proto__":${ID}}`))).toEqual([["__proto__", ID]]);
+  });
+
+  const fields = { id: z.coerce.bigint(), amount: z.number() };
+  it.each([
+    ["an object", z.object(fields)],
+    ["a union, which names no member", z.union([z.string(), z.object(fields)])],
+    [
+      "a conversion that throws",
+      z.object({ ...fields, amount: z.preprocess((it) => +it, z.any()) }),
+    ],
+  ])("gives a number only to the member that needs one, in %s", (_, schema) => {
+    const text = `{"id":${ID},"amount":1000000000000000000}`;
+    expect(read(schema, text)).toEqual({ id: ID, amount: 1e18 });
+    expect(toSerde(schema).serialize({ id: ID, amount: 1e18 })).toBe(text);
+  });
+
+  it("serves a validator that stops at its first issue", () => {
+    const validate = (value) => {
+      const key = value.findIndex((it) => typeof it !== "number");
+      return key < 0 ? { value } : { issues: [{ message: "no number", path: [{ key }] }] };
+    };
+    const schema = { "~standard": { version: 1, vendor: "test", validate } };
+    const numbers = Array(500).fill(1e18);
+    expect(read(schema, JSON.stringify(numbers))).toEqual(numbers);
+    expect(refusalOf(() => read(schema, `[${Array(500).fill(ID)}]`)).name).toBe("InvalidDataError");
+  });
+
+  it("reports the real issue of a value that is invalid anyway", () => {
+    const schema = z.object({ ...fields, name: z.string() });
+    const { issues } = refusalOf(() => read(schema, `{"id":${ID},"amount":${ID}}`));
+    expect(issues).toMatchObject([{ path: ["name"] }]);
+  });
+});
