@@ -16,6 +16,7 @@ import {
 } from "@millrace/broker";
 import { NodeAddresses } from "@millrace/broker/internal";
 import { type Controller, METADATA_VERSION_MAX } from "@millrace/controller";
+import { isMigrated } from "@millrace/controller/internal";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import {
   type AbortSignalLike,
@@ -182,6 +183,7 @@ export class Membership {
         signal,
         clusterId,
         dataDirectory,
+        isMigrated: isMigrated(controller.image),
       });
     }
     await this.#catchUp(controller);

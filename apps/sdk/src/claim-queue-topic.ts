@@ -5,7 +5,7 @@ import { isMillraceError, reasonOf } from "@millrace/protocol";
 
 const CLAIM_TIMEOUT_MS = 5_000;
 
-/** Never rejects, because the queue works without the claim. Brokers up to 0.6.0 take none. */
+/** Never rejects, because the queue works without the claim. */
 export async function claimQueueTopic(
   cluster: ClusterClient,
   queue: string,
@@ -21,7 +21,7 @@ export async function claimQueueTopic(
       );
     }
   } catch (error) {
-    if (!isMillraceError(error) || !["UNSUPPORTED_VERSION", "CLOSED"].includes(error.code)) {
+    if (!isMillraceError(error) || error.code !== "CLOSED") {
       const fields = { queue, topic: name, error: reasonOf(error) };
       cluster.runtime.logger.warn(
         fields,

@@ -366,14 +366,6 @@ describe("configurations", () => {
     })),
   });
 
-  it("need an upgrade if the controller has no cluster settings", async () => {
-    const errorMessage = "the configuration of a cluster is read at start, from its file";
-    const resources = [{ type: "cluster", name: "", errorCode: 42, errorMessage }];
-    const { admin } = new AdminScript(() => ({ resources }));
-    const change = admin.alterConfig("cluster", { set: { "num.partitions": 2 } });
-    await expect(change).rejects.toThrow("upgrade all brokers");
-  });
-
   it("are changed key by key: set, delete, append, subtract", async () => {
     const cluster = new AdminScript(echoed);
     await cluster.admin.alterConfig(

@@ -33,11 +33,11 @@ const DIFFERS_BIT = 1 << 31;
 
 export const DUPLICATES_BYTES_MAX = BATCH_RECORD_IDS_MAX * ENTRY_BYTES;
 
-export function encodeDuplicates(duplicates: Duplicates, knowsDiffers: boolean): Uint8Array {
+export function encodeDuplicates(duplicates: Duplicates): Uint8Array {
   const bytes = new Uint8Array(duplicates.size * ENTRY_BYTES);
   let at = 0;
   for (const [index, { differs, offset, partition, timestamp }] of duplicates) {
-    writeInt32(bytes, at, differs && knowsDiffers ? index | DIFFERS_BIT : index);
+    writeInt32(bytes, at, differs ? index | DIFFERS_BIT : index);
     writeInt32(bytes, at + PARTITION_AT, partition);
     writeInt64(bytes, at + OFFSET_AT, offset);
     writeInt64(bytes, at + TIMESTAMP_AT, timestamp);

@@ -65,9 +65,7 @@ export class QueueParts {
   }
 
   get resultWaits(): ResultWaits {
-    this.#resultWaits ??= new ResultWaits(this.#name, this.cluster, (options) =>
-      this.queryOf(options),
-    );
+    this.#resultWaits ??= new ResultWaits(this.#name, this.cluster);
     return this.#resultWaits;
   }
 

@@ -1,6 +1,6 @@
 // The long poll that all of a client's waits for one queue's results share.
 
-import type { JobWait, WaitListener, WaitTransport } from "@millrace/client-admin/internal";
+import type { JobWait, WaitListener } from "@millrace/client-admin/internal";
 import type { ClusterClient } from "@millrace/client-core";
 import { LongPoll, type PollChanges } from "@millrace/client-core/internal";
 import { MillraceError, type NodeId } from "@millrace/protocol";
@@ -17,7 +17,7 @@ const BROKER_IDLE_TIMEOUT_MS = 10_000;
 /** The number of sessions that each client has begun. */
 const sessionCounts = new WeakMap<ClusterClient, number>();
 
-export class ResultSession implements WaitTransport {
+export class ResultSession {
   readonly #queue: string;
   readonly #cluster: ClusterClient;
   readonly #listener: WaitListener;

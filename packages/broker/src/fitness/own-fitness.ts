@@ -55,7 +55,6 @@ export class OwnFitness implements ConditionSource {
   /** Since when this broker has lacked a controller that the others may have. */
   #cutOffSinceMs: number | undefined;
   #disconnection = { dueAtMs: 0, pauseMs: 0 };
-  #lacksMetadataRoom = false;
   #wasReached = false;
   #wasDiskImpaired = false;
 
@@ -87,22 +86,7 @@ export class OwnFitness implements ConditionSource {
 
   /** The fault that the controller has found, even if this broker's metadata does not show it. */
   get fault(): BrokerFault | undefined {
-    return isFault(this.#fault) ? this.#fault : this.#untoldFault;
-  }
-
-  /**
-   * A controller of 0.6.0 replaces a full broker, but tells it no fault. Without room for the
-   * metadata, that broker would never learn of its successors.
-   */
-  get #untoldFault(): BrokerFault | undefined {
-    if (!this.#lacksMetadataRoom) {
-      return undefined;
-    }
-    const disks = Array.from(this.links.reports.values(), ({ disk }) => disk);
-    const sound = disks.filter(({ error, isFull }) => error === undefined && isFull !== true);
-    return sound.length * 2 > disks.length
-      ? { kind: "stalled-disk", peers: [], error: "STORAGE_FULL" }
-      : undefined;
+    return isFault(this.#fault) ? this.#fault : undefined;
   }
 
   /** Whether this broker has lost the controller, while the others may have one. */
@@ -163,7 +147,6 @@ export class OwnFitness implements ConditionSource {
     const nowMs = this.#options.runtime.clock.monotonicMs();
     this.#options.trial.check();
     const { disk } = this;
-    this.#lacksMetadataRoom = disk.error === "STORAGE_FULL";
     const isDiskImpaired = isImpaired(disk, this.faultTimeoutMs);
     this.links.check(isControllerSilent || isDiskImpaired);
     const mayBeReplaced = this.mayBeReplaced(isControllerSilent);

@@ -19,6 +19,7 @@ import {
   type RequestOf,
   type ResponseOf,
 } from "@millrace/protocol";
+import { BROKER_SOFTWARE } from "@millrace/protocol/internal";
 import type { AcceptedConnection, ConnectionEvents, ServerRuntime, Timer } from "@millrace/runtime";
 import type { HandlerResponse } from "../handlers/base/handler.js";
 import {
@@ -32,6 +33,7 @@ import {
   raft,
 } from "../handlers/cluster/nodes.js";
 import { FOUNDING_NODE_ID, WAITING_NODE_ID } from "../nodes/node-url.js";
+import { refuseOutdatedPeer } from "../nodes/outdated-peers.js";
 import {
   type AcceptingProof,
   type ClusterSecret,
@@ -132,8 +134,13 @@ export class BootstrapListener {
     const { apiKey, correlationId, body } = frame;
     const api = apiName(apiKey);
     if (api === "hello") {
-      const { clusterId } = body.as(apis.hello.request, "body");
-      return encodeResponse("hello", correlationId, this.#hello(visitor.connection, clusterId));
+      const request = body.as(apis.hello.request, "body");
+      refuseOutdatedPeer(request);
+      return encodeResponse(
+        "hello",
+        correlationId,
+        this.#hello(visitor.connection, request.clusterId),
+      );
     }
     if (api === "authenticate") {
       const { authBytes } = body.as(apis.authenticate.request, "body");
@@ -185,7 +192,7 @@ export class BootstrapListener {
     const isMember = member !== undefined;
     const maxFrameBytes = isMember ? NODE_FRAME_BYTES_MAX : PRE_HELLO_FRAME_BYTES_MAX;
     return {
-      software: "millrace",
+      software: BROKER_SOFTWARE,
       softwareVersion: this.#options.softwareVersion,
       clusterId: member?.clusterId ?? "",
       nodeId: member?.nodeId ?? (this.isFounding ? FOUNDING_NODE_ID : WAITING_NODE_ID),

@@ -14,6 +14,7 @@ import {
   type NodeId,
   reasonOf,
 } from "@millrace/protocol";
+import { OLDEST_PEER_RELEASE } from "@millrace/protocol/internal";
 import type { AbortSignalLike, Logger, ServerRuntime } from "@millrace/runtime";
 import type { ClusterSecret } from "../security/cluster-secret.js";
 import { isLoopbackHost } from "../security/origin.js";
@@ -241,22 +242,29 @@ async function register(
 /**
  * For a node that has its data directory already. Nodes that do not answer have no say.
  * @throws MillraceError `INCONSISTENT_CLUSTER_ID` when one of them belongs to another cluster;
- *   `SASL_AUTHENTICATION_FAILED` when none of them has the secret of this node
+ *   `SASL_AUTHENTICATION_FAILED` when none of them has the secret of this node;
+ *   `UNSUPPORTED_VERSION` when one runs a release that this node's migration would shut out
  */
 export async function assertSameCluster(
   urls: readonly string[],
   options: Pick<JoinOptions, "runtime" | "secret" | "signal"> & {
     readonly clusterId: string;
     readonly dataDirectory: string;
+    /** The metadata already shuts out the releases that cannot work beside this one. */
+    readonly isMigrated: boolean;
   },
 ): Promise<void> {
-  const { clusterId, dataDirectory } = options;
+  const { clusterId, dataDirectory, isMigrated } = options;
   const refusals: MillraceError[] = [];
   const found = await Promise.all(
     urls.map(async (url) => {
       try {
         return await clusterAt(url, options);
       } catch (error) {
+        if (isMillraceError(error) && error.code === "UNSUPPORTED_VERSION" && !isMigrated) {
+          const message = `${error.reason}. A running cluster can only be upgraded from ${OLDEST_PEER_RELEASE}: start that release here, or stop all brokers and upgrade them together`;
+          throw new MillraceError(error.code, message, { cause: error });
+        }
         if (isMillraceError(error) && error.code === "SASL_AUTHENTICATION_FAILED") {
           refusals.push(new MillraceError(error.code, `${url}: ${error.reason}`, { cause: error }));
         }

@@ -2,7 +2,7 @@
 // cleaner removes a tombstone or a marker only when none of them has what it ends (ADR 56).
 
 import type { ClusterMetadata, PartitionImage } from "@millrace/controller";
-import { isMillraceError, type NodeId, type RequestOf, type ResponseOf } from "@millrace/protocol";
+import type { NodeId, RequestOf, ResponseOf } from "@millrace/protocol";
 import { isCompacted, type Log, type LogManager } from "@millrace/storage";
 import type { OtherReplicas } from "@millrace/storage/internal";
 import type { NodeRequests } from "../nodes/node-requests.js";
@@ -94,13 +94,7 @@ export class ReplicaCleaning {
     const options = { channel: "control", timeoutMs: TIMEOUT_MS } as const;
     try {
       return (await nodes.request(nodeId, "describeCleaning", request, options)).body.cleanedTo;
-    } catch (error) {
-      if (isMillraceError(error) && error.code === "UNSUPPORTED_VERSION") {
-        // An earlier release removes tombstones by its own clock, so this replica must be faster.
-        for (const { log } of asked) {
-          this.#request(log, log.logEndOffset);
-        }
-      }
+    } catch {
       // The fitness checks report a broker that cannot be reached. The next survey asks again.
       return [];
     }

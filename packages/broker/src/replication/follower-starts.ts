@@ -3,13 +3,8 @@
 
 import type { NodeId, Offset } from "@millrace/protocol";
 
-export interface StartCondition {
+interface Waiter {
   readonly offset: Offset;
-  /** Whether this follower reports its log start. Brokers of earlier releases do not. */
-  readonly reports: (nodeId: NodeId) => boolean;
-}
-
-interface Waiter extends StartCondition {
   readonly resolve: () => void;
   readonly reject: (error: Error) => void;
 }
@@ -26,12 +21,12 @@ export class FollowerStarts {
   }
 
   /** Resolves when no in-sync follower has records before the offset. Rejects after `end`. */
-  reached(condition: StartCondition): Promise<void> {
+  reached(offset: Offset): Promise<void> {
     if (this.#endedBy !== undefined) {
       return Promise.reject(this.#endedBy);
     }
     return new Promise((resolve, reject) => {
-      this.#waiters.add({ ...condition, resolve, reject });
+      this.#waiters.add({ offset, resolve, reject });
       this.review();
     });
   }
@@ -44,8 +39,7 @@ export class FollowerStarts {
   /** Call it when the in-sync replicas change. */
   review(): void {
     for (const waiter of this.#waiters) {
-      const isBehind = (nodeId: NodeId): boolean =>
-        waiter.reports(nodeId) && (this.#starts.get(nodeId) ?? 0) < waiter.offset;
+      const isBehind = (nodeId: NodeId): boolean => (this.#starts.get(nodeId) ?? 0) < waiter.offset;
       if (!this.#inSync().some(isBehind)) {
         this.#waiters.delete(waiter);
         waiter.resolve();

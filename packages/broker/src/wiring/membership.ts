@@ -18,10 +18,7 @@ export function membershipPart({ controller, registration, runtime }: PartContex
   const shareConfiguration = {
     name: "configuration report",
     intervalMs: CONFIGURATION_INTERVAL_MS,
-    async run() {
-      await registration.reportConfiguration();
-      await keeper.round();
-    },
+    run: () => keeper.round(),
   };
   return {
     timers: [...(registration.isDone ? [] : [register]), shareConfiguration],

@@ -20,24 +20,12 @@ describe("who decides", () => {
     const cluster = new AdminScript(
       () => ({}),
       () => upgrade,
-      () => ({ brokers: [] }),
     );
     await cluster.admin.quorum.alterVoters([0, 1, 3]);
     expect(await cluster.admin.quorum.upgrade({ validateOnly: true })).toEqual(upgrade);
     expect(cluster.asked.map(({ body }) => [body.voters, body.validateOnly])).toEqual([
       [[0, 1, 3], undefined],
       [undefined, true],
-      [undefined, undefined],
     ]);
-  });
-
-  it("names the older brokers that a controller of an earlier release takes for current", async () => {
-    const cluster = new AdminScript(({ api, target }) => {
-      const isNew = target.nodeId === 1;
-      return api === "describeCluster"
-        ? { brokers: [0, 1, 2].map((nodeId) => ({ nodeId })) }
-        : { from: 3, to: 3, olderBrokers: isNew ? [0, 2] : [] };
-    });
-    expect((await cluster.admin.quorum.upgrade()).olderBrokers).toEqual([0, 2]);
   });
 });

@@ -1,6 +1,6 @@
-// Brokers of a cluster from 0.4.0 or earlier may differ in their retention. Each replica then deletes
-// by its own, and followers delete what their leader lacks. A stop hands partitions to other leaders,
-// so it can delete records everywhere. The client compares the values, because those releases cannot.
+// Brokers that have never agreed on a retention keep their own values through every upgrade. Each replica
+// then deletes by its own, and followers delete what their leader lacks. A stop hands partitions to other
+// leaders, so it can delete records everywhere.
 
 import { isMillraceError, type NodeId } from "@millrace/protocol";
 import type { AdminContext, Attempt } from "../calls/call.js";
@@ -23,14 +23,11 @@ const deletesMore = new Map<string, (value: string, other: string) => boolean>([
 /** Returns one message for each key in which a remaining broker keeps less than a stopping one. */
 export async function unevenRetention(
   context: AdminContext,
-  stopping: readonly NodeId[],
+  { running, stopping }: Record<"running" | "stopping", readonly NodeId[]>,
   attempt: Attempt,
 ): Promise<string[]> {
-  const { body } = await context.client.request("any", "describeCluster", {}, attempt);
   const brokers = await Promise.all(
-    body.brokers
-      .filter(({ state }) => state === "running")
-      .map(async ({ nodeId }) => ({ nodeId, values: await valuesOf(context, nodeId, attempt) })),
+    running.map(async (nodeId) => ({ nodeId, values: await valuesOf(context, nodeId, attempt) })),
   );
   return [...deletesMore].flatMap(([key, isShorter]) => {
     const holders = brokers.flatMap(({ nodeId, values }) => {

@@ -153,7 +153,6 @@ export class QueueHistory {
       const suspects: string[] = [];
       for (const [offset, names] of groupBy(ids, (jobId) => unseenFrom.get(jobId) ?? 0)) {
         const request = { partition, offset, name: names[0] ?? null, names, withCounts: true };
-        // Brokers up to 0.9.0 do not count, so each id is searched for there.
         const { counts } = await search(this.#source, request);
         // Another partition may have got the retry.
         const expected = (jobId: string): number =>
@@ -223,18 +222,15 @@ export class QueueHistory {
         const starts = some.map(([, it]) => (it.partition === partition ? it.offset + 1 : 0));
         const names = some.map(([jobId]) => jobId);
         const request = { partition, offset: Math.min(...starts), name: names[0] ?? null, names };
-        // Brokers up to 0.8.0 do not answer for a list, so each id is searched for there.
-        const { lastOffsets } = await search(this.#source, request);
-        const end = Math.max(...starts, ...(lastOffsets ?? []).map((last) => last + 1));
+        const { lastOffsets = [] } = await search(this.#source, request);
+        const end = Math.max(...starts, ...lastOffsets.map((last) => last + 1));
         for (const [at, jobId] of names.entries()) {
           unseenFrom.set(jobId, end);
-          if ((lastOffsets?.[at] ?? Number.POSITIVE_INFINITY) >= (starts[at] ?? 0)) {
+          if ((lastOffsets[at] ?? Number.POSITIVE_INFINITY) >= (starts[at] ?? 0)) {
             this.#candidates.set(jobId, [...(this.#candidates.get(jobId) ?? []), partition]);
           }
         }
-        if (lastOffsets !== undefined) {
-          this.#unseenFrom.set(partition, unseenFrom);
-        }
+        this.#unseenFrom.set(partition, unseenFrom);
       }
     }
   }
@@ -264,7 +260,7 @@ export class QueueHistory {
     if (replayOf === undefined || headerOf(found, RECORD_COPY_HEADER) === undefined) {
       return { ...place, first: place, replayOf };
     }
-    // A retry by a client up to 0.9.0 names only the record before it.
+    // A retry that a release up to 0.9.0 has stored names only the record before it.
     const [formerPartition, offset = place.offset] = replayOf.split("@").map(Number);
     const isEarlier = formerPartition === partition && offset < place.offset;
     const named =
@@ -290,7 +286,6 @@ export class QueueHistory {
 }
 
 function undefinedIfUnavailable(error: unknown): undefined {
-  const isUnknown =
-    isMillraceError(error) && ["GROUP_ID_NOT_FOUND", "UNSUPPORTED_VERSION"].includes(error.code);
+  const isUnknown = isMillraceError(error) && error.code === "GROUP_ID_NOT_FOUND";
   return isUnknown ? undefined : undefinedIfRefused(error);
 }

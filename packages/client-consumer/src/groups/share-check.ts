@@ -63,8 +63,7 @@ export class ShareCheck {
       const name = [memberId, ...keys].join();
       const first = this.#firstSigns.get(name) ?? signs;
       this.#firstSigns.set(name, first);
-      // Brokers up to 0.7.0 tell only whether the connection stands.
-      const isAlive = isConnected && (lastHeartbeat === undefined || signs !== first);
+      const isAlive = isConnected && signs !== first;
       return !isAlive && keys.some((key) => (offsets.get(key) ?? 0) < this.#boundOf(key));
     });
     return doubtful.length === 0;

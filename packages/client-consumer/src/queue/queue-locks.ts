@@ -402,7 +402,6 @@ export class QueueLocks {
         onTransfer,
       };
       const { body } = await client.request({ nodeId }, "queueAcknowledge", request, options);
-      // A broker up to 0.5.0 reports the duration only in a fetch.
       this.setLockMs(body.lockMs || this.#link.lockMs);
       const errors = new Map<Outcome, MillraceError>();
       for (const [index, [, some]] of lists.entries()) {

@@ -34,7 +34,7 @@ export class LinkLogin {
     if (!mechanisms.includes(LINK_MECHANISM)) {
       throw new MillraceError(
         "UNSUPPORTED_SASL_MECHANISM",
-        "the broker runs an older release, which takes no login with a link: upgrade all brokers",
+        "the broker takes no login with a link on this connection",
       );
     }
     const { claims, signature } = splitLink(this.#link);

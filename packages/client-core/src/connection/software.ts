@@ -1,5 +1,4 @@
-// The client's software name in `hello`, for the broker's log.
+// The client's version in `hello`.
 
-export const SOFTWARE_NAME = "millrace-js";
 /** Equals the package's version; a test holds the two together. */
 export const SOFTWARE_VERSION = "0.10.0";

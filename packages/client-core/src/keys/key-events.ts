@@ -7,7 +7,7 @@ import {
   RECORD_BATCH_HEADER_BYTES,
   RecordWalker,
 } from "@millrace/protocol";
-import { countsFor, readers, versionOfRecord } from "@millrace/protocol/internal";
+import { versionOfRecord } from "@millrace/protocol/internal";
 import type { Compute } from "@millrace/runtime";
 
 export interface KeySource {
@@ -25,7 +25,7 @@ export interface KeyEvent {
 }
 
 /**
- * The batches are uncompressed. A leader of release 0.7.0 also sends replays, which are left out.
+ * The batches are uncompressed.
  * @throws MillraceError `CORRUPT_RECORD`
  */
 export function keyEventsIn(
@@ -44,9 +44,7 @@ export function keyEventsIn(
       position + header.sizeBytes,
     );
     for (const walker = new RecordWalker(header, payload); walker.next(); ) {
-      if (countsFor(readers.history, walker, topic)) {
-        events.push(eventAt(walker, origin, header));
-      }
+      events.push(eventAt(walker, origin, header));
     }
   }
   return events;

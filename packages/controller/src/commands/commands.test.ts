@@ -51,7 +51,7 @@ function run<R>(image: MutableMetadataImage, outcome: CommandOutcome<R>): R {
   return outcome.response;
 }
 
-function register(image: MutableMetadataImage, nodeId = 0): void {
+function register(image: MutableMetadataImage, nodeId = 0, offset = context().offset): void {
   const request = {
     nodeId,
     incarnationId: uuid("a"),
@@ -60,7 +60,7 @@ function register(image: MutableMetadataImage, nodeId = 0): void {
     rack: null,
     softwareVersion: "1.0.0",
   };
-  run(image, registerBroker(image, request, context()));
+  run(image, registerBroker(image, request, { ...context(), offset }));
 }
 
 function cluster(brokers = 1): MutableMetadataImage {
@@ -493,7 +493,7 @@ describe("registerBroker", () => {
     const image = cluster();
     create(image, topic("t", { partitions: 2 }));
     const before = image.brokers.get(0)?.brokerEpoch ?? 0;
-    register(image);
+    register(image, 0, before + 1);
     expect(image.brokers.get(0)?.brokerEpoch).toBeGreaterThan(before);
     expect(image.topicsByName.get("t")?.partitions).toMatchObject([
       { leader: 0, leaderEpoch: 1, partitionEpoch: 1 },

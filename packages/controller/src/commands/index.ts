@@ -17,27 +17,20 @@ import { drainBroker } from "./brokers/drain-broker.js";
 import { registerBroker } from "./brokers/register-broker.js";
 import { unregisterBroker } from "./brokers/unregister-broker.js";
 import type { CommandHandler } from "./command.js";
-import {
-  enableAppendIds,
-  enableFailurePages,
-  enableParkedJobs,
-  enableQueuesAndStreams,
-  enableRemovedJobs,
-  enableSchedules,
-} from "./enable-features.js";
 import { alterMirror } from "./features/alter-mirror.js";
 import { claimSnapshot, commitCopy, endBackup, requestBackup } from "./features/backups.js";
 import { alterQueue } from "./features/queue-objects.js";
 import { beginRestore, reportRestore } from "./features/restore-topic.js";
 import { alterGroupConfig } from "./features/share-groups.js";
 import { moveLogStart } from "./features/tiering.js";
+import { markCommands } from "./previous-release.js";
 import { alterPartition, confirmLogs } from "./replicas/alter-partition.js";
 import { requestRebalance, startMoves, unpinPartitions } from "./replicas/balancing.js";
 import { balanceLeaders, electLeaders } from "./replicas/elect-leaders.js";
 import { alterPartitionReassignments, growInternalTopics } from "./replicas/reassign-partitions.js";
 import { clearLosses, reportLosses } from "./replicas/report-losses.js";
 import { alterConfigs } from "./settings/alter-configs.js";
-import { reportConfiguration, settleConfiguration } from "./settings/configuration.js";
+import { settleConfiguration } from "./settings/configuration.js";
 import { createPartitions } from "./topics/create-partitions.js";
 import { createTopics } from "./topics/create-topics.js";
 import { deleteTopics } from "./topics/delete-topics.js";
@@ -54,7 +47,6 @@ export const commands = {
   setFault,
   reportDisk,
   reportDiskUse,
-  reportConfiguration,
   settleConfiguration,
   alterPartition,
   confirmLogs,
@@ -76,13 +68,8 @@ export const commands = {
   createPartitions,
   alterConfigs,
   alterGroupConfig,
-  enableSchedules,
-  enableParkedJobs,
-  enableRemovedJobs,
-  enableFailurePages,
-  enableQueuesAndStreams,
+  ...markCommands,
   enableRecordIds,
-  enableAppendIds,
   indexTopic,
   endKeyCheck,
   alterQueue,

@@ -32,7 +32,7 @@ async function lead(log: ModelLog) {
       committed: emptyImage(),
       policy,
       controllerId: 0,
-      controllerDirectoryId: "",
+      controllerDirectoryId: "00000000-0000-4000-8000-000000000000",
     }),
   );
   await shard.load();

@@ -1,23 +1,13 @@
-// All tables in the metadata. The controller refuses to write a row of a table that is not listed,
-// because it could not tell which `metadata.version` the row needs.
+// All tables in the metadata. A restore leaves behind the rows of those that say so.
 
 import { backupCopies, backupRoundsTable } from "../backups/backup-entries.js";
 import { restoreParts, restores } from "../backups/restore-entries.js";
 import { clusterSettings } from "../image/cluster-settings.js";
-import {
-  appendIdsMark,
-  failurePagesMark,
-  parkedJobsMark,
-  queuesMark,
-  removedJobsMark,
-  replacementsMark,
-  schedulesMark,
-  uniqueSchedulesMark,
-} from "../image/feature-marks.js";
 import { groupConfigs } from "../image/group-config.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { reportedValues, valuesInForce } from "../image/start-up-values.js";
 import type { DeclaredTable } from "../image/stored-table.js";
+import { uniqueSchedulesMark } from "../image/unique-schedules.js";
 import { mirroredTopicsTable, mirrorsTable } from "../mirrors/mirror-entries.js";
 import { schemaIds } from "../mirrors/schema-id-range.js";
 import { rebalanceRequest } from "../partitions/balancer-mode.js";
@@ -51,7 +41,6 @@ const tables: readonly DeclaredTable[] = [
   mirrorsTable,
   partitionsAdded,
   pins,
-  queuesMark,
   quotas,
   rebalanceRequest,
   removedBrokers,
@@ -59,13 +48,7 @@ const tables: readonly DeclaredTable[] = [
   restoreParts,
   restores,
   retentionMarks,
-  schedulesMark,
-  replacementsMark,
   uniqueSchedulesMark,
-  parkedJobsMark,
-  removedJobsMark,
-  failurePagesMark,
-  appendIdsMark,
   schemaIds,
   strandedReplicas,
   tightDisks,

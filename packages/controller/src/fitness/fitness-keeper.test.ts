@@ -1,6 +1,5 @@
 import { silentLogger } from "@millrace/runtime";
 import { describe, expect, it } from "vitest";
-import { NEWEST_KNOWN } from "../image/metadata-version.js";
 import { TestCluster } from "../test-support/cluster.js";
 import { FitnessKeeper } from "./fitness-keeper.js";
 
@@ -26,16 +25,8 @@ class Scene {
 
   constructor() {
     const { image } = this.cluster;
-    for (const broker of [...image.brokers.values()]) {
-      this.setRelease(broker.nodeId, NEWEST_KNOWN);
-    }
     image.voters = [...image.brokers.values()];
     this.keeper.begin();
-  }
-
-  setRelease(nodeId, maxMetadataVersion) {
-    const { brokers } = this.cluster.image;
-    brokers.set(nodeId, { ...brokers.get(nodeId), maxMetadataVersion });
   }
 
   faultOf(nodeId) {
@@ -96,17 +87,5 @@ describe("the fitness keeper", () => {
     await scene.pass(BEAT_MS);
     expect(scene.faultOf(2)).toBe("recovering");
     expect(scene.keeper.isLinkInDoubt(2, 1)).toBe(false);
-  });
-
-  it("withdraws its verdicts while a broker runs an earlier release", async () => {
-    const scene = new Scene();
-    await scene.pass(1_000, { 2: stalled });
-    scene.setRelease(1, 13);
-    await scene.pass(5_000, { 0: stalled, 2: stalled });
-    expect([scene.faultOf(0), scene.faultOf(2), scene.handOvers]).toEqual([
-      undefined,
-      undefined,
-      0,
-    ]);
   });
 });

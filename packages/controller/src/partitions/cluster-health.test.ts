@@ -27,6 +27,7 @@ describe("what is wrong with a cluster", () => {
       "error: 4 partitions take no records with acks=all, and show only those that were confirmed before, because too few replicas are in sync (t-0, t-1, t-2, ...): start broker 1 or 2.",
     );
     cluster.heartbeat(1, 2);
+    cluster.endFaults(1, 2);
     expect(problemsOf(cluster)).toEqual([
       "error: 4 partitions take no records with acks=all, and show only those that were confirmed before, because too few replicas are in sync (t-0, t-1, t-2, ...): brokers 1 and 2 must catch up first.",
       "warning: Replicas of 4 partitions are catching up on brokers 1 and 2 (t-0, t-1, t-2, ...): wait; if it does not end, check that broker's disk and log, and whether the leader's copy is damaged (millrace topics describe t).",

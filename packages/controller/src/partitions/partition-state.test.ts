@@ -379,6 +379,7 @@ describe("an election", () => {
     cluster.fence(preferred);
     expect(stateOf(cluster).leader).toBe(others[0]);
     beat();
+    cluster.endFaults(preferred);
     cluster.alterIsr("t", [0, 1, 2]);
     for (let time = 0; time < 20; time++) {
       cluster.advance(500);

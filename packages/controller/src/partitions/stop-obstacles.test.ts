@@ -70,7 +70,7 @@ it("a removal is safe once the replicas and the vote have left", () => {
 it("a removal names the stopped broker for which the vote waits", () => {
   const cluster = clusterOf(4, [0, 1, 2]);
   const { brokers } = cluster.image;
-  brokers.set(3, { ...brokers.get(3), maxMetadataVersion: 3, isFenced: true });
+  brokers.set(3, { ...brokers.get(3), isFenced: true });
   cluster.run("drainBroker", { nodeId: 1, isDraining: true });
   expect(stopObstacles(cluster.image, { goal: "remove", nodeIds: [1], controllerId: 0 })).toEqual([
     {

@@ -235,8 +235,6 @@ function* heldVote(image: MetadataImage, nodeId: NodeId, controllerId: NodeId): 
   let advice = "wait until it has handed its vote over";
   if (!isAnyStaying) {
     advice = "start or add a broker that stays";
-  } else if (!hasVoters(image)) {
-    advice = "let other brokers vote (millrace cluster upgrade)";
   } else if (image.brokers.get(nodeId)?.isDraining === false) {
     advice = `drain it (millrace brokers drain ${nodeId})`;
   } else if (successors.length > 0 && !successors.some(isActive)) {

@@ -10,7 +10,7 @@ function clusterOf(count: number, voters: readonly number[]): TestCluster {
   features.set(METADATA_VERSION_FEATURE, 3);
   for (const broker of [...brokers.values()]) {
     const heardBrokerEpoch = broker.brokerEpoch;
-    brokers.set(broker.nodeId, { ...broker, heardBrokerEpoch, maxMetadataVersion: 3 });
+    brokers.set(broker.nodeId, { ...broker, heardBrokerEpoch });
   }
   cluster.image.voters = voters.map((nodeId) => ({
     nodeId,
@@ -106,19 +106,12 @@ describe("the next voters", () => {
     expect(next(cluster, 0, undefined, new Set([4]))).toEqual([0, 1, 2]);
   });
 
-  it("are none but the first one's before the version that knows them", () => {
-    const cluster = clusterOf(3, [0]);
-    cluster.image.features.set(METADATA_VERSION_FEATURE, 2);
-    expect(next(cluster)).toBeUndefined();
-  });
-
-  it("are not those that are away, leave, were never heard of, or are of an older release", () => {
+  it("are not those that are away, leave, or were never heard of", () => {
     for (const fields of [
       { isFenced: true },
       { isShuttingDown: true },
       { isDraining: true },
       { heardBrokerEpoch: -1 },
-      { maxMetadataVersion: 2 },
     ]) {
       const cluster = clusterOf(4, [0]);
       change(cluster, 1, fields);

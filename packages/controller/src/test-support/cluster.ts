@@ -123,6 +123,13 @@ export class TestCluster {
     }
   }
 
+  /** Ends the quiet period of brokers that were fenced, as the fitness keeper does. */
+  endFaults(...nodes: readonly number[]): void {
+    for (const nodeId of nodes) {
+      this.run("setFault", { ...this.incarnation(nodeId), fault: undefined });
+    }
+  }
+
   fence(...nodes: readonly number[]): void {
     for (const nodeId of nodes) {
       this.run("fenceBroker", this.incarnation(nodeId));

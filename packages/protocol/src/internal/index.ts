@@ -194,6 +194,12 @@ export {
 } from "../record-batch/record-names.js";
 export { untimelyText } from "../record-batch/untimely.js";
 export { withMaxTimestamp } from "../record-batch/validate.js";
+export {
+  BROKER_SOFTWARE,
+  CLIENT_SOFTWARE,
+  isOutdatedPeer,
+  OLDEST_PEER_RELEASE,
+} from "../releases.js";
 export { wholeOperation } from "../right-text.js";
 export { usualLengths, variant } from "../schema.js";
 export {
@@ -204,7 +210,7 @@ export {
   SCHEDULE_INTERVAL_MS_MIN,
   SKIPPED_PERIODS_MAX,
 } from "../stored/envelope-label.js";
-export { FIRST_FAILURE_PAGE, isFailurePage, withoutFailurePages } from "../stored/failure-pages.js";
+export { FIRST_FAILURE_PAGE, isFailurePage } from "../stored/failure-pages.js";
 export { type FirstPass, firstPassOf, withFirstPass } from "../stored/first-pass.js";
 export { countMove, progressAfterMove } from "../stored/moved-progress.js";
 export { ifReadable, progressEpochOf } from "../stored/offset-progress.js";

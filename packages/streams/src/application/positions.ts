@@ -1,7 +1,7 @@
 // Asks a partition's leader whether a kept position is still in the log's history (ADR 30).
 
 import type { ClusterClient } from "@millrace/client-core";
-import { isMillraceError, MillraceError, type TopicPartition } from "@millrace/protocol";
+import { MillraceError, type TopicPartition } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 
 /** The stamp of a position from before every restore and promotion. */
@@ -27,7 +27,6 @@ export interface CheckedPosition {
 /** Returns whether the stamp's log came through a restore or a promotion. */
 export const hasBranches = (stamp: string | undefined): boolean => stamp?.includes("-") === true;
 
-/** Returns undefined if the leader's release cannot check positions. */
 export async function checkPosition(
   client: ClusterClient,
   { partition, topic }: TopicPartition,
@@ -46,12 +45,5 @@ export async function checkPosition(
     const [checked] = body.positions;
     return checked && { ...checked, formerTopicIds: body.formerTopicIds };
   };
-  try {
-    return await client.retry(attempt, { signal, operation: `checking ${topic}-${partition}` });
-  } catch (error) {
-    if (isMillraceError(error) && error.code === "UNSUPPORTED_VERSION") {
-      return undefined;
-    }
-    throw error;
-  }
+  return await client.retry(attempt, { signal, operation: `checking ${topic}-${partition}` });
 }

@@ -132,7 +132,7 @@ async function problemOf(
     ? await checkPosition(client, { topic, partition }, kept, signal)
     : undefined;
   if (checked === undefined) {
-    return "its position cannot be checked with an earlier release's store or broker";
+    return "its position cannot be checked with the store of an earlier release";
   }
   return checked.offset < offset
     ? `it has changes from offset ${checked.offset} on that the changelog has lost`

@@ -6,9 +6,7 @@ import {
   groupConfig,
   type Mirror,
   mirrorsOf,
-  type QueueSettingName,
   queueObjects,
-  queueSettings,
   SCHEMAS_TOPIC,
 } from "@millrace/controller/internal";
 import { MillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
@@ -34,7 +32,7 @@ type Description = ResponseOf<"describeMirrorSource">;
 
 export async function describeSource(
   broker: MirrorBroker,
-  { pattern, withGroups, ...caller }: RequestOf<"describeMirrorSource">,
+  { pattern, withGroups }: RequestOf<"describeMirrorSource">,
   access: Access,
 ): Promise<Description> {
   const verdictOn = await checkLeaders(broker, pattern);
@@ -67,7 +65,7 @@ export async function describeSource(
       verdictOn(schemasLog) !== "confirmed"
         ? -1
         : schemasLog.highWatermark,
-    groupConfigs: withGroups ? groupConfigs(image, access, caller) : undefined,
+    groupConfigs: withGroups ? groupConfigs(image, access) : undefined,
     queues: withGroups ? queuesOf(image, access) : undefined,
     keptRetention: kept.size > 0 ? Object.fromEntries(keptRetention) : undefined,
     topics: topics.map((topic) =>
@@ -82,27 +80,10 @@ function checkLeaders(broker: MirrorBroker, pattern: string): Promise<LeaderVerd
   return broker.leaderCheck.confirm(topics.flatMap((topic) => topic?.partitions ?? []));
 }
 
-type EarlySetting = "paused" | "rateLimit" | "maxRunning" | "maxRunningPerKey";
-
-/** A mirror of 0.8.0 would refuse all settings of a group for one key that it does not know. */
-function groupConfigs(
-  image: MetadataImage,
-  access: Access,
-  { knowsKeptJobs = false, knowsPriorities = false }: Partial<RequestOf<"describeMirrorSource">>,
-): Description["groupConfigs"] {
-  const hidden = Object.values({
-    prioritized: knowsPriorities || queueSettings.prioritized.key,
-    keepUnfinished: knowsKeptJobs || queueSettings.keepUnfinished.key,
-  } satisfies Record<Exclude<QueueSettingName, EarlySetting>, true | string>);
-  return configuredGroups(image)
+const groupConfigs = (image: MetadataImage, access: Access): Description["groupConfigs"] =>
+  configuredGroups(image)
     .filter((groupId) => access.shows("group", groupId))
-    .map((groupId) => {
-      const known = [...(groupConfig(image, groupId) ?? [])].filter(
-        ([key]) => !hidden.includes(key),
-      );
-      return { groupId, config: Object.fromEntries(known) };
-    });
-}
+    .map((groupId) => ({ groupId, config: Object.fromEntries(groupConfig(image, groupId) ?? []) }));
 
 const queuesOf = (image: MetadataImage, access: Access): Description["queues"] =>
   [...queueObjects.all(image)]

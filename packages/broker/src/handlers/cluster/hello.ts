@@ -2,9 +2,11 @@
 // connection may have outstanding.
 
 import { apis, MillraceError } from "@millrace/protocol";
+import { BROKER_SOFTWARE } from "@millrace/protocol/internal";
 import type { Needs } from "../../broker-services.js";
 import { IDLE_WAIT_MS } from "../../fetching/parked-fetches.js";
 import { isNodeName } from "../../nodes/node-client.js";
+import { refuseOutdatedPeer } from "../../nodes/outdated-peers.js";
 import { nodeAt } from "../../nodes/refused-nodes.js";
 import { mechanismFor } from "../../security/cluster-secret.js";
 import type { ConnectionOperation } from "../base/handler.js";
@@ -31,6 +33,7 @@ export const hello: ConnectionOperation<"hello", Services> = {
   audit: "none",
   quota: "exempt",
   handle(broker, request, call) {
+    refuseOutdatedPeer(request);
     if (request.clusterId !== null && request.clusterId !== broker.clusterId) {
       const error = new MillraceError(
         "INCONSISTENT_CLUSTER_ID",
@@ -49,7 +52,7 @@ export const hello: ConnectionOperation<"hello", Services> = {
     });
     return {
       body: {
-        software: "millrace",
+        software: BROKER_SOFTWARE,
         softwareVersion: broker.softwareVersion,
         clusterId: broker.clusterId,
         nodeId: broker.nodeId,

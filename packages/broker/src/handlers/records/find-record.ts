@@ -51,6 +51,6 @@ export const findDuplicates: NativeOperation<"findDuplicates", Services> = {
       request.wantsRests === true ? firsts.values() : [],
       ({ restMs = 0 }) => Math.min(restMs, Number.MAX_SAFE_INTEGER),
     );
-    return { body: { duplicates: encodeDuplicates(firsts, contents.length > 0), restsMs } };
+    return { body: { duplicates: encodeDuplicates(firsts), restsMs } };
   },
 };

@@ -63,22 +63,16 @@ class DurabilityWait implements FlushWaiter {
   readonly #partition: Partition;
   readonly #stored: StoredBatch;
   readonly #acks: Acks;
-  readonly #knowsDiffers: boolean;
   outcome: BatchResponse | undefined;
   /** Called once, when `outcome` is there; not if it is there already. */
   onOutcome: (() => void) | undefined;
 
-  constructor(
-    { entry, knowsDiffers, target }: IncomingBatch,
-    partition: Partition,
-    stored: StoredBatch,
-  ) {
+  constructor({ entry, target }: IncomingBatch, partition: Partition, stored: StoredBatch) {
     this.target = target;
     this.#partition = partition;
     this.#stored = stored;
     // A duplicate is reported only when the first record is committed.
     this.#acks = stored.duplicates?.size ? -1 : entry.acks;
-    this.#knowsDiffers = knowsDiffers;
     // The wait begins synchronously with the append: another batch may get the offsets after a
     // rollback.
     partition.awaitDurability(stored.lastOffset, this.#acks, this);
@@ -108,8 +102,7 @@ class DurabilityWait implements FlushWaiter {
       fsynced: durability.fsynced,
       errorMessage: this.#stored.warning ?? null,
       currentLeader: null,
-      duplicates:
-        duplicates === undefined ? null : encodeDuplicates(duplicates, this.#knowsDiffers),
+      duplicates: duplicates === undefined ? null : encodeDuplicates(duplicates),
     };
   }
 
@@ -234,7 +227,6 @@ function authorizeAll(
   const { access, caller, logReady, precondition, records } = call;
   const isBorrowed = call.releaseRecords !== undefined;
   const acks = request.acks as Acks;
-  const knowsDiffers = request.knowsDiffers === true;
   const { sender } = caller;
   const nowMs = broker.runtime.clock.nowMs();
   const { principal: owner, writer } = access;
@@ -246,7 +238,7 @@ function authorizeAll(
     const admit = broker.extensions.admissionOf?.(target.topicId);
     if (admit !== undefined) {
       const entry = { batch, isBorrowed, acks, owner, sender, writer, nowMs };
-      const incoming = { broker, target, logReady, knowsDiffers, entry, mayBeInternal: true };
+      const incoming = { broker, target, logReady, entry, mayBeInternal: true };
       return inAppendOrder(sender, incoming, () =>
         admit(batch, access, target.partition).then(
           () => routeWhenLogIsReady(incoming),
@@ -264,7 +256,6 @@ function authorizeAll(
       broker,
       target,
       logReady,
-      knowsDiffers,
       entry: {
         batch,
         isBorrowed,
@@ -296,7 +287,6 @@ interface IncomingBatch {
   readonly broker: Services;
   readonly target: Target;
   readonly logReady: ProduceCall["logReady"];
-  readonly knowsDiffers: boolean;
   readonly entry: AppendRequest & { readonly owner: string };
   readonly mayBeInternal: boolean;
 }

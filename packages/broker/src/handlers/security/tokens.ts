@@ -1,7 +1,7 @@
 // Tokens that act for users.
 
 import { findToken, tokens } from "@millrace/controller";
-import { MillraceError, rightText, type TokenRight } from "@millrace/protocol";
+import { MillraceError, rightText } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { clusterResource, onCluster } from "../../requests/authorization.js";
 import type { NativeOperation } from "../base/handler.js";
@@ -74,20 +74,14 @@ export const describeTokens: NativeOperation<"describeTokens", Services> = {
   authorize: onCluster("describe"),
   audit: "none",
   quota: "time",
-  handle(broker, { knowsReadKeys }) {
-    // An older client would refuse the whole list. It must not take this right for "read" either.
-    const shown = ({ operation, ...right }: TokenRight) => ({
-      keyPrefix: null,
-      ...right,
-      operation: operation === "readKeys" && !knowsReadKeys ? "describe" : operation,
-    });
+  handle(broker) {
     const nowMs = broker.runtime.clock.nowMs();
     const current = tokens(broker.controller.image).filter(
       ({ expiresAtMs }) => expiresAtMs > nowMs,
     );
     const listed = current.map((token) => ({
       ...token,
-      rights: token.rights?.map(shown) ?? null,
+      rights: token.rights?.map((right) => ({ keyPrefix: null, ...right })) ?? null,
     }));
     return { body: { tokens: listed.sort((a, b) => a.createdAtMs - b.createdAtMs) } };
   },

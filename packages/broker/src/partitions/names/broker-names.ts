@@ -7,7 +7,6 @@ import { Mutex } from "@millrace/runtime/internal";
 import type { NameIndexes } from "@millrace/storage/internal";
 import { VersionBudget } from "./key-heads.js";
 
-/** A controller of an earlier release refuses the mark until it is upgraded. */
 const MARK_RETRY_MS = 30_000;
 const MISPLACED_REPORT_MS = 10_000;
 

@@ -52,7 +52,7 @@ export class PartitionIds {
     this.#window = undefined;
   }
 
-  /** Gives the topic its window before its first id. Fails while a broker runs an older release. */
+  /** Gives the topic its window before its first id. */
   async enable(): Promise<void> {
     const { log } = this.#partition;
     if (log.config.deduplicationWindowMs === undefined) {

@@ -2,7 +2,6 @@
 
 import {
   errorName,
-  isMillraceError,
   MillraceError,
   type NodeId,
   type RequestOf,
@@ -57,14 +56,8 @@ export class Comparisons {
     while (waiting.length > 0) {
       const sent = waiting.splice(0, PARTITIONS_PER_REQUEST.limit);
       await this.#send(leaderId, sent).catch((error: unknown) => {
-        const isOlderLeader = isMillraceError(error) && error.code === "UNSUPPORTED_VERSION";
-        for (const { reject, resolve } of [...sent, ...waiting.splice(0)]) {
-          if (isOlderLeader) {
-            // The epochs decide alone there.
-            resolve("equal");
-          } else {
-            reject(error);
-          }
+        for (const { reject } of [...sent, ...waiting.splice(0)]) {
+          reject(error);
         }
       });
     }

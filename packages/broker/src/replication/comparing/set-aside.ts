@@ -3,7 +3,7 @@
 
 import type { ClusterMetadata } from "@millrace/controller";
 import { type Loss, losses, lossKey } from "@millrace/controller/internal";
-import { isMillraceError, type NodeId, type Offset } from "@millrace/protocol";
+import type { NodeId, Offset } from "@millrace/protocol";
 import { FileError, type Logger, type ServerRuntime } from "@millrace/runtime";
 import { Mutex, SharedRun } from "@millrace/runtime/internal";
 import type { Log, LogManager } from "@millrace/storage";
@@ -84,14 +84,7 @@ export class SetAside {
         }
       }
     });
-    await this.#reporting.run().catch((error: unknown) => {
-      // A controller before 0.10.0 takes no reports. An ordinary crash must not make it unhealthy.
-      const isOlder = isMillraceError(error) && error.code === "UNSUPPORTED_VERSION";
-      const notes = [...this.#notes.values()];
-      if (!isOlder || notes.some(({ isReported, kind }) => kind === "lost" && !isReported)) {
-        throw error;
-      }
-    });
+    await this.#reporting.run();
   }
 
   async #keep(log: Log, removed: RemovedRecords): Promise<void> {

@@ -9,7 +9,7 @@ import {
   olderBrokers,
   versionRecords,
 } from "../../image/metadata-version.js";
-import { type CommandContext, type CommandOutcome, refusal } from "../command.js";
+import { type CommandOutcome, refusal } from "../command.js";
 
 export interface AlterVotersRequest {
   /**
@@ -25,8 +25,8 @@ export function alterVoters(
 ): CommandOutcome<null> {
   if (!hasVoters(image)) {
     return refusal(
-      "UNSUPPORTED_VERSION",
-      "the cluster's metadata are of a version with one voter: start the new release on all brokers, then run millrace cluster upgrade",
+      "INVALID_REQUEST",
+      "a single broker has no voters to change: let more brokers join",
     );
   }
   const unregistered = voters.find(
@@ -57,7 +57,6 @@ export interface UpgradeMetadataResponse {
 export function upgradeMetadata(
   image: MetadataImage,
   { validateOnly }: UpgradeMetadataRequest,
-  { controllerId: nodeId, controllerDirectoryId: directoryId }: CommandContext,
 ): CommandOutcome<UpgradeMetadataResponse> {
   const brokers = [...image.brokers.values()];
   const from = metadataVersion(image);
@@ -65,10 +64,7 @@ export function upgradeMetadata(
   const to = brokers.length > 1 ? Math.max(from, commonVersion(brokers)) : from;
   return {
     ok: true,
-    records:
-      validateOnly || brokers.length === 1
-        ? []
-        : versionRecords(image, to, { nodeId, directoryId }),
+    records: validateOnly ? [] : versionRecords(image, to),
     response: { from, to, olderBrokers: olderBrokers(image) },
   };
 }

@@ -78,6 +78,7 @@ describe("a broker with a fault", () => {
 
   it("may be stopped, but no other broker beside it", () => {
     const { cluster, leader, second, setFault } = sceneOf();
+    cluster.image.voters = [];
     const obstaclesOf = (nodeId, unresponsive = []) =>
       stopObstacles(cluster.image, {
         goal: "stop",

@@ -49,7 +49,7 @@ export interface ReportDiskRequest extends BrokerIncarnation {
   readonly isDiskFull: boolean;
 }
 
-/** Records a full disk for brokers of 0.6.0 or earlier, whose heartbeats do not say so. */
+/** Records a full disk. A broker of 0.10.0 sends this if its heartbeats have had no effect. */
 export function reportDisk(image: MetadataImage, request: ReportDiskRequest): CommandOutcome<null> {
   const broker = incarnationOf(image, request);
   if ("error" in broker) {

@@ -4,7 +4,6 @@
 
 import { array, type Infer, map, text } from "@millrace/protocol";
 import { GROUP_ID_LENGTH_MAX } from "@millrace/protocol/internal";
-import { queuesRequirement } from "../../image/feature-marks.js";
 import type { MetadataImage } from "../../image/metadata-image.js";
 import { json, storedTable } from "../../image/stored-table.js";
 import { type CommandOutcome, refusal } from "../command.js";
@@ -25,7 +24,7 @@ export type QueueObject = Infer<typeof queueSchema>;
 
 /** By group id. */
 export const queueObjects = storedTable({
-  ...queuesRequirement,
+  subject: "a queue",
   resource: "queue-objects",
   rows: json(queueSchema),
   isRestored: true,

@@ -1,6 +1,5 @@
 import { describe, expect, it } from "vitest";
 import { minInsyncReplicas, topicConfig } from "../../image/metadata-image.js";
-import { METADATA_VERSION_FEATURE } from "../../image/metadata-version.js";
 import { TestCluster } from "../../test-support/cluster.js";
 
 const resize = (cluster: TestCluster, name: string, replicationFactor: number) =>
@@ -232,38 +231,5 @@ describe("a broker that is drained", () => {
     expect(cluster.partition("t")).toMatchObject({ leader: -1, eligibleLeaderReplicas: [1] });
     cluster.run("electLeaders", { electionType: "unclean", topics: null });
     expect(cluster.partition("t")).toMatchObject({ leader: 0, replicas: [0], isr: [0] });
-  });
-});
-
-describe("the metadata's version", () => {
-  const kindsOf = (cluster: TestCluster) => new Set(cluster.records.map(({ kind }) => kind));
-
-  it("stays what the release before knows until a second node joins", () => {
-    const cluster = TestCluster.of(1);
-    cluster.create("t");
-    cluster.run("controlledShutdown", cluster.incarnation(0));
-    cluster.register(0);
-    cluster.heartbeat(0);
-    cluster.advance(60_000);
-    expect(kindsOf(cluster)).toEqual(
-      new Set(["registerBroker", "config", "topic", "partition", "partitionChange"]),
-    );
-    cluster.register(1);
-    expect(cluster.image.features.get(METADATA_VERSION_FEATURE)).toBe(2);
-  });
-
-  it("keeps nodes out that do not know it", () => {
-    const cluster = TestCluster.of(2);
-    expect(() =>
-      cluster.run("registerBroker", {
-        nodeId: 3,
-        incarnationId: "00000000-0000-4000-8000-000000000009",
-        directoryId: "00000000-0000-4000-8000-000000000008",
-        url: null,
-        rack: null,
-        softwareVersion: "0.9.0",
-        maxMetadataVersion: 1,
-      }),
-    ).toThrow(/start a newer release there/);
   });
 });

@@ -153,7 +153,6 @@ export class KeyReader {
     const page = await this.#attempt(() => readKeyPage(source, query));
     const { hasEarlier, hasMore, lastEpoch, mayBeIncomplete, nextOffset, version } = page;
     const step = this.#take(partition, page.events, page.sizeBytes);
-    // An older leader's page can consist of replays.
     this.#after = page.sizeBytes > 0 ? version : this.#after;
     this.#origin = page.origin;
     this.#position = hasMore

@@ -3,7 +3,6 @@
 
 import {
   errorName,
-  isMillraceError,
   LATEST_TIMESTAMP,
   MillraceError,
   type NodeId,
@@ -52,10 +51,6 @@ export async function fetchAt(
     channel: maxWaitMs === 0 ? "clients" : "client-waits",
     timeoutMs: maxWaitMs + TRAVEL_MS,
   });
-  // A starting node of an earlier release responds to every fetch with its metadata log.
-  if (body.partitions.some((answer) => answer.topicId !== topicId)) {
-    throw new MillraceError("BROKER_NOT_AVAILABLE", `node ${leader} is starting`);
-  }
   let end = 0;
   return body.partitions.map((answer) => {
     end += answer.recordsLength;
@@ -64,8 +59,7 @@ export async function fetchAt(
 }
 
 /**
- * Returns the positions at which to continue: a lower one for each that lies behind a fork. A leader
- * of an earlier release leaves them as they are, and checks their epochs in each fetch.
+ * Returns the positions at which to continue: a lower one for each that lies behind a fork.
  * @throws MillraceError as `NodeRequests.request`
  */
 export async function checkAt(
@@ -82,19 +76,12 @@ export async function checkAt(
       stamp: stampOf(partition),
     })),
   };
-  try {
-    const { body } = await broker.nodes.request(leader, "checkPositions", request, AT_ONCE);
-    return body.positions.map(({ leaderEpoch: epoch, offset, partition }) => ({
-      partition,
-      offset,
-      epoch,
-    }));
-  } catch (error) {
-    if (isMillraceError(error) && error.code === "UNSUPPORTED_VERSION") {
-      return positions;
-    }
-    throw error;
-  }
+  const { body } = await broker.nodes.request(leader, "checkPositions", request, AT_ONCE);
+  return body.positions.map(({ leaderEpoch: epoch, offset, partition }) => ({
+    partition,
+    offset,
+    epoch,
+  }));
 }
 
 type LedPartitions = Omit<LeaderPositions, "positions"> & {

@@ -52,15 +52,13 @@ export async function takenIds(
     const { duplicates, restsMs = [] } = (
       await within(runtime.clock, RESPONSE_TIMEOUT_MS, response)
     ).body;
-    const found = [...decodeDuplicates(duplicates)];
-    for (const [index, [place, first]] of found.slice(0, restsMs.length).entries()) {
+    for (const [index, [place, first]] of [...decodeDuplicates(duplicates)].entries()) {
       const entry = some[place] as EntryHead;
       if (entry.dueAtMs <= askedAtMs + (restsMs[index] as number)) {
         differs.set(entry, first.differs);
       }
     }
-    // A leader of 0.6.0 does not say for how long it keeps an id.
-    return restsMs.length === found.length;
+    return true;
   };
   const { deduplicationWindowMs: windowMs = 0 } = hosted.config(name);
   const asked = haveIdsMoved(hosted.recordIds, topicId, windowMs)

@@ -1,7 +1,7 @@
 // A unique schedule needs a queue of one partition. Only the schedule's leaders know which exist.
 
 import type { TopicImage } from "@millrace/controller";
-import { hasMark, uniqueSchedulesMark } from "@millrace/controller/internal";
+import { mayHaveUniqueSchedules } from "@millrace/controller/internal";
 import { MillraceError, reasonOf } from "@millrace/protocol";
 import { pasteable, SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import type { Needs } from "../../../broker-services.js";
@@ -13,7 +13,7 @@ export async function partitionObstacle(
   { controller: { image }, nodes }: Needs<"controller" | "nodes">,
   { name, topicId }: TopicImage,
 ): Promise<MillraceError | undefined> {
-  const schedule = hasMark(image, uniqueSchedulesMark)
+  const schedule = mayHaveUniqueSchedules(image)
     ? image.topicsByName.get(SCHEDULED_TOPIC)
     : undefined;
   const asked = (schedule?.partitions ?? []).map(async ({ leader, partition }) => {

@@ -109,8 +109,7 @@ export async function describeGroupQueues(
     );
   });
   const figures = (await Promise.all(lists)).flat();
-  // An older leader states no waits, and the client then guesses those of the whole queue.
-  if (!withActivity || figures.some((it) => it.errorCode === 0 && it.waits === undefined)) {
+  if (!withActivity) {
     return figures.map((it) => ({ ...it, waits: undefined }));
   }
   const waits = queueWaits(

@@ -67,7 +67,6 @@ export const inState = (name: (typeof jobStates)[number], attempts: number | nul
   retryAt: null,
 });
 
-/** Clients up to 0.5.0 know no state for it, and read `failed`. */
 const REMOVED: Status = { ...inState("failed", null), isRemoved: true };
 
 /** Returns undefined for a finished record whose outcome is unknown. */

@@ -61,7 +61,7 @@ export class RecentChanges {
     return known;
   }
 
-  /** A node that is away, or runs an older release, counts as one that has not had the request. */
+  /** A node that is away counts as one that has not had the request. */
   #askAll(request: RequestOf<"recallChange">): Promise<RecallResponse[]> {
     const { controller, nodes } = this.#broker;
     const running = [...controller.image.brokers.values()].filter(({ isFenced }) => !isFenced);

@@ -1,0 +1,21 @@
+// The releases of Millrace that may talk to this one. An older peer would misread its messages.
+
+/** The name that Millrace's clients and nodes give in a `hello` request. */
+export const CLIENT_SOFTWARE = "millrace-js";
+
+/** The name that a broker gives in its response. */
+export const BROKER_SOFTWARE = "millrace";
+
+const OLDEST_MINOR = 10;
+
+/** The oldest release that works beside this one. */
+export const OLDEST_PEER_RELEASE: string = `0.${OLDEST_MINOR}.0`;
+
+/** Whether a peer is a client or a broker of an older release. Other software has versions of its own. */
+export function isOutdatedPeer(peer: {
+  readonly software: string;
+  readonly softwareVersion: string;
+}): boolean {
+  const isOurs = peer.software === CLIENT_SOFTWARE || peer.software === BROKER_SOFTWARE;
+  return isOurs && Number(/^0\.(\d+)\./.exec(peer.softwareVersion)?.[1]) < OLDEST_MINOR;
+}
