@@ -185,7 +185,7 @@ describe("a record that run() processes", () => {
     const endless = (): Promise<never> => new Promise(() => {});
     const done = client
       .consumer({ topics: topic, from: "earliest" })
-      .run(endless, { timeoutMs: 10 });
+      .run(endless, { timeoutMs: 10, holdAfterTimeout: false });
     await expect(done).rejects.toMatchObject({ code: "REQUEST_TIMED_OUT" });
     expect(only(`process ${topic}`).attributes["error.type"]).toBe("REQUEST_TIMED_OUT");
   });

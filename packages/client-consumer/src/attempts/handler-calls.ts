@@ -17,6 +17,7 @@
 // The other files of this folder have the remaining rules for users' code: time-slicer.ts and pacer.ts
 // share the event loop, and supervisor.ts says how long `close` waits.
 
+import { onAbort } from "@millrace/client-core";
 import { isThenable, SLOW_CALLBACK_WARNING_MS, slowCallback } from "@millrace/client-core/internal";
 import { isMillraceError } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
@@ -36,9 +37,13 @@ export interface HandlerCallsOptions {
   readonly handler: RecordHandler | ListHandler;
   readonly group: string | undefined;
   readonly timeoutMs: number | undefined;
-  readonly holdAfterTimeout: boolean;
+  /** Undefined: for at most `HOLD_MS`. */
+  readonly holdAfterTimeout: boolean | undefined;
   readonly around: AroundAttempt | undefined;
 }
+
+/** How long a handler keeps its place after its time limit. */
+const HOLD_MS = 300_000;
 
 const REPEATED =
   "a handler returned after its signal had aborted, so its record is delivered again; if it had finished its work, give it more time with a group's rebalanceGraceMs, or with close({ timeoutMs })";
@@ -155,7 +160,7 @@ export class HandlerCalls {
     }
   }
 
-  /** At `timeoutMs` the attempt fails, whether its handler heeds the signal or not. */
+  /** An attempt that passes `timeoutMs` fails when its handler returns, or when the hold is over. */
   #callInTime(attempt: Attempt): unknown {
     const { handler, holdAfterTimeout, timeoutMs } = this.#options;
     if (timeoutMs === undefined) {
@@ -166,9 +171,11 @@ export class HandlerCalls {
       const timeOut = (): void => {
         attempt.timeOut(stopReasons.timeout(timeoutMs));
         this.#supervisor.overdue ??= new OverdueHandlers(runtime);
-        this.#supervisor.overdue.add(attempt.record, ended, { isHeld: holdAfterTimeout });
-        if (!holdAfterTimeout) {
+        this.#supervisor.overdue.add(attempt.record, ended);
+        if (holdAfterTimeout === false) {
           reject(attempt.timeout);
+        } else if (holdAfterTimeout === undefined) {
+          this.#limitHold(ended, () => reject(stopReasons.hung(timeoutMs, HOLD_MS)));
         }
       };
       const timer = runtime.clock.setTimer(timeoutMs, timeOut, { keepsAlive: true });
@@ -184,6 +191,17 @@ export class HandlerCalls {
         (value) => end(resolve, value),
         (error: unknown) => end(reject, error),
       );
+    });
+  }
+
+  /** The timer keeps no process alive whose `close` has given the handler up. */
+  #limitHold(ended: Promise<void>, onOver: () => void): void {
+    const { abandoned, runtime } = this.#supervisor;
+    const timer = runtime.clock.setTimer(HOLD_MS, onOver, { keepsAlive: true });
+    const stopListening = onAbort(abandoned, () => timer.cancel());
+    void ended.then(() => {
+      timer.cancel();
+      stopListening();
     });
   }
 }

@@ -23,6 +23,12 @@ export const stopReasons = {
       "REQUEST_TIMED_OUT",
       `the handler took longer than timeoutMs: ${timeoutMs} ms`,
     ),
+  hung: (timeoutMs: number, heldMs: number): MillraceError =>
+    new MillraceError(
+      "REQUEST_TIMED_OUT",
+      `the handler still runs ${heldMs / 60_000} minutes after its timeoutMs of ${timeoutMs} ms, and only a restart of the process ends it; pass its signal to the calls that can hang`,
+      { fatal: false, details: { event: "timeout", isStillRunning: true } },
+    ),
   consumerClosing: (): MillraceError =>
     reason(
       "close",
@@ -41,6 +47,10 @@ export const stopReasons = {
   awaitedWorkerClosed: (queue: string): MillraceError =>
     reason("close", "CLOSED", `the worker of queue ${queue} closed before the job had ended`),
 };
+
+/** Returns whether the attempt has failed although its handler has not returned. */
+export const isHung = (error: unknown): boolean =>
+  isMillraceError(error) && error.details["isStillRunning"] === true;
 
 /** Returns whether a `close` has caused the error. A handler may have wrapped it in its own. */
 export function isCausedByClose(error: unknown): boolean {

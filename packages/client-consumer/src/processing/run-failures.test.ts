@@ -197,7 +197,7 @@ describe("a handler that hangs", () => {
         async (record, { signal }) => {
           if (record.text() === "stuck") {
             signals.push(signal);
-            await new Promise(() => {});
+            await new Promise((_, reject) => signal.addEventListener("abort", reject));
           }
           done.push(record.text() ?? "");
         },

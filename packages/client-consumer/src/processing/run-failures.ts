@@ -4,6 +4,7 @@
 import type { AbortSignalLike, Timer } from "@millrace/runtime";
 import { type InContext, jobClock } from "@millrace/runtime/internal";
 import { AttemptStopped } from "../attempts/handler-calls.js";
+import { isHung } from "../attempts/stop-reasons.js";
 import { matchesPattern } from "../group-options.js";
 import { NO_RESULT, type Result } from "../partitions/held-results.js";
 import type { PartitionState } from "../partitions/partition-state.js";
@@ -11,11 +12,11 @@ import { type DeadLetterOfficeOptions, DeadLetterWriter } from "./dead-letter-wr
 import { deadLetterHeaders } from "./dead-letters.js";
 import { splitFailed } from "./failed-lists.js";
 import { FailureLog } from "./failure-log.js";
-import { fateOf, isUnfit, type RetryPolicy, retryPolicy } from "./fate.js";
+import { type Fate, fateOf, isUnfit, type RetryPolicy, retryPolicy } from "./fate.js";
 import type { RunContext } from "./run-context.js";
 import type { RunConfig } from "./run-options.js";
 import type { RunSchedule } from "./run-schedule.js";
-import { countAttempt, type RunTask } from "./run-task.js";
+import { countAttempt, isList, type RunTask } from "./run-task.js";
 
 export interface FailingRun extends Pick<DeadLetterOfficeOptions, "outlet"> {
   readonly config: Pick<RunConfig, "deadLetter" | "retry">;
@@ -92,6 +93,9 @@ export class RunFailures {
       holdsPartition: true,
     } as const;
     const fate = this.#run.inContext(() => fateOf(outcome, attempts, this.#policy));
+    if (isHung(error)) {
+      return await this.#hung(task, error, fate);
+    }
     const mayHalve = task.isHalf === true || (fate.kind === "dead" && topic !== undefined);
     const parts = task.list && splitFailed(task.list, error, { mayHalve });
     const told = parts === undefined ? fate : ({ kind: "retry", delayMs: 0 } as const);
@@ -103,7 +107,33 @@ export class RunFailures {
     } else if (topic === undefined) {
       this.#run.schedule.fail(task);
       this.#run.onFinal(error);
-    } else if (this.#isBuriedElsewhere(task, topic)) {
+    } else {
+      await this.#giveUp(task, topic, error);
+    }
+  }
+
+  /**
+   * Any further record could be overwritten by the handler that still runs, so the run ends. The
+   * attempt counts, or a record that always hangs would end every run.
+   */
+  async #hung(task: RunTask, error: unknown, fate: Fate): Promise<void> {
+    const { deadLetter: topic, retry } = this.#run.config;
+    const { attempts, partitionState, record } = task;
+    this.#run.onFinal(error);
+    // The next run takes the records of such a list one by one.
+    const told: Fate = isList(task) && topic !== undefined ? { kind: "retry", delayMs: 0 } : fate;
+    this.#context.onFailed(this.log.report({ record, attempts, error, fate: told }));
+    if (told.kind === "dead" && topic !== undefined) {
+      return await this.#giveUp(task, topic, error);
+    }
+    if (retry !== undefined || topic !== undefined) {
+      await this.#context.journal?.store(partitionState);
+    }
+    this.#run.schedule.fail(task);
+  }
+
+  async #giveUp(task: RunTask, topic: string, error: unknown): Promise<void> {
+    if (this.#isBuriedElsewhere(task, topic)) {
       this.#run.finish(task, NO_RESULT);
     } else {
       await this.bury(task, topic, error);

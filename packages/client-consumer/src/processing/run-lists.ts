@@ -9,6 +9,7 @@ import type { Clock, Timer } from "@millrace/runtime";
 import { ConsumerRecord } from "../consumer-record.js";
 import type { Expiry } from "../expiry.js";
 import type { PartitionState } from "../partitions/partition-state.js";
+import type { GroupJournal } from "./group-journal.js";
 import type { RunRoomOptions } from "./run-capacity.js";
 import type { RecordSink } from "./run-intake.js";
 import type { ListLimits } from "./run-options.js";
@@ -18,6 +19,9 @@ import type { RunTask } from "./run-task.js";
 export interface RunListsOptions
   extends ListLimits,
     Pick<RunRoomOptions, "maxPendingBytes" | "maxPrefetchBytes"> {
+  readonly journal: GroupJournal | undefined;
+  /** The attempts of a whole list. Infinite without a topic for dead letters. */
+  readonly maxAttempts: number;
   readonly clock: Pick<Clock, "monotonicMs" | "setTimer">;
   readonly schedule: RunSchedule;
   /** The partition's list has lingered. */
@@ -131,10 +135,16 @@ export class RunLists implements RecordSink {
   }
 
   #begin(list: OpenList, first: ConsumerRecord, attempts: number): void {
-    const { clock, lingerMs, schedule } = this.#options;
+    const { clock, journal, lingerMs, maxAttempts, maxRecords, schedule } = this.#options;
+    const wasList = attempts > 0 ? journal?.found(list.state)?.isList : undefined;
     list.attempts = attempts;
+    if (wasList === true && attempts >= maxAttempts) {
+      // Its handler hung in the last attempt, which ended the run before the list could be halved.
+      schedule.beCareful(list.state, first.offset + maxRecords);
+      list.attempts = 0;
+    }
     list.begunAtMs = clock.monotonicMs();
-    if (schedule.isSuspect(list.state, first.offset)) {
+    if (wasList === false || schedule.isSuspect(list.state, first.offset)) {
       // It may have ended a process, so it runs alone.
       this.#schedule(list);
     } else {

@@ -73,14 +73,14 @@ export interface RunOptions<Time = number> {
   /** Sends expired records to the `deadLetter` topic instead of skipping them. Default false. */
   readonly deadLetterExpired?: boolean | undefined;
   /**
-   * Time limit of an attempt, in milliseconds. At the limit the handler's `signal` aborts and the
-   * attempt fails. A handler that ignores the signal may overlap with the retry. Default: none.
+   * Time limit of an attempt, in milliseconds. At the limit the handler's `signal` aborts, and the
+   * attempt fails as soon as the handler has returned. Default: none.
    */
   readonly timeoutMs?: Time | undefined;
   /**
-   * Lets an attempt that has passed `timeoutMs` fail only when its handler has returned. That keeps
-   * `concurrency` and the order, but a handler that never returns keeps its slot. In a queue, a
-   * removed job also keeps its place in the limits until then. Default false.
+   * How long a handler keeps its place after `timeoutMs`. By default that is until it returns, for at
+   * most five minutes; then a job's attempt fails, and a group's run rejects. `true` sets no bound.
+   * `false` frees the place at once, so the handler may overlap with its retry and later records.
    */
   readonly holdAfterTimeout?: boolean | undefined;
   /**
@@ -158,7 +158,7 @@ export const runOptions = {
   ),
   deadLetterExpired: withDefault(trueOrFalse, false),
   timeoutMs: optional(duration(integerFrom(1, TIME_MAX))),
-  holdAfterTimeout: withDefault(trueOrFalse, false),
+  holdAfterTimeout: optional(trueOrFalse),
   transactional: withDefault(trueOrFalse, false),
   compression: later(optional(rule<CompressionCodec>("a codec", () => true))),
   signal: signalOption,

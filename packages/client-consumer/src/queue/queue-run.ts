@@ -179,7 +179,8 @@ export class QueueRun implements JobSink {
   }
 
   begin(job: Job): void {
-    job.keepsPlace = this.#config.holdAfterTimeout && this.#config.timeoutMs !== undefined;
+    job.keepsPlace =
+      this.#config.holdAfterTimeout !== false && this.#config.timeoutMs !== undefined;
     this.#busyCount += 1;
     this.#waiting.push(job);
     if (this.#busyCount === 1) {

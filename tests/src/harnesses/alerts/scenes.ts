@@ -105,7 +105,7 @@ export const scenes: readonly Scene[] = [
     async play({ client, minutes }) {
       const queue = client.queue(defineQueue("hooks", { retry: { attempts: 12 } }));
       await Promise.all([1, 2, 3, 4, 5].map((job) => queue.add(job)));
-      void queue.work(() => new Promise(() => {}), { timeoutMs: "21s" });
+      void queue.work(() => new Promise(() => {}), { timeoutMs: "21s", holdAfterTimeout: false });
       await minutes(8);
     },
   },

@@ -165,7 +165,8 @@ each(runs)("%s", (_, start) => {
     }));
 
   it.each([
-    ["runs beside later records", false, 3],
+    ["keeps its slot", undefined, 1],
+    ["runs beside later records if that was asked for", false, 3],
     ["keeps its slot with holdAfterTimeout", true, 1],
   ])("reports a handler past its timeoutMs, which %s", (_, holdAfterTimeout, mostAtOnce) =>
     Shop.run({ records: 3 }, async (shop) => {
@@ -188,7 +189,7 @@ each(runs)("%s", (_, start) => {
       await shop.until(() => counts.retried === 3 && counts.running === 0);
       expect(counts.most).toBe(mostAtOnce);
       expect(reader?.health().overdueHandlers).toBeUndefined();
-      expect(warningsOf(app, /holdAfterTimeout/)).toHaveLength(1);
+      expect(warningsOf(app, /still runs/)).toHaveLength(1);
     }),
   );
 

@@ -7,7 +7,7 @@ import { hostOf, stateOf } from "../tiering/fixtures.js";
 
 const syncs = defineQueue("syncs", { maxRunningPerKey: 1 });
 const unique = { id: "sync", key: "acme", unique: true };
-const holding = { holdAfterTimeout: true, timeoutMs: 100_000 };
+const holding = { timeoutMs: 100_000 };
 
 /** Removes a running job, whose handler then takes longer than a lock lasts. Adds its successor. */
 async function afterRemoval({ client, connect, sleep }, options) {
@@ -33,7 +33,7 @@ async function afterRemoval({ client, connect, sleep }, options) {
   return { events, queue };
 }
 
-it.each([false, true])("stays with holdAfterTimeout (with a failover: %s)", (failsOver) =>
+it.each([false, true])("stays for a worker with timeoutMs (with a failover: %s)", (failsOver) =>
   simulated(
     async (scene) => {
       const { sleep, warnings, world } = scene;
@@ -52,12 +52,12 @@ it.each([false, true])("stays with holdAfterTimeout (with a failover: %s)", (fai
 );
 
 it.each([
-  ["without holdAfterTimeout", { timeoutMs: 100_000 }, []],
-  ["without timeoutMs", { holdAfterTimeout: true }, [expect.stringContaining("add timeoutMs")]],
-])("is free at once for a worker %s", (_, options, warnings) =>
+  ["with holdAfterTimeout: false", { ...holding, holdAfterTimeout: false }],
+  ["without timeoutMs", {}],
+])("is free at once for a worker %s", (_, options) =>
   simulated(async (scene) => {
     expect((await afterRemoval(scene, options)).events).toEqual(["first starts", "second starts"]);
-    expect(scene.warnings).toEqual(warnings);
+    expect(scene.warnings).toEqual([]);
     await scene.sleep(45_000);
   }),
 );

@@ -78,7 +78,7 @@ export class Replica {
 
   async #read(): Promise<void> {
     const { concurrency, orderBy, reader } = this.#service.plan;
-    const limits = { concurrency, timeoutMs: HANDLER_TIMEOUT_MS };
+    const limits = { concurrency, timeoutMs: HANDLER_TIMEOUT_MS, holdAfterTimeout: false };
     const source = { group: "billing", topics: INPUT, from: "earliest" } as const;
     if (reader === "jobs") {
       const worker = this.#client.queue(orders).worker();

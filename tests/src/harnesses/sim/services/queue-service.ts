@@ -186,7 +186,10 @@ export class QueueService implements Service {
         }
         this.#handled.add(job.data);
       },
-      { concurrency, ...(trouble === "all jobs time out" && { timeoutMs: 21_000 }) },
+      {
+        concurrency,
+        ...(trouble === "all jobs time out" && { timeoutMs: 21_000, holdAfterTimeout: false }),
+      },
     );
     running.catch(() => undefined);
     return worker;
