@@ -2,7 +2,8 @@ FROM node:24.24.0-slim
 COPY millrace.tgz /tmp/millrace.tgz
 RUN npm install --global --ignore-scripts /tmp/millrace.tgz @aws-sdk/credential-provider-node@3.973.2 && npm cache clean --force
 RUN install --directory --group=0 --mode=0775 /var/lib/millrace
-ENV MILLRACE_DATA_DIR=/var/lib/millrace MILLRACE_HOST=0.0.0.0 MILLRACE_ALLOW_INSECURE_LISTEN=true
+# The broker starts only with MILLRACE_SECURE=true, or with the waiver MILLRACE_ALLOW_INSECURE_LISTEN.
+ENV MILLRACE_DATA_DIR=/var/lib/millrace MILLRACE_HOST=0.0.0.0
 USER 1000:0
 VOLUME /var/lib/millrace
 EXPOSE 9092

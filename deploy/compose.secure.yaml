@@ -18,7 +18,6 @@ x-environment: &environment
   MILLRACE_JOIN: wss://millrace-1:9092,wss://millrace-2:9093,wss://millrace-3:9094
   MILLRACE_CLUSTER_SECRET_FILE: /run/secrets/cluster-secret
   MILLRACE_SECURE: "true"
-  MILLRACE_ALLOW_INSECURE_LISTEN: "false"
   MILLRACE_TLS_CERT: /run/secrets/tls.pem
   MILLRACE_TLS_KEY: /run/secrets/tls.key
   # These two are for the command `millrace` in `docker compose exec`.

@@ -18,6 +18,8 @@ x-broker: &broker
 x-environment: &environment
   MILLRACE_JOIN: ws://millrace-1:9092,ws://millrace-2:9093,ws://millrace-3:9094
   MILLRACE_CLUSTER_SECRET_FILE: /run/secrets/cluster-secret
+  # The ports below are published on 127.0.0.1 only.
+  MILLRACE_ALLOW_INSECURE_LISTEN: "true"
   # For the command `millrace` in `docker compose exec`.
   MILLRACE_BOOTSTRAP: ws://millrace-1:9092,ws://millrace-2:9093,ws://millrace-3:9094
 services:

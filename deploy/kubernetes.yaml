@@ -150,6 +150,7 @@ spec:
             - name: MILLRACE_CLUSTER_SECRET
               valueFrom: { secretKeyRef: { name: "millrace", key: secret } }
             - { name: MILLRACE_LOG_FORMAT, value: json }
+            - { name: MILLRACE_ALLOW_INSECURE_LISTEN, value: "true" }
           # This probe also passes during a long recovery, so the pod needs no startup probe.
           livenessProbe:
             httpGet: { path: /livez, port: ws, scheme: HTTP }

@@ -23,7 +23,7 @@ const checks = [
     ["docker", "compose", "--file", file, "config", "--quiet"],
     ["docker-compose", "--file", file, "config", "--quiet"],
   ]),
-  ["chart", "helm.sh", ["helm", "lint", "--strict", "chart"]],
+  ["chart", "helm.sh", ["helm", "lint", "--strict", "--set=secure.enabled=false", "chart"]],
   [
     "millrace.service",
     "part of systemd",

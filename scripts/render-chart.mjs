@@ -40,7 +40,7 @@ function update(name, content) {
 /** @returns {string} */
 function render() {
   const { HELM: helm = "helm" } = process.env;
-  const parameters = ["template", "millrace", pathOf("deploy/chart")];
+  const parameters = ["template", "millrace", pathOf("deploy/chart"), "--set=secure.enabled=false"];
   const { error, status, stderr, stdout } = spawnSync(helm, parameters, { encoding: "utf8" });
   if (status !== 0) {
     console.error(error === undefined ? stderr : `${helm} cannot be run: ${error.message}`);

@@ -29,7 +29,8 @@ clusterSecret: ""
 
 # TLS, logins and ACLs. Name either a secret or an issuer.
 secure:
-  enabled: false
+  # Required. With false, every pod that reaches the brokers has full access.
+  enabled: null
   # A secret with the keys tls.crt, tls.key and ca.crt.
   certificateSecret: ""
   # An issuer of cert-manager that signs with a private CA.

@@ -39,6 +39,8 @@ export async function followDockerfile(text, shell, isReady) {
       }
     }
   }
+  // The Compose file of the manual sets this.
+  shell.environment.MILLRACE_ALLOW_INSECURE_LISTEN = "true";
   const user = process.getuid?.() === 0 ? ANY_USER : {};
   await shell.start(typed(only(instructions, "CMD")), isReady, user);
   await shell.run(typed(only(instructions, "HEALTHCHECK")), user);

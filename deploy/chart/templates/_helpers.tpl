@@ -15,7 +15,7 @@ app.kubernetes.io/instance: {{ quote .Release.Name }}
 {{- end }}
 
 {{- define "millrace.scheme" -}}
-{{ ternary "wss" "ws" .Values.secure.enabled }}
+{{ ternary "wss" "ws" (default false .Values.secure.enabled) }}
 {{- end }}
 
 {{/* The full name of the service for clients. */}}

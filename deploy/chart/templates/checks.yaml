@@ -8,6 +8,9 @@
 {{- if or (not (regexMatch "^[a-z][-a-z0-9]*$" $name)) (has $name (list "true" "false" "yes" "no" "on" "off" "y" "n" "null")) }}
 {{- fail (printf "the brokers cannot be named %q: in the release's name or in fullnameOverride, begin with a letter, use only letters, digits and hyphens, and avoid words that YAML reads as a value" $name) }}
 {{- end }}
+{{- if not (kindIs "bool" $secure.enabled) }}
+{{- fail "secure.enabled is required: set it to true for TLS and logins, or to false to give every pod that reaches the brokers full access" }}
+{{- end }}
 {{- if and $secure.enabled (not (or $secure.certificateSecret $secure.issuer.name)) }}
 {{- fail "secure.enabled needs a certificate: set either secure.certificateSecret or secure.issuer.name" }}
 {{- end }}

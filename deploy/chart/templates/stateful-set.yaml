@@ -1,6 +1,6 @@
 {{- $name := include "millrace.name" . }}
 {{- $scheme := include "millrace.scheme" . }}
-{{- $isSecure := .Values.secure.enabled }}
+{{- $isSecure := default false .Values.secure.enabled }}
 {{- /* `helm upgrade --reuse-values` leaves out the defaults that an earlier chart did not have. */}}
 {{- $stopWaitSeconds := hasKey .Values "stopWaitSeconds" | ternary .Values.stopWaitSeconds 3600 | int }}
 {{- $probeScheme := ternary "HTTPS" "HTTP" $isSecure -}}
@@ -124,12 +124,13 @@ spec:
             - { name: MILLRACE_LOG_FORMAT, value: json }
             {{- if $isSecure }}
             - { name: MILLRACE_SECURE, value: "true" }
-            - { name: MILLRACE_ALLOW_INSECURE_LISTEN, value: "false" }
             - { name: MILLRACE_TLS_CERT, value: /etc/millrace/tls/tls.crt }
             - { name: MILLRACE_TLS_KEY, value: /etc/millrace/tls/tls.key }
             # These two are for the command `millrace` in `kubectl exec`.
             - { name: MILLRACE_BOOTSTRAP, value: "$(MILLRACE_ADVERTISE)" }
             - { name: MILLRACE_CA, value: /etc/millrace/tls/ca.crt }
+            {{- else }}
+            - { name: MILLRACE_ALLOW_INSECURE_LISTEN, value: "true" }
             {{- end }}
             {{- if .Values.external.enabled }}
             - name: MILLRACE_LISTENERS

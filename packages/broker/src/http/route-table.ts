@@ -150,7 +150,8 @@ async function runOperation(
           fromUrl: route.loginFromUrl?.(request),
           ignoresCertificates: route.ignoresCertificates,
         });
-  const isAtRisk = user === undefined && route.refusesPublicHosts === true;
+  // A page that has rebound its name to this broker sends no `Origin` with a GET.
+  const isAtRisk = user === undefined && route.method === "GET";
   const foreignHost = isAtRisk ? publicHostProblem?.() : undefined;
   if (foreignHost !== undefined) {
     return failure(421, foreignHost);

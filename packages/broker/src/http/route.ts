@@ -66,8 +66,6 @@ interface OperationRouteOptions extends RoutePattern {
    * headers, so a browser shows them to no page.
    */
   readonly takesAnyOrigin?: boolean;
-  /** Anonymous callers must use a host name that no foreign web page can have. */
-  readonly refusesPublicHosts?: boolean;
   /** Returns whether anonymous callers get the full response, so that credentials are ignored. */
   readonly isOpenToAll?: (broker: BrokerServices) => boolean;
   /** The response to every caller while the broker starts. Default: 503. */

@@ -21,7 +21,10 @@ function render(values: object, running?: { metadata: { name: string } }) {
   const chart = { apiVersion: "v2", name: "shop", version: "1.0.0", dependencies };
   const global = running === undefined ? {} : { [running.metadata.name]: running };
   writeFileSync(join(parent, "Chart.yaml"), JSON.stringify(chart));
-  writeFileSync(join(parent, "values.yaml"), JSON.stringify({ global, millrace: values }));
+  writeFileSync(
+    join(parent, "values.yaml"),
+    JSON.stringify({ global, millrace: { secure: { enabled: false }, ...values } }),
+  );
   const text = execFileSync(helm, ["template", "shop", parent], {
     encoding: "utf8",
     stdio: "pipe",
@@ -67,6 +70,17 @@ describe.skipIf(lacksTool(helm, "version"))("the chart", () => {
     const host = { name: "MILLRACE_HOST", value: "0.0.0.0" };
     const [{ env }] = statefulSet({ env: [host] }).spec.template.spec.containers;
     expect(env.filter(({ name }) => name === host.name)).toEqual([host]);
+  });
+
+  test("waives logins only if the values say so", () => {
+    expect(() => render({ secure: {} })).toThrow("secure.enabled is required");
+    const waivers = (values) =>
+      statefulSet(values).spec.template.spec.containers[0].env.filter(({ name }) =>
+        name.includes("INSECURE"),
+      );
+    expect(waivers({ secure: { enabled: true, certificateSecret: "tls" } })).toEqual([]);
+    expect(waivers({ secure: { enabled: false } })).toMatchObject([{ value: "true" }]);
+    expect(readFileSync(inProject("deploy/Dockerfile"), "utf8")).not.toContain("INSECURE_LISTEN=");
   });
 
   test("renders nothing when its parent turns it off", () => {

@@ -74,4 +74,16 @@ describe("the HTTP API", () => {
       const responses = await Promise.all(hosts.map((host) => request("", { headers: { host } })));
       expect(responses.map(({ status }) => status)).toEqual([421, 200, 200, 200, 200]);
     }));
+
+  it.each(["/metrics", "/subjects"])("refuses %s under such a name too", (path) =>
+    withTopic(async ({ world }) => {
+      const statusAt = async (host) =>
+        (
+          await world.simulation
+            .node("client")
+            .request(`http://broker:9092${path}`, { headers: { host } })
+        ).status;
+      expect([await statusAt("rebound.example.com"), await statusAt("broker")]).toEqual([421, 200]);
+    }),
+  );
 });

@@ -40,7 +40,6 @@ export function httpApiRoutes(
       method: "GET",
       path: TOPIC_PATH,
       name: "http.read",
-      refusesPublicHosts: true,
       loginFromUrl: (request) => loginByLink(broker, request),
       decode: (request) => admitted(request, decodeRead(request)),
       operation: {

@@ -73,7 +73,6 @@ export function keyRoutes(
       ...ofKey,
       method: "GET",
       name: "http.readKey",
-      refusesPublicHosts: true,
       loginFromUrl: (request) => loginByLink(broker, request),
       decode: (request) => admitted(request, decodeKeyRead(checked(request))),
       operation: {
