@@ -1,4 +1,4 @@
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { createServer, get } from "node:http";
 import { type AddressInfo, connect } from "node:net";
 import { tmpdir } from "node:os";
@@ -267,5 +267,24 @@ describe("runServer", () => {
     expect(await run({}, { MILLRACE_CONFIG_FILE: join(directory, "no") }).code).toBe(
       serverExitCodes.USAGE,
     );
+  });
+});
+
+describe("a data directory in a repository", () => {
+  const ignoreFile = () => join(directory, "data", ".gitignore");
+
+  it("is hidden from git, also if an earlier release has filled it", async () => {
+    const options = { secure: true, host: "127.0.0.1", topics: [{ name: "orders" }] };
+    await (await start(options)).stop();
+    await rm(ignoreFile());
+    await start(options);
+    expect(await readFile(ignoreFile(), "utf8")).toBe("*\n");
+  });
+
+  it("stays visible if it has the user's own files", async () => {
+    await mkdir(join(directory, "data"));
+    await writeFile(join(directory, "data", "app.js"), "");
+    await start();
+    expect(await readdir(join(directory, "data"))).not.toContain(".gitignore");
   });
 });

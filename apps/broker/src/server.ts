@@ -17,6 +17,7 @@ import { type MemorySizing, memoryLimitBytes, sizeForMemory } from "./host/memor
 import { openFilesMax } from "./host/open-files.js";
 import { syncsAtOnceFor } from "./host/thread-pool.js";
 import { rememberOwner } from "./internal/directory-owner.js";
+import { hideFromGit } from "./internal/git-ignore.js";
 import { isOwnProcess } from "./internal/own-process.js";
 import { EventLoopWatch } from "./monitoring/event-loop-watch.js";
 import { createPinoLogger } from "./monitoring/pino-logger.js";
@@ -45,9 +46,11 @@ import { assertRestoreFinished } from "./unfinished-restore.js";
  */
 export async function startServer(given: ServerOptions = {}): Promise<RunningServer> {
   checkOptions(given);
-  const restoreOwner = await rememberOwner(given.dataDirectory ?? serverDefaults.dataDirectory);
+  const { dataDirectory = serverDefaults.dataDirectory } = given;
+  const restoreOwner = await rememberOwner(dataDirectory);
   try {
     const server = await startChecked(given);
+    await hideFromGit(dataDirectory);
     return { ...server, stop: () => server.stop().finally(restoreOwner) };
   } catch (error) {
     await restoreOwner();

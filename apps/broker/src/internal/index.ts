@@ -6,6 +6,7 @@
 
 export { flagScopes } from "../settings/flag-scopes.js";
 export { rememberOwner } from "./directory-owner.js";
+export { hideFromGit } from "./git-ignore.js";
 export { onHangUp } from "./hang-up.js";
 export { parseJsonText, type Warn } from "./json-text.js";
 export { type KeepRunningOptions, keepRunning } from "./keep-running.js";

@@ -9,6 +9,7 @@ import { hostname, networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { MillraceError } from "@millrace/protocol";
 import { type CertificateAndKey, createCertificate, nodeFileSystem } from "@millrace/runtime/node";
+import { hideFromGit } from "../internal/git-ignore.js";
 import type { TlsPaths } from "./tls-files.js";
 
 const DAY_MS = 86_400_000;
@@ -50,6 +51,8 @@ export async function ownAuthority(options: OwnAuthorityOptions): Promise<OwnAut
   const { nowMs } = options;
   try {
     await mkdir(directory, { recursive: true, mode: DIRECTORY_MODE });
+    // The start may still fail, and would leave the keys behind.
+    await hideFromGit(options.dataDirectory);
     // A common name has 64 characters (RFC 5280, appendix A.1).
     const name = `Millrace on ${hostname().slice(0, 40)}`;
     const authority =

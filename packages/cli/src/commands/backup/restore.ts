@@ -4,7 +4,7 @@ import { loadBackups, type RestoreReport } from "@millrace/broker/internal";
 import { isMillraceError } from "@millrace/protocol";
 import { pasteable } from "@millrace/protocol/internal";
 import { counted } from "@millrace/runtime/internal";
-import { rememberOwner } from "@millrace/server/internal";
+import { hideFromGit, rememberOwner } from "@millrace/server/internal";
 import { InvalidArgumentError } from "commander";
 import { CliError } from "../../cli-error.js";
 import type { Definition, OutputOptions } from "../../command.js";
@@ -87,7 +87,10 @@ async function restore(context: CommandContext, url: string, options: Options): 
         allowsDamage,
         onProgress,
       });
-    }).finally(() => progress?.stop());
+    }).finally(async () => {
+      progress?.stop();
+      await hideFromGit(path);
+    });
     if (options.json) {
       terminal.out(jsonText(report));
     } else {

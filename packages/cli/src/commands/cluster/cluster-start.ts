@@ -6,7 +6,7 @@ import { existsSync } from "node:fs";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type OwnAuthority, ownAuthority, serverExitCodes } from "@millrace/server";
-import { keepRunning } from "@millrace/server/internal";
+import { hideFromGit, keepRunning } from "@millrace/server/internal";
 import { BrokerProcess, type Listening } from "../../broker-process.js";
 import { CliError } from "../../cli-error.js";
 import type { Definition } from "../../command.js";
@@ -34,6 +34,7 @@ interface StartOptions {
 async function secretFile(directory: string): Promise<string> {
   const path = join(directory, SECRET_FILE);
   await mkdir(directory, { recursive: true });
+  await hideFromGit(directory);
   try {
     await readFile(path);
   } catch {

@@ -2,15 +2,14 @@
 // may hold the user's own files, which are neither deleted nor changed nor hidden from git.
 
 import { existsSync } from "node:fs";
-import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
-import { join, resolve } from "node:path";
+import { mkdir, readdir, readFile } from "node:fs/promises";
+import { join } from "node:path";
 import { KEYRING_FILE, RESTORE_PLAN_FILE } from "@millrace/broker/internal";
 import { FileError } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
+import { hideFromGit } from "@millrace/server/internal";
 import { clearDataDirectory, findFalsePartition } from "@millrace/storage/internal";
 import { CliError } from "../../cli-error.js";
-
-const IGNORE_FILE = ".gitignore";
 
 /** Kafka's data directories have the same layout, so only the content of this file tells. */
 async function isMillraces(directory: string): Promise<boolean> {
@@ -46,16 +45,6 @@ async function assertNoFalsePartition(directory: string): Promise<void> {
   }
 }
 
-/** Creates the folder, and hides it from git if it is empty. Returns whether it has hidden it. */
-async function hideIfEmpty(folder: string): Promise<boolean> {
-  await mkdir(folder, { recursive: true });
-  const isEmpty = (await readdir(folder)).length === 0;
-  if (isEmpty) {
-    await writeFile(join(folder, IGNORE_FILE), "*\n");
-  }
-  return isEmpty;
-}
-
 /** Returns the broker's data directory in `folder`. `isFresh` deletes the data of earlier runs. */
 export async function prepareData(
   folder: string,
@@ -71,9 +60,10 @@ export async function prepareData(
   if (existsSync(directory)) {
     await assertNoFalsePartition(directory);
   }
-  // The current folder is the project's, even while it is empty.
-  if (resolve(folder) === process.cwd() || !(await hideIfEmpty(folder))) {
-    await hideIfEmpty(directory);
+  await mkdir(folder, { recursive: true });
+  if (!(await hideFromGit(folder))) {
+    await mkdir(directory, { recursive: true });
+    await hideFromGit(directory);
   }
   if (isFresh && existsSync(directory)) {
     if (await isMillraces(directory)) {

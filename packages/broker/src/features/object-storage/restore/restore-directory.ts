@@ -53,7 +53,7 @@ export class RestoreDirectory {
   ): Promise<{ readonly backup: Backup; readonly isResumed: boolean }> {
     await this.#files.createDirectory(this.#path);
     const entries = (await this.#files.readDirectory(this.#path)).filter(
-      ({ name }) => name !== "lost+found",
+      ({ name }) => name !== "lost+found" && name !== ".gitignore",
     );
     this.#names = new Set(entries.map(({ name }) => name));
     if (entries.length > 0 && !this.#names.has(RESTORE_PLAN_FILE)) {
