@@ -15,10 +15,17 @@ import {
   scramKeys,
   textBytes,
   textOf,
+  trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
 import { duration } from "@millrace/client-core/internal";
-import { isMillraceError, TOKEN_BYTES, type TokenRight, tokenFrom } from "@millrace/protocol";
+import {
+  isMillraceError,
+  MillraceError,
+  TOKEN_BYTES,
+  type TokenRight,
+  tokenFrom,
+} from "@millrace/protocol";
 import {
   LINK_KEY_BYTES_MAX,
   LINK_KEYS_MAX,
@@ -40,6 +47,8 @@ const LIFETIME_MS_MAX = 366 * 86_400_000;
 export interface TokenOptions<Time = number> extends CallOptions<Time> {
   /** The user that the token acts for. Default: the user that this client has logged in as. */
   readonly owner?: string | undefined;
+  /** A new password of the owner revokes the token, as suits a person's login. Default false. */
+  readonly endsWithPassword?: boolean | undefined;
   /** From a second to a year. Default an hour. */
   readonly lifetimeMs?: Time | undefined;
   /**
@@ -74,6 +83,7 @@ const tokenOptions = {
   ...callOptions,
   owner: optional(textOf("a user's name")),
   lifetimeMs: withDefault(duration(numberFrom(1_000, LIFETIME_MS_MAX)), LIFETIME_MS_DEFAULT),
+  endsWithPassword: withDefault(trueOrFalse, false),
   rights: optional(listOf(objectOf<TokenRight>(tokenRight))),
 } satisfies OptionTable<TokenOptions<Duration>>;
 
@@ -150,8 +160,15 @@ export class TokenAdmin {
       lifetimeMs: Math.round(given.lifetimeMs),
       verifier: { ...salting, serverKey, storedKey },
       rights: given.rights?.map((right) => ({ keyPrefix: null, ...right })) ?? null,
+      endsWithPassword: given.endsWithPassword,
     };
-    return { token, tokenId, ...(await askAny(context, "createToken", request, given)) };
+    const { endsWithPassword, ...created } = await askAny(context, "createToken", request, given);
+    if (given.endsWithPassword && endsWithPassword !== true) {
+      // Its secret is dropped here, so nobody can use that token.
+      const message = "endsWithPassword needs a newer broker: upgrade all brokers first";
+      throw new MillraceError("UNSUPPORTED_VERSION", message, { fatal: false });
+    }
+    return { token, tokenId, ...created };
   }
 
   /**

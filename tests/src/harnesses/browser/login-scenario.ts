@@ -31,6 +31,7 @@ async function createUsers(dataDirectory: string): Promise<void> {
 async function logIn(page: Page, password: string): Promise<void> {
   await page.getByLabel("User").fill("root");
   await page.getByLabel("Password").fill(password);
+  await page.getByLabel("Stay logged in").check();
   await page.getByRole("button", { name: "Log in" }).click();
 }
 
@@ -57,6 +58,8 @@ export async function loginScenario(options: DashboardOptions): Promise<void> {
     await page.goto(`http://127.0.0.1:${server.port}`);
     await page.getByRole("heading", { name: "Log in" }).waitFor();
     const found = await barriers(page);
+    const stays = await page.getByLabel("Stay logged in").isChecked();
+    report.check("a login is stored only on request", !stays);
     await logIn(page, "not the password");
     await page.getByText("wrong user name or password").waitFor();
     await logIn(page, OLD);
@@ -128,6 +131,18 @@ export async function loginScenario(options: DashboardOptions): Promise<void> {
     await page.reload();
     await page.getByRole("heading", { name: "Log in" }).waitFor();
     report.check("a revoked token leads back to the form", true);
+    await logIn(page, OLD);
+    await page.getByRole("link", { name: "Access" }).first().click();
+    await page.getByRole("link", { name: "root" }).click();
+    await page.getByRole("button", { name: "Change the password…" }).click();
+    await dialog.getByLabel("Password").fill(NEW);
+    await dialog.getByRole("button", { name: "Change it" }).click();
+    await page.getByText("root has a new password").waitFor();
+    await page.reload();
+    await page.getByRole("heading", { name: "Log in" }).waitFor();
+    await using renewed = clientOf(server.url, "root", NEW);
+    const left = await renewed.admin().tokens.list();
+    report.check("a new password ends the stored login", left.length === 0, left);
     report.check("axe finds nothing serious there", found.length === 0, found);
     const { all } = complaints;
     report.check("the page printed no error and threw none", all.length === 0, all);

@@ -48,7 +48,10 @@ describe("a server that requires a login", () => {
     expect(await admin.users.list()).toEqual([{ name: "alice" }, { name: "bob" }]);
     const bob = clientOf(server, { auth: { username: "bob", password: "bobs-first-password" } });
     expect(await outcome(bob.admin().listTopics())).toBe("served");
+    const { tokenId } = await bob.admin().tokens.create();
+    await bob.admin().tokens.create({ endsWithPassword: true });
     await admin.users.setPassword("bob", "another-password");
+    expect(await admin.tokens.list()).toMatchObject([{ tokenId }]);
     const deadline = Date.now() + 60_000;
     let last: unknown = "served";
     while (last === "served" && Date.now() < deadline) {

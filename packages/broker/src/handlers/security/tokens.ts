@@ -1,6 +1,7 @@
 // Tokens that act for users.
 
 import { findToken, tokens } from "@millrace/controller";
+import { demandUpgradedBrokers } from "@millrace/controller/internal";
 import { MillraceError, rightText } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { clusterResource, onCluster } from "../../requests/authorization.js";
@@ -44,9 +45,12 @@ export const createToken: NativeOperation<"createToken", Services> = {
         "say which user the token acts for: this connection has not logged in",
       );
     }
+    if (request.endsWithPassword === true) {
+      demandUpgradedBrokers(broker.controller.image, "a token that ends with its owner's password");
+    }
     const verifier = verifierToKeep(request.verifier);
     const created = await broker.controller.submit("createToken", { ...request, owner, verifier });
-    return { body: created };
+    return { body: { ...created, endsWithPassword: request.endsWithPassword === true } };
   },
 };
 

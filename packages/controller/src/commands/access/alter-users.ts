@@ -84,11 +84,12 @@ export function alterUsers(
     seen.add(name);
     if (problem === undefined) {
       records.push(userRecord(name, change === "delete" ? null : verifier));
-      if (change !== "setPassword") {
-        // Also before a user is created: no token may act for a namesake of its owner.
-        const own = allTokens.filter(({ owner }) => owner === name);
-        records.push(...own.map(({ tokenId }) => tokenRecord(tokenId, null)));
-      }
+      // Also before a user is created: no token may act for a namesake of its owner.
+      const ended = allTokens.filter(
+        ({ endsWithPassword, owner }) =>
+          owner === name && (change !== "setPassword" || endsWithPassword === true),
+      );
+      records.push(...ended.map(({ tokenId }) => tokenRecord(tokenId, null)));
       if (change === "delete") {
         records.push(...forgottenAcls(image, name));
       } else if (areFirst === true) {

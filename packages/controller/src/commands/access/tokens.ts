@@ -17,6 +17,7 @@ export interface CreateTokenRequest {
   readonly lifetimeMs: number;
   readonly verifier: PasswordVerifier;
   readonly rights: Token["rights"];
+  readonly endsWithPassword?: boolean;
 }
 
 /** Only the rights for keys have a prefix, and they need one. */

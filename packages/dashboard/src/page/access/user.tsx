@@ -126,7 +126,10 @@ function ChangePassword({
     <Dialog title={`A new password for ${name}`} onClose={onClose}>
       <Form action="Change it" disabled={password === ""} onSubmit={change}>
         <NewPassword value={password} onChange={setPassword} />
-        <p>Connections that have logged in with the old one are closed.</p>
+        <p>
+          Connections that have logged in with the old one are closed, and the user's logins to this
+          dashboard end.
+        </p>
         <Command text={pasteable`millrace users password ${name}`} />
       </Form>
     </Dialog>

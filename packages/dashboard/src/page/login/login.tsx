@@ -8,7 +8,7 @@ import { forgetRefusedSession, logIn, SESSION_HOURS } from "./logins.js";
 export function Login(): JSX.Element {
   const [username, setUsername] = useState("");
   const [password, setPassword] = useState("");
-  const [stays, setStays] = useState(true);
+  const [stays, setStays] = useState(false);
   useEffect(forgetRefusedSession, []);
   return (
     <section class="login">

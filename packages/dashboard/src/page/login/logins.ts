@@ -55,7 +55,11 @@ export async function logIn(username: string, password: string, stays: boolean):
   let session = "";
   if (stays) {
     try {
-      const options = { lifetimeMs: SESSION_HOURS * 3_600_000, timeoutMs: TOKEN_TIMEOUT_MS };
+      const options = {
+        lifetimeMs: SESSION_HOURS * 3_600_000,
+        endsWithPassword: true,
+        timeoutMs: TOKEN_TIMEOUT_MS,
+      };
       session = JSON.stringify(await admin.tokens.create(options));
     } catch (error) {
       notify(`This login ends with the next reload: ${reason(error)}`);

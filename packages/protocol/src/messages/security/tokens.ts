@@ -44,23 +44,31 @@ export type TokenRight = Omit<WireRight, "keyPrefix"> & Partial<Pick<WireRight, 
 /** null: whatever its owner may do. An empty list: nothing. */
 const rights = sparse(nullable(array(tokenRight, RIGHTS_MAX)), null);
 
-export const createTokenRequest = map({
-  /** `mrt_` and 16 hexadecimal digits. */
-  tokenId,
-  /** The user that it acts for; null: who asks. */
-  owner: nullable(text(249)),
-  /** At least a second, at most a year. */
-  lifetimeMs: integer(1_000, YEAR_MS),
-  verifier,
-  /** The most that it may do. It never may do what its owner may not. null: all that. */
-  rights,
-});
+export const createTokenRequest = withOptional<"endsWithPassword">()(
+  map({
+    /** `mrt_` and 16 hexadecimal digits. */
+    tokenId,
+    /** The user that it acts for; null: who asks. */
+    owner: nullable(text(249)),
+    /** At least a second, at most a year. */
+    lifetimeMs: integer(1_000, YEAR_MS),
+    verifier,
+    /** The most that it may do. It never may do what its owner may not. null: all that. */
+    rights,
+    /** A new password of its owner revokes it. */
+    endsWithPassword: sparse(boolean, false),
+  }),
+);
 
-export const createTokenResponse = map({
-  owner: text(249),
-  /** When it ends, by the controller's clock. */
-  expiresAtMs: safeInteger,
-});
+export const createTokenResponse = withOptional<"endsWithPassword">()(
+  map({
+    owner: text(249),
+    /** When it ends, by the controller's clock. */
+    expiresAtMs: safeInteger,
+    /** Repeats the request's field, which a broker of 0.10.0 ignores. */
+    endsWithPassword: sparse(boolean, false),
+  }),
+);
 
 export const revokeTokenRequest = map({ tokenId });
 
