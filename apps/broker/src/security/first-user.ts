@@ -1,6 +1,7 @@
 // Makes the first user of a cluster that only serves users. This user creates the others, and
 // grants their permissions. The broker makes the password and shows it once.
 
+import { isNewCluster } from "@millrace/controller/internal";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { verifierToKeep } from "@millrace/broker/internal";
@@ -8,6 +9,7 @@ import { toBase64 } from "@millrace/client-core";
 import { passwordKeys } from "@millrace/client-core/internal";
 import { type ClusterMetadata, userNames } from "@millrace/controller";
 import type { Logger, ServerRuntime } from "@millrace/runtime";
+import type { NodeConfig } from "../node-config.js";
 
 export interface FirstUser {
   readonly username: string;
@@ -20,17 +22,21 @@ const USERNAME = "admin";
 const PASSWORD_BYTES = 18;
 
 /**
- * Undefined: the cluster has users.
- * @param isRenewed it gets a new password, and may do everything (again), whatever users there are
+ * Resolves to undefined if the cluster has users, or if the settings ask for none. Required logins
+ * ask for one only in a new cluster, because an upgrade must not begin to enforce ACLs.
  * @throws MillraceError as `ClusterMetadata.submit`
  */
 export async function createFirstUser(
   controller: ClusterMetadata,
   { compute, random }: Pick<ServerRuntime, "compute" | "random">,
-  { isRenewed = false } = {},
+  config: Pick<NodeConfig, "createsFirstUser" | "renewsFirstUser" | "requiresLogin">,
 ): Promise<FirstUser | undefined> {
   const known = userNames(controller.image);
-  if (known.length > 0 && !isRenewed) {
+  const isRenewed = config.renewsFirstUser === true;
+  const isWanted =
+    config.createsFirstUser === true ||
+    (config.requiresLogin === true && isNewCluster(controller.image));
+  if (!isRenewed && !(isWanted && known.length === 0)) {
     return undefined;
   }
   const drawn = toBase64(random.fill(new Uint8Array(PASSWORD_BYTES)));

@@ -293,7 +293,8 @@ export const serverOptions: readonly ServerOption[] = [
     kind: "boolean",
     flag: "--require-login",
     environment: "MILLRACE_REQUIRE_LOGIN",
-    description: "serve only clients that log in as a user; see `millrace users create`",
+    description:
+      "serve only clients that log in as a user; a new cluster gets the superuser admin, and enforces ACLs",
   },
   {
     name: "oidcIssuer",

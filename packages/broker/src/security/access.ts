@@ -2,14 +2,13 @@
 
 import {
   ANONYMOUS,
-  areAclsEnforced,
   type ClusterMetadata,
   EVERYONE,
   type MetadataImage,
   parseAcls,
   storedAcls,
 } from "@millrace/controller";
-import { isHidden, SCHEMAS_TOPIC } from "@millrace/controller/internal";
+import { aclDecision, isHidden, SCHEMAS_TOPIC } from "@millrace/controller/internal";
 import {
   type AclOperation,
   type AclResourceType,
@@ -317,9 +316,35 @@ const MESSAGE_LENGTH_MAX = 2000;
 
 interface Known extends Subject {
   readonly permissions: Permissions;
+  readonly isUnbound: boolean;
   /** The stored rules that it was made of: they are replaced when they change. */
   readonly own: ReadonlyMap<string, string> | undefined;
   readonly forAll: ReadonlyMap<string, string> | undefined;
+  readonly counted: CountedAcls;
+}
+
+/** The ACLs that a broker applies. With "denials", a client may do all that none of them denies. */
+export type CountedAcls = "all" | "denials" | "none";
+
+/** Returns the ACLs that allow a principal all that no other ACL denies. */
+const allowingAll = (principal: string): AclRule[] =>
+  (Object.keys(errors) as ResourceType[]).map((resourceType) => ({
+    principal,
+    effect: "allow",
+    operation: "all",
+    resourceType,
+    patternType: "literal",
+    name: "*",
+  }));
+
+function rulesOf(image: MetadataImage, principal: string): AclRule[] {
+  const general = parseAcls(EVERYONE, storedAcls(image, EVERYONE));
+  // All are those who have logged in; what is denied to all is denied to others, too.
+  const isUser = principal !== ANONYMOUS;
+  return [
+    ...parseAcls(principal, storedAcls(image, principal)),
+    ...general.filter(({ effect }) => isUser || effect === "deny"),
+  ];
 }
 
 /** Principals that are remembered. */
@@ -341,10 +366,20 @@ const node: Subject = { principal: NODE_PRINCIPAL, permissions: undefined };
 /** Knows the permissions of each principal, as the committed metadata have them now. */
 export class Callers {
   readonly #controller: Pick<ClusterMetadata, "image">;
+  readonly #requiresLogin: boolean;
   readonly #known = new Map<string, Known>();
 
-  constructor(controller: Pick<ClusterMetadata, "image">) {
+  constructor(controller: Pick<ClusterMetadata, "image">, requiresLogin = false) {
     this.#controller = controller;
+    this.#requiresLogin = requiresLogin;
+  }
+
+  get counted(): CountedAcls {
+    const decision = aclDecision(this.#controller.image);
+    if (decision === "enforced") {
+      return "all";
+    }
+    return decision === "undecided" && this.#requiresLogin ? "denials" : "none";
   }
 
   /** For one request. */
@@ -355,6 +390,11 @@ export class Callers {
 
   permissionsOf(principal: string): Permissions {
     return this.#know(this.#controller.image, principal).permissions;
+  }
+
+  /** Returns what the principal may do once ACLs are enforced. */
+  storedPermissionsOf(principal: string): Permissions {
+    return new Permissions(rulesOf(this.#controller.image, principal));
   }
 
   #callerOf(image: MetadataImage, { credentials, isNode }: Identity): Subject {
@@ -372,28 +412,27 @@ export class Callers {
   }
 
   #principalOf(image: MetadataImage, principal: string): Subject {
-    if (!areAclsEnforced(image)) {
+    if (this.counted === "none") {
       return { principal, permissions: undefined };
     }
     const known = this.#know(image, principal);
-    return known.permissions.isUnbound ? { principal, permissions: undefined } : known;
+    return known.isUnbound ? { principal, permissions: undefined } : known;
   }
 
   #know(image: MetadataImage, principal: string): Known {
     const own = storedAcls(image, principal);
     const forAll = storedAcls(image, EVERYONE);
     const before = this.#known.get(principal);
-    if (before !== undefined && before.own === own && before.forAll === forAll) {
+    const { counted } = this;
+    if (before?.counted === counted && before.own === own && before.forAll === forAll) {
       return before;
     }
-    const general = parseAcls(EVERYONE, forAll);
-    // All are those who have logged in; what is denied to all is denied to others, too.
-    const isUser = principal !== ANONYMOUS;
-    const rules = [
-      ...parseAcls(principal, own),
-      ...general.filter(({ effect }) => isUser || effect === "deny"),
-    ];
-    const known = { principal, permissions: new Permissions(rules), own, forAll };
+    const rules = rulesOf(image, principal);
+    const isLenient = counted === "denials";
+    const permissions = new Permissions(isLenient ? [...rules, ...allowingAll(principal)] : rules);
+    const isUnbound =
+      permissions.isUnbound || (isLenient && rules.every(({ effect }) => effect === "allow"));
+    const known = { principal, permissions, isUnbound, own, forAll, counted };
     if (this.#known.size >= KNOWN_MAX) {
       this.#known.clear();
     }

@@ -13,7 +13,6 @@ import {
 } from "@millrace/client-core";
 import { LINK_MECHANISM } from "@millrace/client-core/internal";
 import {
-  areAclsEnforced,
   type ClusterMetadata,
   findToken,
   type PasswordVerifier,
@@ -128,12 +127,7 @@ export class Logins {
     if (userNames(controller.image).length === 0 && !hasOtherLogins) {
       runtime.logger.warn(
         {},
-        "logins are required, but no user exists. Start without --require-login, and run `millrace users create NAME`",
-      );
-    } else if (!areAclsEnforced(controller.image)) {
-      runtime.logger.warn(
-        {},
-        "every user may do everything: `millrace acls enforce` ends that, after `millrace acls add` has said who may do what",
+        "logins are required, but no user exists. Start one broker once with --new-admin-password, which creates the superuser admin and enforces ACLs",
       );
     }
   }

@@ -221,7 +221,7 @@ export function createServices(
     encodedTopics: new EncodedTopics({ controller, partitions }),
     advertisedUrl: ({ host, security }) =>
       listener.advertisedUrl(host, { isEncrypted: security !== undefined }),
-    callers: new Callers(controller),
+    callers: new Callers(controller, options.requiresLogin),
     quotas: new Quotas(runtime.clock, controller),
     logins: new Logins({ ...options, figures, freshMetadata, watch: audit }),
     audit,

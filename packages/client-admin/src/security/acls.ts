@@ -17,8 +17,10 @@ import { readCallOptions } from "../calls/call-options.js";
 
 /** The ACLs of a cluster. */
 export interface AclListing {
-  /** false: every client may do everything, whatever the rules say. */
+  /** Whether a client may do only what a rule allows. */
   readonly isEnforced: boolean;
+  /** Logins are required, and nobody has called `enforce`. Only the rules that deny count. */
+  readonly isUndecided: boolean;
   readonly rules: readonly AclRule[];
 }
 
@@ -87,7 +89,7 @@ export class AclAdmin {
   /**
    * Turns ACL enforcement on or off for the whole cluster.
    * @throws MillraceError `POLICY_VIOLATION` while no user may do everything: the rules could not
-   *   be changed any more
+   *   be changed any more; `UNSUPPORTED_VERSION` for `false` until all brokers are upgraded
    */
   enforce(isEnforced = true, options: CallOptions<Duration> = {}): Promise<void> {
     const checked = readArgument(isEnforced, "isEnforced", trueOrFalse);

@@ -15,6 +15,7 @@ import { tightDisks } from "../partitions/disk-room.js";
 import { removedBrokers, strandedReplicas } from "../partitions/former-disks.js";
 import { losses } from "../partitions/losses.js";
 import { pins } from "../partitions/pins.js";
+import { loginRollout } from "../security/acl-default.js";
 import { aclEnforcement, acls } from "../security/acls.js";
 import { quotas } from "../security/quotas.js";
 import { tokenTables } from "../security/tokens.js";
@@ -35,6 +36,7 @@ const tables: readonly DeclaredTable[] = [
   indexedTopics,
   keyChecks,
   keyCheckProblems,
+  loginRollout,
   losses,
   queueObjects,
   mirroredTopicsTable,

@@ -47,6 +47,7 @@ export const problemCodes = [
   "config-missing",
   "config-undecided",
   "source-not-blocked",
+  "acls-undecided",
 ] as const;
 
 export interface Problem extends ClusterProblem {

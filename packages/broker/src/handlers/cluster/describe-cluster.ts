@@ -13,6 +13,7 @@ import {
   isInService,
   roundsOf,
   unblockedSources,
+  undecidedAcls,
 } from "@millrace/controller/internal";
 import type { ResponseOf } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
@@ -109,7 +110,11 @@ export function problemsOf(broker: Services, hidden?: HiddenNames): readonly Clu
     ...problem,
     message: hidden?.text(problem.message) ?? problem.message,
   }));
-  const all = [...problems, ...clockProblems(broker.nodeId, broker.fitness.clock.report)];
+  const all = [
+    ...problems,
+    ...undecidedAcls(image),
+    ...clockProblems(broker.nodeId, broker.fitness.clock.report),
+  ];
   return outage === undefined ? [...all, ...ofMirrors, ...balanceHints(image)] : all;
 }
 

@@ -1,6 +1,7 @@
 // The cluster's ACLs, and what they mean for one user.
 
-import { allAcls, areAclsEnforced } from "@millrace/controller";
+import { allAcls } from "@millrace/controller";
+import { demandUpgradedBrokers } from "@millrace/controller/internal";
 import { type AclRule, rightText } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { ruleText } from "../../requests/audit-texts.js";
@@ -14,8 +15,12 @@ export const describeAcls: NativeOperation<"describeAcls", Services> = {
   authorize: onCluster("describe"),
   audit: "none",
   quota: "time",
-  handle: ({ controller: { image } }) => ({
-    body: { isEnforced: areAclsEnforced(image), rules: allAcls(image) },
+  handle: ({ callers: { counted }, controller: { image } }) => ({
+    body: {
+      isEnforced: counted === "all",
+      isUndecided: counted === "denials",
+      rules: allAcls(image),
+    },
   }),
 };
 
@@ -29,6 +34,9 @@ export const alterAcls: NativeOperation<"alterAcls", Services> = {
   quota: "time",
   async handle(broker, request, { caller }) {
     assertNoToken(caller);
+    if (request.isEnforced === false) {
+      demandUpgradedBrokers(broker.controller.image, "acls enforce --off");
+    }
     await broker.controller.submit("alterAcls", request);
     return { body: {} };
   },
@@ -45,12 +53,21 @@ export const checkAccess: NativeOperation<"checkAccess", Services> = {
   handle(broker, request, { access }) {
     const { name, operation, resourceType } = request;
     const principal = request.principal ?? access.principal;
-    if (!areAclsEnforced(broker.controller.image)) {
+    const { counted } = broker.callers;
+    if (counted === "none") {
       const reason = "ACLs are not enforced: every client has all permissions";
       return { body: { principal, isAllowed: true, reason } };
     }
     const permissions = broker.callers.permissionsOf(principal);
     const isAllowed = permissions.may(operation, resourceType, name);
+    if (counted === "denials" && isAllowed && !permissions.isUnbound) {
+      const stored = broker.callers.storedPermissionsOf(principal);
+      const later = stored.may(operation, resourceType, name)
+        ? "one allows it"
+        : "none allows it, so `acls enforce` will end that";
+      const reason = `ACLs are undecided: none denies it, and ${later}`;
+      return { body: { principal, isAllowed, reason } };
+    }
     const [decisive] = permissions.reasons(operation, resourceType, name);
     const reason =
       decisive === undefined

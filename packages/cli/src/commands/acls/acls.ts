@@ -1,5 +1,6 @@
 // `millrace acls ...`: who may do what.
 
+import type { AclListing } from "@millrace/client-admin";
 import { type AclRule, reasonOf, resourceText } from "@millrace/protocol";
 import { pasteable } from "@millrace/protocol/internal";
 import { usageError } from "../../cli-error.js";
@@ -21,8 +22,18 @@ const literal = "a * at the end of the name is part of the name, and no wildcard
 const right = "the operations and their resource: read,write topic:orders";
 const DASH_HINT =
   "For a user whose name begins with a dash, write the options, then --, and then the arguments.";
-const NOT_ENFORCED =
-  "ACLs are not enforced: every client has all permissions. `millrace acls enforce` enforces them.";
+
+function noteEnforcement({ terminal }: CommandContext, listing: AclListing): void {
+  if (listing.isUndecided) {
+    terminal.note(
+      "ACLs are undecided: those that deny hold, and every user may do all else. A new ACL or superuser does not change that. `millrace acls enforce` enforces them, and `--off` turns them off.",
+    );
+  } else if (!listing.isEnforced) {
+    terminal.note(
+      "ACLs are not enforced: every client has all permissions. `millrace acls enforce` enforces them.",
+    );
+  }
+}
 
 const rulesOf = (
   principal: string,
@@ -48,17 +59,15 @@ async function listAcls(
   options: ClientOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
-  const { isEnforced, rules } = await withAdmin(context, options, ({ acls }) =>
-    acls.list({ signal }),
+  const listing = await withAdmin(context, options, ({ acls }) => acls.list({ signal }));
+  const shown = listing.rules.filter(
+    (rule) => principal === undefined || rule.principal === principal,
   );
-  const shown = rules.filter((rule) => principal === undefined || rule.principal === principal);
   if (options.json) {
-    terminal.out(jsonText({ isEnforced, rules: shown }));
+    terminal.out(jsonText({ ...listing, rules: shown }));
     return;
   }
-  if (!isEnforced) {
-    terminal.note(NOT_ENFORCED);
-  }
+  noteEnforcement(context, listing);
   if (shown.length === 0) {
     terminal.note("There are no ACLs. `millrace acls add USER read topic:NAME` creates one.");
   } else {
@@ -74,7 +83,7 @@ async function addAcls(
 ): Promise<void> {
   const { signal, terminal } = context;
   const rules = rulesOf(principal, words, options);
-  const { isEnforced, isKnown } = await withAdmin(context, options, async (admin) => {
+  const { isKnown, listing } = await withAdmin(context, options, async (admin) => {
     await admin.acls.add(rules, { signal });
     const users = isForAll(principal) ? [] : await admin.users.list({ signal });
     // The rules are stored, and may have taken the caller's right to list them.
@@ -87,7 +96,7 @@ async function addAcls(
           return undefined;
         });
     return {
-      isEnforced: listing?.isEnforced,
+      listing,
       isKnown: isForAll(principal) || users.some(({ name }) => name === principal),
     };
   });
@@ -96,8 +105,8 @@ async function addAcls(
   } else {
     printTable(terminal, rules, columns);
   }
-  if (isEnforced === false) {
-    terminal.note(NOT_ENFORCED);
+  if (listing !== undefined) {
+    noteEnforcement(context, listing);
   }
   if (!isKnown) {
     const name = escapeControls(principal);

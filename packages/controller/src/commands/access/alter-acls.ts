@@ -10,7 +10,7 @@ import {
   aclText,
   areAclsEnforced,
   EVERYONE,
-  enforcementRecord,
+  enforcementRecords,
   isAdministrator,
   operationsOn,
   storedAcls,
@@ -68,10 +68,8 @@ export function alterAcls(
       "this change would leave no superuser; add one first: millrace acls add NAME everything",
     );
   }
-  if (willCount !== areAclsEnforced(image)) {
-    records.push(enforcementRecord(willCount));
-  }
-  return { ok: true, records, response: {} };
+  const decision = isEnforced === null ? [] : enforcementRecords(image, isEnforced);
+  return { ok: true, records: [...records, ...decision], response: {} };
 }
 
 /** The `aclText` of each rule that a principal will have, for the principals that a request names. */

@@ -8,7 +8,7 @@ import {
   aclText,
   administrators,
   areAclsEnforced,
-  enforcementRecord,
+  enforcementRecords,
   forgottenAcls,
 } from "../../security/acls.js";
 import { tokenRecord, tokens } from "../../security/tokens.js";
@@ -93,7 +93,10 @@ export function alterUsers(
       if (change === "delete") {
         records.push(...forgottenAcls(image, name));
       } else if (areFirst === true) {
-        records.push(aclRecord(name, randomUuid(), everythingText), enforcementRecord(true));
+        records.push(
+          aclRecord(name, randomUuid(), everythingText),
+          ...enforcementRecords(image, true),
+        );
       }
     }
     return { name, ...(problem ?? success) };

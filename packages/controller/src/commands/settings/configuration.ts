@@ -3,6 +3,7 @@
 import type { NodeId } from "@millrace/protocol";
 import type { MetadataImage } from "../../image/metadata-image.js";
 import { settlingRecords } from "../../image/start-up-values.js";
+import { loginRolloutRecords } from "../../security/acl-default.js";
 import type { CommandOutcome } from "../command.js";
 
 /** Puts the common values in force after a broker has left, or has been down for long. */
@@ -10,5 +11,6 @@ export function settleConfiguration(
   image: MetadataImage,
   { absent }: { readonly absent: readonly NodeId[] },
 ): CommandOutcome<null> {
-  return { ok: true, records: settlingRecords(image, absent), response: null };
+  const records = [...settlingRecords(image, absent), ...loginRolloutRecords(image, { absent })];
+  return { ok: true, records, response: null };
 }

@@ -14,13 +14,17 @@ export interface Principal {
 }
 
 export interface Principals {
-  /** false: every client may do everything, whatever the rules say. */
   readonly isEnforced: boolean;
+  /** Only the rules that deny count. */
+  readonly isUndecided: boolean;
   readonly all: ReadonlyMap<string, Principal>;
 }
 
 export async function readPrincipals(): Promise<Principals> {
-  const [users, { isEnforced, rules }] = await Promise.all([admin.users.list(), admin.acls.list()]);
+  const [users, { rules, ...enforcement }] = await Promise.all([
+    admin.users.list(),
+    admin.acls.list(),
+  ]);
   const all = new Map<string, Principal>();
   for (const { name } of users) {
     all.set(name, { name, hasPassword: true, rules: [] });
@@ -30,7 +34,7 @@ export async function readPrincipals(): Promise<Principals> {
     const known = all.get(name) ?? { name, hasPassword: false, rules: [] };
     all.set(name, { ...known, rules: [...known.rules, rule] });
   }
-  return { isEnforced, all };
+  return { ...enforcement, all };
 }
 
 export function loginOf({ hasPassword, name }: Omit<Principal, "rules">): string {

@@ -59,7 +59,10 @@ export function UsersView(): JSX.Element {
       </div>
       {data.isEnforced ? null : (
         <p>
-          <State tone="warn">Rules do not count yet</State>: every client may do everything, until{" "}
+          <State tone="warn">
+            {data.isUndecided ? "Only rules that deny count" : "Rules do not count yet"}
+          </State>
+          : every client may do everything{data.isUndecided ? " else" : ""}, until{" "}
           <code>millrace acls enforce</code>
         </p>
       )}

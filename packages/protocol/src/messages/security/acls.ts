@@ -1,6 +1,16 @@
 // ACLs: who may do what. Kafka's model without hosts.
 
-import { array, boolean, type Infer, map, nullable, oneOf, optional, text } from "../../schema.js";
+import {
+  array,
+  boolean,
+  type Infer,
+  map,
+  nullable,
+  oneOf,
+  optional,
+  sparse,
+  text,
+} from "../../schema.js";
 
 const PRINCIPAL_LENGTH_MAX = 200;
 const RULES_MAX = 1_000;
@@ -60,8 +70,10 @@ export type AclRule = Infer<typeof aclRule>;
 export const describeAclsRequest = map({});
 
 export const describeAclsResponse = map({
-  /** false: every client may do everything, whatever the rules say. */
+  /** Whether a client may do only what a rule allows. */
   isEnforced: boolean,
+  /** Logins are required, and nobody has turned ACLs on or off. Only the rules that deny count. */
+  isUndecided: sparse(boolean, false),
   /** By principal. */
   rules: array(aclRule),
 });

@@ -1,0 +1,78 @@
+// Required logins enforce ACLs, or leave them undecided.
+
+import { expect, it } from "vitest";
+import { millrace } from "../../support/cli/millrace.js";
+import { alice, clientOf, outcome, PASSWORD, start, startWithAlice, useScene } from "./scene.js";
+
+useScene();
+
+const acl = { patternType: "literal", operation: "all" };
+const superuser = {
+  ...acl,
+  principal: "alice",
+  effect: "allow",
+  resourceType: "everything",
+  name: "",
+};
+const denial = { ...acl, principal: "bob", effect: "deny", resourceType: "topic", name: "orders" };
+const bobAt = (server) =>
+  clientOf(server, { auth: { username: "bob", password: PASSWORD } }).admin();
+const codesOf = async (admin) =>
+  (await admin.describeCluster()).problems.flatMap(({ code, severity }) =>
+    severity === "notice" ? [] : code,
+  );
+
+it("a new cluster gets a superuser, and allows nothing to others", async () => {
+  const server = await start({ requireLogin: true });
+  const admin = clientOf(server, { auth: server.firstUser }).admin();
+  await admin.users.create("bob", PASSWORD);
+  expect(await outcome(bobAt(server).createTopic("mine"))).toBe("TOPIC_AUTHORIZATION_FAILED");
+  expect(await codesOf(admin)).toEqual([]);
+});
+
+it("an open cluster with a superuser enforces ACLs when it requires logins", async () => {
+  const open = await start();
+  await clientOf(open).admin().users.create("alice", PASSWORD);
+  await clientOf(open).admin().acls.add([superuser]);
+  await open.stop();
+  const server = await start({ requireLogin: true });
+  expect(server.firstUser).toBeUndefined();
+  expect(await clientOf(server, { auth: alice }).admin().acls.list()).toMatchObject({
+    isEnforced: true,
+    rules: [superuser],
+  });
+});
+
+it("an existing cluster without users is given none", async () => {
+  await (await start()).stop();
+  expect((await start({ requireLogin: true })).firstUser).toBeUndefined();
+});
+
+it("an undecided cluster applies denials, and is unhealthy until the operator decides", async () => {
+  const server = await startWithAlice();
+  const admin = clientOf(server, { auth: alice }).admin();
+  await admin.users.create("bob", PASSWORD);
+  await admin.acls.add([denial]);
+  const env = {
+    MILLRACE_USER: "alice",
+    MILLRACE_PASSWORD: PASSWORD,
+    MILLRACE_BOOTSTRAP: server.url,
+  };
+  const added = await millrace(["acls", "add", "alice", "everything"], { env });
+  expect(added.stderr).toContain("undecided");
+  const bob = bobAt(server);
+  expect(await outcome(bob.deleteTopic("orders"))).toBe("TOPIC_AUTHORIZATION_FAILED");
+  expect(await outcome(bob.createTopic("mine"))).toBe("served");
+  const question = { principal: "bob", operation: "read", resourceType: "topic", name: "mine" };
+  expect(await admin.acls.check(question)).toMatchObject({
+    isAllowed: true,
+    reason: expect.stringContaining("none allows it"),
+  });
+  expect(await codesOf(admin)).toEqual(["acls-undecided"]);
+
+  await admin.acls.enforce(false);
+  expect(await codesOf(admin)).toEqual([]);
+  expect(await outcome(bob.deleteTopic("orders"))).toBe("served");
+  await admin.acls.enforce();
+  expect(await outcome(bob.deleteTopic("mine"))).toBe("TOPIC_AUTHORIZATION_FAILED");
+});
