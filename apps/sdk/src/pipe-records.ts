@@ -148,7 +148,7 @@ function webWriter<Chunk>(sink: WebSink<Chunk>, onFailed: (error: unknown) => vo
 /**
  * Writes each record of `source` to a Node `Writable` or a web `WritableStream`. It takes the next
  * record only when the sink has confirmed the last one, so a group or a queue commits only what the
- * sink has taken. Node's `pipeline` reads ahead, and loses its buffered records when the sink fails.
+ * sink has taken. Node's `pipeline` reads ahead, so a group and a queue refuse it.
  *
  * The source is a consumer, its `records()` or `batches()`, or an async generator over one of these.
  * @throws the error of the sink or of the source; MillraceError `INVALID_ARGUMENT`

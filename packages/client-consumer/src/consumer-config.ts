@@ -20,7 +20,7 @@ import {
   trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
-import { commonPosition, duration, warnOfUndefinedKeys } from "@millrace/client-core/internal";
+import { commonPosition, duration, refuseUndefinedKeys } from "@millrace/client-core/internal";
 import type { Offset, TopicId } from "@millrace/protocol";
 import type { AroundAttempt } from "./attempts/record-handler.js";
 import type { OnSlowClose } from "./attempts/supervisor.js";
@@ -61,7 +61,7 @@ export interface ConsumerOptions<Time = number> extends GroupOptions<Time> {
   readonly partitions?: readonly AssignedPartition[] | undefined;
   /**
    * Reads only the records with this key, or with one of up to 1,000 keys. The broker sends no others.
-   * It scans a topic without `key.index`. A group cannot have the option.
+   * It scans a topic without `key.index`. A group cannot have the option, and `undefined` is refused.
    */
   readonly keys?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined;
   /**
@@ -305,7 +305,7 @@ export function readConsumerOptions(options: ConsumerConstructorOptions<Duration
       options.maxWaitMs === undefined && rest.minBytes === 1 && given.keys === undefined,
     isIdleTimeout: options.requestTimeoutMs === undefined,
   };
-  warnOfUndefinedKeys(options, client.runtime.logger);
+  refuseUndefinedKeys(options);
   return { client, ownsClient, config };
 }
 

@@ -8,7 +8,7 @@ import type { BatchHeader, MillraceError, TopicPartition } from "@millrace/proto
 import { contextsOf } from "@millrace/runtime/internal";
 import type { ReaderCloseOptions } from "./attempts/close-options.js";
 import { stopReasons } from "./attempts/stop-reasons.js";
-import { warnIfStreamed } from "./attempts/stream-warning.js";
+import { refuseStream } from "./attempts/stream-check.js";
 import { Supervisor } from "./attempts/supervisor.js";
 import { ReadBound } from "./bounds/read-bound.js";
 import {
@@ -176,11 +176,7 @@ export class ConsumerCore {
     return {
       signal,
       createBound: until === undefined ? until : () => this.createBound(until),
-      onFirstRequest: () => {
-        if (group?.autoCommit === true) {
-          warnIfStreamed(this.client.runtime.logger, group.id);
-        }
-      },
+      onFirstRequest: group?.autoCommit === true ? refuseStream : undefined,
       onCutShort: () => this.client.runtime.logger.warn({ topics: this.config.topics }, CUT_SHORT),
     };
   }

@@ -1,6 +1,7 @@
 // The listeners of a consumer, a queue's worker, a table or a stream application.
 
 import { describeError } from "@millrace/client-core/internal";
+import { MillraceError } from "@millrace/protocol";
 import type { ClientRuntime, Logger, Timer } from "@millrace/runtime";
 import { contextsOf, type InContext } from "@millrace/runtime/internal";
 import type { ConsumerEvents, Gap } from "./consumer-events.js";
@@ -80,14 +81,19 @@ export class EventListeners<Events extends HealthEvents = ConsumerEvents> {
     this.#health = health;
   }
 
-  /** Returns the unsubscribe function. */
+  /** Returns the unsubscribe function. @throws MillraceError `INVALID_ARGUMENT` */
   add<Name extends keyof Events>(name: Name, listener: (event: Events[Name]) => void): () => void {
     if (!EVENT_NAMES.includes(String(name))) {
       const hint =
-        name === "completed" ? "; a worker of a defined queue has onCompleted(listener)" : "";
-      this.#logger.warn(
-        {},
-        `on: ${String(name)} is no event, so its listener is never called; readers emit ${EVENT_NAMES.join(", ")}${hint}`,
+        name === "completed"
+          ? "; a worker of a defined queue has onCompleted(listener)"
+          : name === "error"
+            ? "; an error that ends a reader rejects its run or loop"
+            : "";
+      throw new MillraceError(
+        "INVALID_ARGUMENT",
+        `on: ${String(name)} is no event; readers emit ${EVENT_NAMES.join(", ")}${hint}`,
+        { fatal: false },
       );
     }
     const listeners =

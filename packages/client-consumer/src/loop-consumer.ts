@@ -1,7 +1,7 @@
 // The public API of a consumer: an async iterable of records, with its positions.
 
 import type { Duration } from "@millrace/client-core";
-import { partitionPosition, warnerOf } from "@millrace/client-core/internal";
+import { partitionPosition } from "@millrace/client-core/internal";
 import type { Offset, TopicPartition } from "@millrace/protocol";
 import type { ReaderCloseOptions } from "./attempts/close-options.js";
 import type { ConsumerIterationOptions } from "./bounds/until.js";
@@ -140,8 +140,7 @@ export class LoopConsumer implements AsyncIterable<ConsumerRecord>, AsyncDisposa
    *   `INVALID_CONFIG_VALUE`
    */
   seek(topic: string, partition: number, to: Offset | StartPosition<Duration>): void {
-    const warn = warnerOf(this.#core.client.runtime.logger);
-    const start = partitionPosition(typeof to === "number" ? { offset: to } : to, "to", warn);
+    const start = partitionPosition(typeof to === "number" ? { offset: to } : to, "to");
     this.#core.seek({ topic, partition }, start);
   }
 

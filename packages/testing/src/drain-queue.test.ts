@@ -3,7 +3,7 @@ import { defineQueue, json } from "millrace";
 import { expect, it } from "vitest";
 import { createTestBroker } from "./test-broker.js";
 
-const mails = defineQueue("mails", { retry: { attempts: 3, backoffMs: "1m" } });
+const mails = defineQueue("mails", { retry: { attempts: 3, backoffMs: "1m", backoffMaxMs: "1m" } });
 
 it("drains a queue through all attempts, and names the jobs without a worker", async () => {
   await using broker = await createTestBroker();

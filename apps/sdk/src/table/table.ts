@@ -20,8 +20,8 @@ import {
 import {
   Closing,
   demandGuarantees,
+  refuseUndefinedKeys,
   warnerOf,
-  warnOfUndefinedKeys,
   writeHints,
 } from "@millrace/client-core/internal";
 import type { KeyedTransaction } from "@millrace/client-producer";
@@ -169,7 +169,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
       lookUps,
       runtime: cluster.runtime,
     });
-    warnOfUndefinedKeys(options, cluster.runtime.logger);
+    refuseUndefinedKeys(options);
     const keys = serializedKeys(this.#parts, given.keys);
     this.#keys = keys && new Map(keys.map((key) => [idOf(key), key]));
     this.#keyLogs = keyLogs;

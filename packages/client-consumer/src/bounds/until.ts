@@ -73,7 +73,7 @@ export const endPosition: Rule<EndPosition> = (value, name, warn) => {
     throw refusal(mismatch(name, FORMS, value));
   }
   return offset === undefined
-    ? { timestamp: searchedMoment(timestamp, `${name}.timestamp`, warn) }
+    ? { timestamp: searchedMoment(timestamp, `${name}.timestamp`) }
     : { offset: count(offset, `${name}.offset`) };
 };
 

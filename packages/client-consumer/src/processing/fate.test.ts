@@ -52,15 +52,20 @@ it.each([
 });
 
 it.each([
-  [{ attempts: 10, backoffMs: "1m" }, 1],
-  [{ attempts: 10, backoffMs: "1m", backoffMaxMs: "1s" }, 1],
-  [{ attempts: 10, backoffMs: "1m", backoffMaxMs: "1m" }, 0],
-  [{ attempts: 10, backoffMs: "10s" }, 0],
-  [{ attempts: 2, backoffMs: "1h" }, 0],
-])("warns of a backoff that cannot grow: %j", (retry, count) => {
-  const warnings: string[] = [];
-  readRunOptions({ retry }, (message) => warnings.push(message));
-  expect(warnings).toEqual(Array(count).fill(expect.stringContaining("backoffMaxMs")));
+  [{ retry: { attempts: 10, backoffMs: "1m" } }, /set backoffMaxMs/],
+  [{ retry: { attempts: 10, backoffMs: "1m", backoffMaxMs: "1s" } }, /raise backoffMaxMs/],
+  [{ holdAfterTimeout: true }, /add timeoutMs/],
+  [{ compression: "gzip" }, /add transactional/],
+])("refuses options that cannot do what they say: %j", (options, remedy) => {
+  expect(() => readRunOptions(options)).toThrow(remedy);
+});
+
+it.each([
+  { attempts: 10, backoffMs: "1m", backoffMaxMs: "1m" },
+  { attempts: 10, backoffMs: "10s" },
+  { attempts: 2, backoffMs: "1h" },
+])("takes a backoff that grows or need not: %j", (retry) => {
+  expect(readRunOptions({ retry }).retry).toMatchObject({ attempts: retry.attempts });
 });
 
 it.each([

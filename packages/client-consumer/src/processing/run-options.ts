@@ -39,7 +39,7 @@ export interface RetryOptions<Time = number> {
     | undefined;
   /**
    * The longest time between two attempts, in milliseconds. Stay far below the topic's retention.
-   * Default 60,000. If `backoffMs` is a function, the default is the longest possible wait, 24.8 days.
+   * Default 60,000; a `backoffMs` that could not double below that needs this option. If `backoffMs` is a function, the default is the longest possible wait, 24.8 days.
    */
   readonly backoffMaxMs?: Time | undefined;
   /**
@@ -123,15 +123,25 @@ export const retryTable = {
 
 export type RetryConfig = ConfigOf<typeof retryTable>;
 
-/** Returns the rule for the option `retry`. */
-export const retryOption = <Time>(): Rule<RetryOptions<Time>> =>
-  objectOf<object>(retryTable, {
-    retries: "write attempts: one more than retries",
-    delay: "write backoffMs",
-  }) as Rule<RetryOptions<Time>>;
+const retryFields = objectOf<object>(retryTable, {
+  retries: "write attempts: one more than retries",
+  delay: "write backoffMs",
+});
 
-/** Returns a warning if `backoffMaxMs` cancels the doubling of `backoffMs`, against all intent. */
-export function backoffWarning({
+/** Returns the rule for the option `retry`. */
+export const retryOption =
+  <Time>(): Rule<RetryOptions<Time>> =>
+  (value, name, warn) => {
+    const retry = retryFields(value, name, warn);
+    const problem = backoffProblem(retry as RetryConfig);
+    if (problem !== undefined) {
+      throw refusal(problem);
+    }
+    return retry as RetryOptions<Time>;
+  };
+
+/** Returns a message if `backoffMaxMs` cancels the doubling of `backoffMs`, against all intent. */
+export function backoffProblem({
   attempts,
   backoffMaxMs,
   backoffMs,
@@ -195,15 +205,10 @@ export function readRunOptions(options: RunOptions<Duration>, warn?: Warn): RunC
     throw refusal('deadLetterExpired: needs a topic; add deadLetter: "..."');
   }
   if (config.holdAfterTimeout && config.timeoutMs === undefined) {
-    warn?.("holdAfterTimeout: needs a time limit; add timeoutMs");
+    throw refusal("holdAfterTimeout: needs a time limit; add timeoutMs");
   }
   if (config.compression !== undefined && !config.transactional) {
-    warn?.("compression: needs output to compress; add transactional: true");
+    throw refusal("compression: needs output to compress; add transactional: true");
   }
-  const retry = config.retry && readOptions(config.retry, retryTable);
-  const warning = retry && backoffWarning(retry);
-  if (warning !== undefined) {
-    warn?.(warning, "the options apply as they are");
-  }
-  return { ...config, retry };
+  return { ...config, retry: config.retry && readOptions(config.retry, retryTable) };
 }

@@ -3,7 +3,7 @@
 import { copyOptions, readOptions, refusal } from "@millrace/client-core";
 import { synchronous, type Warn } from "@millrace/client-core/internal";
 import { NOT_SYNCHRONOUS } from "../processing/fate.js";
-import { backoffWarning, type RetryConfig, retryTable } from "../processing/run-options.js";
+import { backoffProblem, type RetryConfig, retryTable } from "../processing/run-options.js";
 import type { QueueRecord } from "./queue-record.js";
 
 /** Returns what the user's function has returned for the job, unchecked. */
@@ -30,7 +30,8 @@ export function retryOfJob(
   const given = Object.entries(copyOptions(synchronous(chosen, NOT_SYNCHRONOUS)));
   const own = Object.fromEntries(given.filter(([, value]) => value !== undefined));
   const retry = readOptions({ ...ofQueue, ...own }, retryTable, hints, refuse);
-  const warning = backoffWarning(retry);
+  // No caller would hear of a refusal, and the queue's options may give the job fewer attempts.
+  const warning = backoffProblem(retry);
   if (warning !== undefined) {
     warn(warning, "the options apply as they are");
   }

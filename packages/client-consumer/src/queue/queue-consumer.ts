@@ -8,7 +8,7 @@ import { MillraceError } from "@millrace/protocol";
 import { contextsOf, groupBy, settlesWithin } from "@millrace/runtime/internal";
 import type { ReaderCloseOptions } from "../attempts/close-options.js";
 import { stopReasons } from "../attempts/stop-reasons.js";
-import { warnIfStreamed } from "../attempts/stream-warning.js";
+import { refuseStream } from "../attempts/stream-check.js";
 import { Supervisor } from "../attempts/supervisor.js";
 import type { ConsumerEvents } from "../consumer-events.js";
 import { EventListeners } from "../event-listeners.js";
@@ -181,10 +181,10 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
    * next one is requested, and released when the loop is left.
    */
   async *records(options: IterationOptions = {}): AsyncIterableIterator<QueueRecord> {
-    const { client, config } = this.#context.link;
+    const { client } = this.#context.link;
     const warn = warnerOf(client.runtime.logger);
     const { signal } = readOptions(options, { signal: signalOption }, loopHints, warn);
-    warnIfStreamed(client.runtime.logger, config.groupId);
+    refuseStream();
     const loop = new QueueLoop(this.#context);
     if (this.#begin(loop)) {
       try {

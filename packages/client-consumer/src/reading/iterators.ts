@@ -12,8 +12,8 @@ import type { CurrentWork, Delivery, IterationOptions, LoopBound, LoopOwner } fr
 export interface LoopOptions extends IterationOptions {
   /** Called when the loop starts; undefined for a loop without `until`. */
   readonly createBound: (() => LoopBound) | undefined;
-  /** Called within the first request for a record. */
-  readonly onFirstRequest: () => void;
+  /** Called within the first request for a record, which fails if it throws. */
+  readonly onFirstRequest: (() => void) | undefined;
   /** Called when a `close` ends the loop before its bound. */
   readonly onCutShort: () => void;
 }
@@ -57,7 +57,11 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
         return Promise.reject(error);
       }
     }
-    this.#onFirstRequest?.();
+    try {
+      this.#onFirstRequest?.();
+    } catch (error) {
+      return Promise.reject(error);
+    }
     this.#onFirstRequest = undefined;
     return this.#queue();
   }

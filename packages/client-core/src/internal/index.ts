@@ -22,9 +22,9 @@ export { later } from "../options/options.js";
 export {
   checkUnknown,
   nearMissOf,
+  refuseUndefinedKeys,
   type Warn,
   warnerOf,
-  warnOfUndefinedKeys,
   warnOfUnknown,
 } from "../options/unknown-options.js";
 export { printableName } from "../options/wording.js";

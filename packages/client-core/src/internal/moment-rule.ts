@@ -49,19 +49,18 @@ export const deliveryMoment: Rule<Date | number> = (value, name) => {
 };
 
 /**
- * The rule for a moment to search a log for. Records may carry any timestamps, so one that looks
- * like seconds gets a warning and keeps its meaning.
+ * The rule for a moment to search a log for. Records may carry any timestamps, so a `Date` may
+ * name a time that a number would be refused for.
  */
-export const searchedMoment: Rule<number> = (value, name, warn) => {
+export const searchedMoment: Rule<number> = (value, name) => {
   const timeMs = millisecondsSince1970(value);
   if (typeof timeMs !== "number" || !Number.isInteger(timeMs)) {
     const expected = typeof timeMs === "number" ? "whole milliseconds since 1970" : timeMs.expected;
     throw refusal(mismatch(name, expected, value));
   }
-  if (looksLikeSeconds(timeMs)) {
-    warn?.(
+  if (typeof value === "number" && looksLikeSeconds(value)) {
+    throw refusal(
       `${name}: the number looks like Unix seconds; multiply it by 1000, or pass a Date`,
-      "read as milliseconds, a time in 1970",
     );
   }
   return timeMs;

@@ -20,14 +20,15 @@ it.each([
   expect(() => commonPosition(value, "from")).toThrow(cause);
 });
 
-it.each(["partition", "last", "timestamp"])(
-  "warns that it ignores %s beside an offset",
-  (field) => {
-    const warn = vi.fn();
-    expect(commonPosition({ offset: 5, [field]: 1 }, "from", warn)).toEqual({ offset: 5 });
-    expect(warn.mock.calls).toEqual([[expect.stringContaining(`from.${field}`)]]);
-  },
-);
+it.each(["partition", "last", "timestamp"])("refuses %s beside an offset", (field) => {
+  expect(() => commonPosition({ offset: 5, [field]: 1 }, "from")).toThrow(`from.${field}`);
+});
+
+it("refuses Unix seconds, and takes a Date of the same time", () => {
+  const timestamp = 1_700_000_000;
+  expect(() => commonPosition({ timestamp }, "from")).toThrow(/multiply it by 1000/);
+  expect(commonPosition({ timestamp: new Date(timestamp) }, "from")).toEqual({ timestamp });
+});
 
 it("takes a saved position or a record for one partition without a warning", () => {
   const warn = vi.fn();

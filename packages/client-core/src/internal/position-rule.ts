@@ -43,7 +43,7 @@ function problemWith(value: unknown, name: string): string {
 }
 
 /** The rule for a position in one partition. Its result has only the fields that count. */
-export const partitionPosition: Rule<StartPosition> = (value, name, warn) => {
+export const partitionPosition: Rule<StartPosition> = (value, name) => {
   if (value === "earliest" || value === "latest") {
     return value;
   }
@@ -53,11 +53,11 @@ export const partitionPosition: Rule<StartPosition> = (value, name, warn) => {
     throw refusal(problemWith(value, name));
   }
   // A record, or the result of a send, has a timestamp beside its partition and offset.
-  for (const other of fields.partition === undefined ? others : []) {
-    warn?.(`${name}.${other}: ${field} is given too, and decides`);
+  if (fields.partition === undefined && others.length > 0) {
+    throw refusal(`${name}.${others[0]}: ${field} is given too; keep one of them`);
   }
   if (field === "timestamp") {
-    return { timestamp: searchedMoment(fields.timestamp, `${name}.timestamp`, warn) };
+    return { timestamp: searchedMoment(fields.timestamp, `${name}.timestamp`) };
   }
   const number = fields[field];
   if (!Number.isSafeInteger(number) || number < 0) {
@@ -68,10 +68,10 @@ export const partitionPosition: Rule<StartPosition> = (value, name, warn) => {
 };
 
 /** The rule for a position that holds for every partition. */
-export const commonPosition: Rule<StartPosition> = (value, name, warn) => {
-  const position = partitionPosition(value, name, warn);
+export const commonPosition: Rule<StartPosition> = (value, name) => {
+  const position = partitionPosition(value, name);
   if (Object(value).partition !== undefined) {
-    warn?.(
+    throw refusal(
       `${name}.partition: ${name} holds for every partition; for a single one, write partitions: [{ topic, partition, offset }]`,
     );
   }

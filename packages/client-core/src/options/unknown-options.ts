@@ -35,16 +35,13 @@ export function warnerOf(logger: WarnLogger = consoleLogger): Warn {
   };
 }
 
-/** A filter that is present and undefined is often a request's missing parameter. */
-export function warnOfUndefinedKeys(
-  options: { readonly keys?: unknown },
-  logger: WarnLogger,
-): void {
+/**
+ * A filter that is present and undefined is often a request's missing parameter.
+ * @throws MillraceError `INVALID_CONFIG_VALUE`
+ */
+export function refuseUndefinedKeys(options: { readonly keys?: unknown }): void {
   if ("keys" in options && options.keys === undefined) {
-    warnerOf(logger)(
-      "keys: the option is undefined; pass a key, or leave the option out if you mean all",
-      "all keys are read",
-    );
+    throw refusal("keys: the option is undefined; pass a key, or leave it out to read all keys");
   }
 }
 

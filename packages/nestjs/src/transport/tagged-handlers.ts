@@ -64,7 +64,9 @@ export async function furtherHandlers(
   const declared = eventHandlersOf(modules.flatMap(({ controllers }) => [...controllers.values()]));
   for (const each of eventHandlersOf(modules.flatMap(({ providers }) => [...providers.values()]))) {
     if (!declared.some(({ extras }) => extras === each.extras)) {
-      logger.warn(`${each.name} does not run: @EventPattern works only in a module's controllers`);
+      throw new Error(
+        `${each.name} cannot run: list its class among a module's controllers, where alone @EventPattern works`,
+      );
     }
   }
   const named = namedTags.get(strategy);

@@ -101,7 +101,9 @@ export class MillraceTransport extends Server implements CustomTransportStrategy
       );
     }
     if ("topics" in options.consumer) {
-      logger.warn("consumer.topics: the transport reads the topics of @EventPattern (ignored)");
+      throw new TypeError(
+        "consumer.topics: the transport reads the topics of @EventPattern; leave it out",
+      );
     }
     const { deserializer, parser = {} } = options;
     if (deserializer !== undefined && typeof deserializer?.deserialize !== "function") {

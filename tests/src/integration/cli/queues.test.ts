@@ -165,7 +165,7 @@ it("shows why jobs wait, and retries, removes and clears them", async () => {
   const output = async (line: string) => (await run(`queues ${line}`)).stdout;
   const queue = broker
     .client()
-    .queue(defineQueue("hooks", { retry: { attempts: 9, backoffMs: "1m" } }));
+    .queue(defineQueue("hooks", { retry: { attempts: 9, backoffMs: "1m", backoffMaxMs: "1m" } }));
   await queue.add({}, { id: "fails" });
   for (const id of ["runs", "held-1", "held-2"]) {
     await queue.add({}, { id, key: "acme" });

@@ -267,7 +267,7 @@ describe("with a broker", () => {
     expect(entries.map(({ value }) => value).sort()).toEqual(["1000", "604800000"]);
   });
 
-  it("a search by time takes a Date, and warns of seconds", async () => {
+  it("a search by time takes a Date, and refuses seconds", async () => {
     await client.producer().send({ topic: "orders", value: "a", timestamp: Date.now() - 60_000 });
     const count = async (options, until) => {
       let records = 0;
@@ -285,10 +285,10 @@ describe("with a broker", () => {
         (await client.admin().planGroupMove("g", { timestamp }, { topic: "orders" }))[0].newOffset,
     };
     for (const [name, recordsBefore] of Object.entries(searches)) {
-      warnings.length = 0;
       expect(await recordsBefore(new Date()), name).toBe(1);
-      expect(await recordsBefore(Math.floor(Date.now() / 1000)), name).toBe(0);
-      expect(warnings).toEqual([expect.stringMatching(`^${name}: .*seconds`)]);
+      await expect(recordsBefore(Math.floor(Date.now() / 1000))).rejects.toThrow(
+        `${name}: the number looks like Unix seconds`,
+      );
       await expect(recordsBefore("2026-03-02")).rejects.toThrow(/new Date/);
     }
   });

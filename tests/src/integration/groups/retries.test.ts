@@ -103,7 +103,7 @@ describe("run with retries", () => {
     const options = {
       concurrency: 4,
       orderBy: "key",
-      retry: { attempts: 9, backoffMs: 60_000 },
+      retry: { attempts: 9, backoffMs: 60_000, backoffMaxMs: 60_000 },
     } as const;
     const first = join();
     const attempts: number[] = [];

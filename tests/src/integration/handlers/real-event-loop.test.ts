@@ -50,7 +50,6 @@ const nodeSink = (store) =>
   });
 const webSink = (write) => new WritableStream({ write }, { highWaterMark: 16 });
 const failAt20 = ({ offset }) => (offset === 20 ? Promise.reject(down) : Promise.resolve());
-const streamWarnings = () => warnings.filter(({ text }) => text.includes("pipeRecords"));
 const readers = Object.entries({
   "a group": () => client.consumer(group),
   "a typed group": () =>
@@ -76,7 +75,6 @@ describe.each([
     await second.close();
     await piped;
     expect(Math.min(...stored)).toBe(20);
-    expect(streamWarnings()).toEqual([]);
   });
 });
 
@@ -122,11 +120,11 @@ describe.each([
   ["Readable.from", (consumer) => pipeline(Readable.from(consumer), nodeSink(failAt20))],
   ["ReadableStream.from", (consumer) => ReadableStream.from(consumer).pipeTo(webSink(failAt20))],
 ])("%s", (_, pipe) => {
-  it.each(readers)("over %s gets a warning that names pipeRecords", async (_, open) => {
-    const piped = pipe(open()).catch((error) => error);
-    await expect.poll(streamWarnings).toHaveLength(1);
-    await client.close();
-    await piped;
+  it.each(readers)("over %s is refused before the first record", async (_, open) => {
+    await expect(pipe(open())).rejects.toMatchObject({
+      code: "INVALID_ARGUMENT",
+      message: expect.stringContaining("pipeRecords"),
+    });
   });
 });
 

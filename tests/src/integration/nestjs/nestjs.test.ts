@@ -568,10 +568,14 @@ describe("MillraceTransport", () => {
     await expect.poll(() => work).toHaveBeenCalledOnce();
   });
 
-  it("warns of an @EventPattern outside a controller, and of having nothing to read", async () => {
+  it("refuses an @EventPattern outside a controller", async () => {
+    const started = listen(class {}, undefined, [classWith([EventPattern("orders")])]);
+    await expect(started).rejects.toThrow(/Service.handle cannot run/);
+  });
+
+  it("warns of having nothing to read", async () => {
     using warn = vi.spyOn(Logger.prototype, "warn");
-    await listen(class {}, undefined, [classWith([EventPattern("orders")])]);
-    expect(warn).toHaveBeenCalledWith(expect.stringContaining("Service.handle does not run"));
+    await listen(class {});
     expect(warn).toHaveBeenCalledWith(expect.stringContaining("reads nothing"));
   });
 
@@ -709,8 +713,7 @@ describe("the start and the end of an application", () => {
   });
 });
 
-it("the transport warns that its consumer's topics have no effect", async () => {
-  using warn = vi.spyOn(Logger.prototype, "warn");
-  await new MillraceTransport({ client: { bootstrap: broker.url }, consumer: billing }).close();
-  expect(warn).toHaveBeenCalledWith(expect.stringContaining("consumer.topics"));
+it("the transport refuses topics of its consumer", () => {
+  const options = { client: { bootstrap: broker.url }, consumer: billing };
+  expect(() => new MillraceTransport(options)).toThrow(/consumer.topics/);
 });

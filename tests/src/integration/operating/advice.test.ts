@@ -184,15 +184,13 @@ it.each([
     "a typed table",
     (client, options) => client.table(client.topic("inbox", { value: json() }), options),
   ],
-])("%s warns once of keys: undefined, and closes with null", (_, open) =>
+])("%s refuses keys: undefined, and closes with null", (_, open) =>
   withCluster(1, async ({ client, run, warnings }) => {
     await run("topics create inbox --set cleanup.policy=compact");
     await open(client, {}).close(null);
     await open(client, { keys: "a" }).close();
     expect(warnings).toEqual([]);
-    await open(client, { keys: undefined }).close();
-    await open(client, { keys: undefined }).close();
-    expect(warnings).toEqual([expect.stringContaining("all keys are read")]);
+    expect(() => open(client, { keys: undefined })).toThrow(/keys: the option is undefined/);
   }),
 );
 

@@ -259,12 +259,12 @@ it("creates a deleted queue again in the first add", async () => {
   expect((await queue.counts()).waiting).toBe(2);
 });
 
-it("warns of an error in place of the options of release", async () => {
-  const { ends, queue, warnings } = setUp({ retry: { attempts: 1 } });
+it("refuses an error in place of the options of release", async () => {
+  const { ends, queue } = setUp({ retry: { attempts: 1 } });
   void queue.work((job) => job.release(new Error("busy")));
   await queue.add(1, { id: "a" });
   await ends("failed");
-  expect(warnings).toContainEqual(expect.stringContaining("release({ error })"));
+  expect(JSON.stringify(await queue.job("a"))).toContain("release({ error })");
 });
 
 it("creates a deleted queue again for a transaction", async () => {

@@ -31,7 +31,7 @@ it.each([
 );
 
 it.each([undefined, json()])("onCompleted hears of exactly the jobs that are done (%#)", (result) =>
-  simulated(async ({ client, sleep, warnings }) => {
+  simulated(async ({ client, sleep }) => {
     const queue = client.queue(defineQueue("mails", { result, retry: { attempts: 2 } }));
     const handlers = {
       returns: () => 1,
@@ -45,7 +45,7 @@ it.each([undefined, json()])("onCompleted hears of exactly the jobs that are don
     };
     const worker = queue.worker();
     const seen = [];
-    worker.on("completed", () => seen.push("ignored"));
+    expect(() => worker.on("completed", fail)).toThrow(/onCompleted/);
     worker.onCompleted(fail);
     worker.onCompleted(() => seen.push("unsubscribed"))();
     worker.onCompleted(async (event) => seen.push([event, (await queue.job(event.jobId)).state]));
@@ -60,7 +60,6 @@ it.each([undefined, json()])("onCompleted hears of exactly the jobs that are don
         .slice(0, 4)
         .map((id, at) => [{ jobId: id, data: id, result: at + 1 }, "done"]),
     );
-    expect(warnings).toContainEqual(expect.stringContaining("onCompleted"));
     expect(() => worker.onCompleted("log")).toThrow("listener");
   }),
 );

@@ -122,6 +122,7 @@ async function writeGroups(cluster: SampleCluster, client: Millrace): Promise<vo
       retry: {
         attempts: 5,
         backoffMs: 60_000,
+        backoffMaxMs: 60_000,
         isRetriable: (error) => String(error).includes("retried"),
       },
       deadLetter: DEAD_LETTERS,

@@ -190,11 +190,10 @@ describe("every reader", () => {
       ] as { on(name: string, listener: () => void): unknown; close(): Promise<void> }[];
       for (const reader of readers) {
         reader.on("stalled", () => {});
-        reader.on("error", () => {});
+        expect(() => reader.on("error", () => {})).toThrow(/on: error is no event.*stalled/);
         await reader.close();
       }
-      const warning = expect.stringMatching(/^on: error is no event.*stalled/);
-      expect(warnings).toEqual(readers.map(() => warning));
+      expect(warnings).toEqual([]);
     }));
 
   it("pauses and resumes, as a queue and as a stream", () =>
