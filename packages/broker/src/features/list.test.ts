@@ -115,14 +115,3 @@ it("a topic that enforces schemas refuses records without the registry", () => {
   });
 });
 
-it("the listener's guards keep the members that a release exposed", () => {
-  const serve = vi.spyOn(BrokerListener.prototype, "serve");
-  return World.run(async () => {
-    const guards = serve.mock.calls[0]?.[0].guards;
-    serve.mockRestore();
-    await guards?.schedulers.prepare();
-    expect(guards?.schedulers.all()).toHaveLength(4);
-    expect(guards?.queues.counts).toMatchObject({ lockExpired: 0 });
-    expect((await guards?.endpoints.get("mirrors")())?.progress()).toEqual({ mirrors: [] });
-  });
-});

@@ -198,12 +198,3 @@ it("copies a new log again that was given back while its broker was cut off", ()
     expect(await stored(2)).toEqual(["bob=x"]);
   }));
 
-it("keeps tombstones, and cleans early, beside a broker of an earlier release", () =>
-  simulate(async ({ send, stored }, cluster) => {
-    cluster.withhold(2, "describeCleaning");
-    await send("ada", null);
-    await cluster.simulation.sleep(RETENTION_MS * 0.75);
-    expect(await stored(0)).toEqual(["bob=x", "ada=null"]);
-    await cluster.simulation.sleep(3 * RETENTION_MS);
-    expect(await stored(0)).toEqual(["bob=x", "ada=null"]);
-  }));

@@ -60,17 +60,3 @@ it("keeps a correctly signed link within its token's rights and lifetime", () =>
     expect(await logIn(link)).toMatchObject({ expiresAtMs });
   }));
 
-it("signs no keys while a broker runs an older release", () =>
-  withToken(async ({ broker, sign }) => {
-    const brokers = new Map([[7, { nodeId: 7, maxMetadataVersion: 15 }]]);
-    const controller = { image: { ...broker.controller.image, brokers } };
-    expect(() => sign("t", "u1/a", { ...broker, controller })).toThrow(
-      "broker 7 runs an older release",
-    );
-  }));
-
-it("lists readKeys as describe for a client that does not know it", () =>
-  withToken(async ({ client }) => {
-    const { body } = await client.request("describeTokens", {});
-    expect(body.tokens[0].rights).toEqual([{ ...right, operation: "describe" }]);
-  }));

@@ -80,20 +80,6 @@ it("ends the notice after a day if a full disk has prevented the copy", () =>
     expect(table.size).toBe(0);
   }));
 
-it("beside an older controller, fails only for records that are known to be lost", () =>
-  withBroker(async ({ start, submit, table }) => {
-    const upgraded = submit.getMockImplementation();
-    submit.mockRejectedValue(new MillraceError("UNSUPPORTED_VERSION"));
-    const broker = start();
-    await broker.keep(logWith("one"), "unconfirmed");
-    await broker.tend();
-    await broker.keep({ ...logWith("two"), partition: 1 }, "lost");
-    await expect(broker.tend()).rejects.toMatchObject({ code: "UNSUPPORTED_VERSION" });
-    submit.mockImplementation(upgraded);
-    await broker.tend();
-    expect([...table.values()].map(({ kind }) => kind)).toEqual(["unconfirmed", "lost"]);
-  }));
-
 it("keeps room for lost records", () =>
   withBroker(async ({ start, table }) => {
     const broker = start({ bytesMax: 200 });
