@@ -17,7 +17,6 @@ it.each([
     const other = {
       nodeId: 2,
       brokerEpoch: 5,
-      maxMetadataVersion: 1_000,
       isFenced: true,
       isShuttingDown,
     };

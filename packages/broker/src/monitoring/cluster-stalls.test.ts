@@ -5,14 +5,11 @@ import { ClusterStalls } from "./cluster-stalls.js";
 const operations = [CERTIFICATE_RENEWAL.operation, "writing the schedule"];
 const details = { subjects: [], count: 1, cause: "it fails", durationMs: 60_000 };
 
-it.each([
-  [17, ["writing the schedule"]],
-  [18, operations],
-])("tells a broker of metadata.version %i about %j", (maxMetadataVersion, expected) => {
+it("tells the other brokers its notices and warnings", () => {
   const sent = [];
   const brokers = new Map([
-    [0, { nodeId: 0, isFenced: false, maxMetadataVersion: 18 }],
-    [1, { nodeId: 1, isFenced: false, maxMetadataVersion }],
+    [0, { nodeId: 0, isFenced: false }],
+    [1, { nodeId: 1, isFenced: false }],
   ]);
   const stalls = new ClusterStalls({
     clock: { monotonicMs: () => 0 },
@@ -22,6 +19,6 @@ it.each([
     nodes: { request: async (_nodeId, _api, report) => sent.push(...report.stalls) },
   });
   stalls.publish();
-  expect(sent.map(({ operation }) => operation)).toEqual(expected);
+  expect(sent.map(({ operation }) => operation)).toEqual(operations);
   expect(stalls.problems().map(({ severity }) => severity)).toEqual(["notice", "warning"]);
 });

@@ -3,7 +3,7 @@
 // tests import it.
 
 import { type ClusterMetadata, Controller } from "@millrace/controller";
-import { type ApiName, MillraceError, type NodeId } from "@millrace/protocol";
+import { MillraceError, type NodeId } from "@millrace/protocol";
 import type { Clock, Network } from "@millrace/runtime";
 import { Simulation } from "@millrace/simulation";
 import { LogManager } from "@millrace/storage";
@@ -29,7 +29,6 @@ export class SimulatedCluster {
   readonly simulation: Simulation;
   readonly nodes = new Map<NodeId, ClusterNode>();
   readonly #config: Record<string, string>;
-  readonly #withheld = new Set<string>();
   /** Changes a broker's view of the controller from its next start on, to let it fall behind. */
   readonly views = new Map<NodeId, (usual: ClusterMetadata) => ClusterMetadata>();
   #controller: Controller | undefined;
@@ -63,11 +62,6 @@ export class SimulatedCluster {
 
   client(nodeId: NodeId): Promise<WireClient> {
     return WireClient.open(this.simulation.node("client").runtime().network, urlOf(nodeId));
-  }
-
-  /** Other nodes find that this broker lacks the API, as one of an earlier release does. */
-  withhold(nodeId: NodeId, api: ApiName): void {
-    this.#withheld.add(`${nodeId} ${api}`);
   }
 
   /** The machine loses power, and the controller fences the broker immediately. */
@@ -131,7 +125,7 @@ export class SimulatedCluster {
       softwareVersion: "1.2.3",
       advertisedUrl: urlOf(nodeId),
       clusterSecret,
-      nodes: new WireNodes(runtime, clusterSecret, this.#withheld),
+      nodes: new WireNodes(runtime, clusterSecret),
     });
     const node: ClusterNode = {
       nodeId,
@@ -173,7 +167,6 @@ export class SimulatedCluster {
 class WireNodes implements NodeRequests {
   readonly #runtime: { readonly clock: Clock; readonly network: Network };
   readonly #secret: ClusterSecret;
-  readonly #withheld: ReadonlySet<string>;
   readonly #connections = new Map<string, Promise<WireClient>>();
   readonly #lastMessagesAtMs = new Map<NodeId, number>();
 
@@ -192,17 +185,12 @@ class WireNodes implements NodeRequests {
   constructor(
     runtime: { readonly clock: Clock; readonly network: Network },
     secret: ClusterSecret,
-    withheld: ReadonlySet<string>,
   ) {
-    this.#withheld = withheld;
     this.#runtime = runtime;
     this.#secret = secret;
   }
 
   request: NodeRequests["request"] = async (nodeId, api, body, { channel, records }) => {
-    if (this.#withheld.has(`${nodeId} ${api}`)) {
-      throw new MillraceError("UNSUPPORTED_VERSION");
-    }
     const key = `${nodeId} ${channel}`;
     const connecting = this.#connections.get(key) ?? this.#connect(nodeId);
     this.#connections.set(key, connecting);

@@ -147,7 +147,6 @@ export async function planGroupMove(
   const offsets = await listCommits(context, { groupId, withoutLostRecords: true }, options);
   const query = { groupId, withProgress: true, withStandstills: true };
   const commits = await listCommits(context, query, options);
-  const keepsFinished = !commits.some(({ forgetsFinished }) => forgetsFinished);
   const progress = new Map(
     commits.map((it) => [`${it.topic}-${it.partition}@${it.offset}`, it.progress]),
   );
@@ -168,7 +167,6 @@ export async function planGroupMove(
       const counts = countMove(
         { offset, progress: progress.get(`${topic}-${partition}@${offset}`) ?? null },
         newOffset,
-        { keepsFinished },
       );
       moves.push({ topic, partition, oldOffset: old?.offset ?? null, newOffset, isCut, ...counts });
     }

@@ -156,11 +156,9 @@ export function listGroupOffsets(
   return listCommits(context, { groupId }, options);
 }
 
-/** A committed offset. Queues and brokers up to 0.7.0 give no standstill. */
+/** A committed offset. Queues give no standstill. */
 export interface Commit extends GroupOffset {
   readonly progress?: Uint8Array | null;
-  /** With progress and standstills: set for a queue whose coordinator forgets finished jobs in a move forward. */
-  readonly forgetsFinished?: true;
   readonly standstill?: {
     readonly sinceMs: TimestampMs;
     readonly failedOffset: Offset;
@@ -201,7 +199,6 @@ export function fetchCommits(
     const standstills = new Map(
       body.standstills?.map((it) => [`${it.topicId} ${it.partition}`, it]),
     );
-    const forgetsFinished = body.queueDefaults !== undefined && body.reports === undefined;
     const commits = body.partitions
       .flatMap(({ committedAtMs, metadata, offset, partition, progress, topicId }) => {
         const topic = names.get(topicId);
@@ -212,7 +209,6 @@ export function fetchCommits(
           metadata,
           committedAtMs,
           ...(query.withProgress && { progress }),
-          ...(forgetsFinished && { forgetsFinished }),
           ...(standstill && { standstill }),
         };
         return topic === undefined ? [] : [{ topic, ...commit }];

@@ -63,16 +63,12 @@ function countFinished(
 /**
  * Counts the offsets that a move to `offset` passes over unprocessed, and the finished ones that it repeats.
  * Both can be too high for a move that ends among parked jobs.
- * @param keepsFinished false for a queue whose coordinator runs 0.8.0 or an earlier release
  */
 export function countMove(
   committed: Committed,
   offset: number,
-  { keepsFinished }: { readonly keepsFinished: boolean },
 ): { readonly skipped: number; readonly repeated: number } {
   const { finished, passed } = countFinished(committed, offset);
   const by = offset - committed.offset;
-  return by > 0
-    ? { skipped: by - passed, repeated: keepsFinished ? 0 : finished - passed }
-    : { skipped: 0, repeated: finished - by };
+  return by > 0 ? { skipped: by - passed, repeated: 0 } : { skipped: 0, repeated: finished - by };
 }

@@ -103,8 +103,8 @@ describe("the tail cache", () => {
       }
     }
     expect(quiet.every((tail) => tail.indexOf(0) !== undefined)).toBe(true);
-    expect(busy.from(999 - 40)).toBeDefined();
-    expect(busy.from(0)).toBeUndefined();
+    expect(busy.indexOf(999 - 40)).toBeDefined();
+    expect(busy.indexOf(0)).toBeUndefined();
     // Nor do the quiet ones, left alone, hold more than half against it for ever.
     for (let second = 10; second < 100; second++) {
       for (const tail of quiet) {
@@ -114,7 +114,7 @@ describe("the tail cache", () => {
     for (let count = 0; count < 100; count++) {
       write(busy, MESSAGE_BYTES, 1_000 + count);
     }
-    expect(busy.from(1_099 - 28)).toBeDefined();
+    expect(busy.indexOf(1_099 - 28)).toBeDefined();
     expect(quiet.every((tail) => tail.indexOf(99) !== undefined)).toBe(true);
     expect(cache.sizeBytes).toBeLessThanOrEqual(64 * MESSAGE_BYTES);
   });
@@ -143,7 +143,7 @@ describe("the tail cache", () => {
     write(second, 9);
     write(second, 10);
     expect(cache.sizeBytes).toBeLessThanOrEqual(10.5 * MESSAGE_BYTES);
-    expect(second.from(10)).toBeDefined();
+    expect(second.indexOf(10)).toBeDefined();
     first.clear();
     second.clear();
     expect(cache.sizeBytes).toBe(0);
@@ -207,7 +207,7 @@ describe("the tail cache", () => {
       [false, false],
       [true, true],
     ]);
-    expect([...(tail.from(0) ?? [])].map(({ lastOffset }) => lastOffset)).toEqual([0, 1]);
+    expect([0, 1].map((index) => tail.at(index)?.lastOffset)).toEqual([0, 1]);
     expect(tail.at(tail.indexOf(1))?.lastOffset).toBe(1);
     expect(tail.indexOf(2)).toBeUndefined();
   });

@@ -1,12 +1,10 @@
 // The jobs of a rolling upgrade. The SDKs of several releases add, run, await and remove the jobs of one
 // queue. Afterwards each of them must give the right outcome of every job.
 
-import { readFile } from "node:fs/promises";
-import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { silentLogger } from "@millrace/runtime";
 import type { Millrace, Queue } from "millrace";
-import { load, ownRoot } from "../../integration/releases/checkout.js";
+import { load } from "../../integration/releases/checkout.js";
 
 const PAUSE_MS = 50;
 const WORK_MS = 30;
@@ -48,14 +46,7 @@ interface Side extends Record<Kind["queue"], Queue<Data, Data, string>> {
 
 const statesByCode: Record<string, string> = { JOB_FAILED: "failed", JOB_REMOVED: "removed" };
 
-/** Whether a release has results and removals, which came with 0.6.0. */
-export const hasResults = (version: string): boolean => !/^0\.[0-5]\./.test(version);
-
 async function connect(checkout: string, urls: readonly string[]): Promise<Side[]> {
-  const manifest = await readFile(join(checkout, "apps/sdk/package.json"), "utf8");
-  if (!hasResults((JSON.parse(manifest) as { version: string }).version)) {
-    return [];
-  }
   const sdk = await load(checkout, "apps/sdk");
   const client = new sdk.Millrace({ bootstrap: [...urls], logger: silentLogger });
   const options = { data: sdk.json<Data>(), result: sdk.json<string>(), retry: { attempts: 1 } };
@@ -165,15 +156,11 @@ export class JobLoad {
   }
 
   async #checkResult(side: Side, job: Job): Promise<void> {
-    const meetsOldRelease = this.#isSending || side.checkout !== ownRoot;
     const state = await side[job.queue].result(job.jobId, { timeoutMs: RESULT_TIMEOUT_MS }).then(
       (value) => (value === job.name ? "done" : `the result of ${value}`),
       (error: Error & { readonly code: string }) => statesByCode[error.code] ?? String(error),
     );
-    // Release 0.6.0 gives the value of a job that was removed while it ran.
-    if (!(meetsOldRelease && state === "done" && job.isRemoved)) {
-      this.#check(side, job, state, "result");
-    }
+    this.#check(side, job, state, "result");
   }
 
   #check({ checkout }: Side, job: Job, state: string, call: string): void {

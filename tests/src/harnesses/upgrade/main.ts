@@ -1,8 +1,8 @@
 // npm run verify -- upgrade --from CHECKOUT --sdks CHECKOUT,CHECKOUT
 //
-// Upgrades three brokers of an earlier release one by one, while SDKs of several releases, kafkajs and
-// HTTP senders work. Every acknowledged record must be in its topic afterwards, and every job must
-// have its outcome.
+// Upgrades three brokers of the previous release one by one, takes them back, and upgrades them again,
+// while SDKs of both releases, kafkajs and HTTP senders work. Every acknowledged record must be in its
+// topic afterwards, and in a mirror of the previous release. Every job must have its outcome.
 
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -13,14 +13,15 @@ import { scratchFolder } from "../../support/command/scratch.js";
 import { Loops } from "../rig/loops.js";
 import { readCounts } from "../rig/reading.js";
 import { Rig } from "../rig/rig.js";
-import { hasResults, JobLoad } from "./job-load.js";
+import { JobLoad } from "./job-load.js";
 import { type Acknowledgement, httpAndKafkaUsers, sdkUsers, topics, type User } from "./users.js";
 
 const BROKERS = 3;
+const MIRROR = "standby";
 const STEP_PAUSE_MS = 20;
 const ownCheckout = fileURLToPath(new URL("../../../..", import.meta.url));
 
-const about = "Upgrades a cluster of an earlier release under load. Each checkout must be built.";
+const about = "Upgrades a cluster of the previous release under load. Each checkout must be built.";
 const options = commandOptions("upgrade", about, {
   from: { kind: "text", default: ownCheckout, help: "the checkout whose brokers run first" },
   sdks: { kind: "list", help: "further checkouts whose SDKs send" },
@@ -29,26 +30,23 @@ const options = commandOptions("upgrade", about, {
 
 /** Prints a line for each user, and returns whether all of them were served. */
 async function judge(
-  client: Millrace,
+  { main, mirror }: Record<"main" | "mirror", Millrace>,
   users: readonly User[],
   all: readonly Acknowledgement[],
-  hasOldFault: boolean,
 ): Promise<boolean> {
   let isRight = true;
   for (const user of users) {
-    const stored = await readCounts(client, user.topic);
     const own = all.filter((it) => it.user === user);
-    const missing = own.filter(({ value }) => !stored.has(value));
-    const excused = missing.filter(
-      ({ phase }) => hasOldFault && user.meetsOldFault && phase !== "new",
-    );
-    const lost = missing.length - excused.length;
+    const lostAt = async (client: Millrace): Promise<number> => {
+      const stored = await readCounts(client, user.topic);
+      return own.filter(({ value }) => !stored.has(value)).length;
+    };
+    const [lost, notMirrored] = [await lostAt(main), await lostAt(mirror)];
     const afterwards = own.filter(({ phase }) => phase === "new").length;
-    const note = excused.length === 0 ? "" : `; ${excused.length} dropped while a broker ran 0.4.0`;
     console.log(
-      `${user.name}: ${own.length} acknowledged, ${afterwards} of them after the upgrade, ${lost} lost${note}`,
+      `${user.name}: ${own.length} acknowledged, ${afterwards} of them after the upgrade, ${lost} lost, ${notMirrored} not mirrored`,
     );
-    isRight &&= lost === 0 && afterwards > 0;
+    isRight &&= lost + notMirrored === 0 && afterwards > 0;
   }
   return isRight;
 }
@@ -60,17 +58,19 @@ const admin = client.admin();
 while ((await admin.describeCluster()).brokers.length < BROKERS) {
   await sleep(100);
 }
-const { softwareVersion } = await admin.describeStats();
-const hasOldFault = softwareVersion === "0.4.0";
 await admin.createTopics(
   topics.map((name) => ({ name, partitions: 3, replicationFactor: BROKERS })),
 );
+const directory = scratchFolder("upgrade-mirror");
+await using standby = await Rig.start({ brokers: 1, directory, cli, isStandalone: true });
+const { mirrors } = standby.client.admin();
+await mirrors.create(MIRROR, { from: rig.url, topics: "*" });
 const checkouts = [...(options.sdks ?? []).map((path) => resolve(path)), ownCheckout];
 const users = [
   ...(await Promise.all(checkouts.map((checkout) => sdkUsers(checkout, cluster.urls)))).flat(),
   ...(await httpAndKafkaUsers(cluster.urls, client)),
 ];
-const jobs = hasResults(softwareVersion) ? await JobLoad.start(checkouts, cluster.urls) : undefined;
+const jobs = await JobLoad.start(checkouts, cluster.urls);
 let phase = "old";
 const acknowledged: Acknowledgement[] = [];
 const load = new Loops({ pauseMs: STEP_PAUSE_MS });
@@ -82,19 +82,24 @@ for (const user of users) {
   });
 }
 const pause = (): Promise<void> => sleep(options.seconds * 1_000);
-for (let index = 0; index < BROKERS; index++) {
-  await pause();
-  phase = "mixed";
-  await cluster.restart(index, "SIGTERM");
+for (const release of [undefined, cli, undefined]) {
+  for (let index = 0; index < BROKERS; index++) {
+    await pause();
+    phase = "mixed";
+    await cluster.broker(index).kill("SIGTERM");
+    await cluster.start(index, {}, release);
+  }
 }
 phase = "new";
 await pause();
 await admin.quorum.upgrade();
 await pause();
 await load.stop();
-const keepsJobs = (await jobs?.finish()) ?? true;
+const keepsJobs = await jobs.finish();
 while ((await admin.scheduled.list()).records.length > 0) {
   await sleep(100);
 }
-process.exitCode = (await judge(client, users, acknowledged, hasOldFault)) && keepsJobs ? 0 : 1;
+await pause();
+const clients = { main: client, mirror: standby.client };
+process.exitCode = (await judge(clients, users, acknowledged)) && keepsJobs ? 0 : 1;
 await Promise.all(users.map((user) => user.close()));

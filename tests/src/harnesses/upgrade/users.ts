@@ -9,8 +9,6 @@ import type * as Sdk from "millrace";
 export interface User {
   readonly name: string;
   readonly topic: string;
-  /** Whether 0.4.0 drops its records, so that it is judged only when no such broker is left. */
-  readonly meetsOldFault: boolean;
   /** Sends something that contains `tag`, and resolves to the acknowledged values. */
   step(tag: string): Promise<readonly string[]>;
   close(): Promise<unknown>;
@@ -26,7 +24,6 @@ export async function sdkUsers(checkout: string, urls: readonly string[]): Promi
   const user = (kind: string, topic: string, send: (value: string) => Promise<unknown>): User => ({
     name: `${kind}, SDK of ${checkout}`,
     topic,
-    meetsOldFault: false,
     step: (tag) => send(tag).then(() => [tag]),
     close: () => client.close(),
   });
@@ -97,21 +94,18 @@ export async function httpAndKafkaUsers(
     {
       name: "HTTP, fresh keys",
       topic: "posts",
-      meetsOldFault: false,
       step: poster("posts", (tag) => tag),
       close,
     },
     {
       name: "HTTP, one key",
       topic: "keys",
-      meetsOldFault: true,
       step: poster("keys", () => "key"),
       close,
     },
     {
       name: "kafkajs, forwarded headers",
       topic: "results",
-      meetsOldFault: true,
       step: forward,
       close,
     },

@@ -260,26 +260,3 @@ it("a coordinator that freezes in the pause delays the other brokers by half a s
     const newest = await backups.findBackup(store, site.client.runtime, { clusterId });
     expect(backups.isOneMoment(newest)).toBe(true);
   }));
-
-it("says that a backup beside a broker of an earlier release is no single moment", () =>
-  World.run(async ({ simulation, store }) => {
-    const changeBroker = (parts) => {
-      const submit = (name, request) =>
-        parts.controller.submit(
-          name,
-          name === "registerBroker" ? { ...request, maxMetadataVersion: 9 } : request,
-        );
-      return { ...parts, controller: withMethod(parts.controller, "submit", submit) };
-    };
-    const broker = { "remote.storage.url": "s3://bucket/prod" };
-    const options = { nodes: 3, broker, objectStore: store, planted: { changeBroker } };
-    const site = await Site.start(simulation, "mixed", options);
-    await site.admin.createTopic("orders");
-    await site.write("orders", numbered(3));
-    await site.admin.backups.create();
-    const { clusterId } = await site.admin.describeCluster();
-    const backup = await backups.findBackup(store, site.client.runtime, { clusterId });
-    expect([backups.isOneMoment(backup), backups.incompleteOf(backup)]).toEqual([false, []]);
-    // The earlier release reads only documents of versions 1 and 2.
-    expect(new DataView(store.objects.get(backup.name.key).buffer).getUint16(8)).toBe(1);
-  }));

@@ -112,15 +112,6 @@ describe("a cluster from an earlier release", () => {
     await cluster.add(1).rest();
     expect(cluster.counts("replicas")).toEqual([6, 6, 0]);
   });
-
-  it("moves nothing while one broker is older", async () => {
-    const cluster = brokers(1)
-      .create("t", 4, 1)
-      .add(1, () => ({ maxMetadataVersion: 9 }));
-    expect(await cluster.round(REPAIR_MS)).toBe(0);
-    expect(await waitOf(cluster)).toContain("older release");
-    expect(() => cluster.run("requestRebalance", { isWanted: true })).toThrow("POLICY_VIOLATION");
-  });
 });
 
 describe("partitions that were placed by hand", () => {

@@ -32,12 +32,11 @@ async function placeOn({ admin }, replicas) {
   );
 }
 
-it("a new broker has the balancer on, and keeps metadata.version 1", () =>
+it("a new broker has the balancer on", () =>
   withSite(1, async ({ admin }) => {
     await admin.createTopic("t");
     expect(await admin.rebalance()).toMatchObject({ mode: "on", plannedCount: 0 });
     expect(await admin.spreadTopic("t")).toEqual([]);
-    expect((await admin.quorum.describe()).metadataVersion).toBe(1);
     await expect(admin.unpinPartitions("t", { partitions: [5] })).rejects.toMatchObject({
       code: "UNKNOWN_TOPIC_OR_PARTITION",
     });

@@ -33,7 +33,7 @@ it("millrace cluster quorum, upgrade and recover tell who decides, and let a sur
 
   // The third broker makes voters of all.
   await votersAre([0, 1, 2]);
-  expect((await run("upgrade", ...bootstrap)).stdout).toContain("version 19");
+  expect((await run("upgrade", ...bootstrap)).stdout).toContain("version 20");
   expect((await run("upgrade", ...bootstrap)).stdout).toContain("the newest that this cluster");
 
   const alone = await run("quorum", "--voters", "0", ...bootstrap);

@@ -38,18 +38,18 @@ it(
     try {
       await client.admin().createTopic("orders", { partitions: 3 });
       const application = new Application(client, "orders");
-      expect(await quorum.describe()).toMatchObject({ metadataVersion: 2 });
+      expect(await quorum.describe()).toMatchObject({ metadataVersion: 19 });
       await restart(0, newerApis);
       await restart(1, newerApis);
       // Two releases side by side: what the older one cannot read is not written, and it is asked as it understands.
       const last = cluster.broker(2).listening["nodeId"];
-      expect(await quorum.upgrade()).toEqual({ from: 2, to: 2, olderBrokers: [last] });
+      expect(await quorum.upgrade()).toEqual({ from: 19, to: 19, olderBrokers: [last] });
       await restart(2, newerApis);
       console.log(
         `rolling upgrade: a partition stood still for ${application.takeLongestGap()} ms`,
       );
       expect(await quorum.upgrade()).toEqual({
-        from: 2,
+        from: 19,
         to: METADATA_VERSION_MAX,
         olderBrokers: [],
       });

@@ -90,19 +90,6 @@ it("keeps the outcomes of a queue", () =>
     ]);
   }));
 
-it("plans the repeats of a queue whose coordinator is older", () =>
-  simulated(async (scene) => {
-    await stuckAt2And5(scene, "queue");
-    const cluster = Client.clusterOf(scene.client);
-    const request = cluster.request.bind(cluster);
-    cluster.request = async (...parameters) => {
-      const response = await request(...parameters);
-      return { ...response, body: { ...response.body, reports: undefined } };
-    };
-    const [move] = await scene.client.admin().planGroupMove("orders", { by: 2 });
-    expect(move).toMatchObject({ skipped: 1, repeated: 3 });
-  }));
-
 it("counts no finished job as skipped beside parked ones", () =>
   simulated(async ({ client, connect, sleep }) => {
     await client.admin().createTopic("orders", { partitions: 1 });

@@ -1,6 +1,6 @@
 import type { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
-import { OldRelease } from "../../harnesses/sim/everything/old-release.js";
+import { submitting } from "../../harnesses/sim/cluster/planted-bugs.js";
 import { Site } from "../../harnesses/sim/site.js";
 import { openTransaction } from "../backups/open-transaction.js";
 import { numbered, World } from "../backups/world.js";
@@ -40,8 +40,12 @@ it("refuses a cursor whose branches and starts do not fit", () =>
     }
   }));
 
-it("keeps the cursors of a promoted cluster through its upgrade", () => {
-  const release = new OldRelease();
+it("keeps the cursors of a cluster that 0.3.0 has promoted", () => {
+  const changeBroker = submitting("alterMirror", (request) =>
+    JSON.parse(
+      JSON.stringify(request).replaceAll('"promotionKind":"forced"', '"promotionKind":"unknown"'),
+    ),
+  );
   return withSites(
     async ({ eu, simulation, us }) => {
       await us.admin.mirrors.create("orders", { from: eu.address });
@@ -55,19 +59,11 @@ it("keeps the cursors of a promoted cluster through its upgrade", () => {
         await old.admin.mirrors.reverse("orders", { from: next.address });
         await next.write("orders", [next.name]);
       }
-      const cursor = await cursorAt(simulation, "eu-1");
-      expect(cursor).toBe(unstamped(cursor));
-      release.isReplaced = true;
-      for (const host of eu.host.hosts) {
-        const { node } = host;
-        host.stop(0);
-        await eu.until(() => host.isServing && host.node !== node);
-      }
-      await eu.admin.quorum.upgrade();
+      const cursor = unstamped(await cursorAt(simulation, "eu-1"));
       await eu.write("orders", ["b"]);
       expect(await follow(simulation, "eu-1", cursor)).toEqual(["b"]);
     },
-    { eu: { nodes: 3, planted: release.plant({}) } },
+    { eu: { planted: { changeBroker } } },
   );
 });
 

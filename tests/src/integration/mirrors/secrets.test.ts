@@ -1,9 +1,9 @@
 import { ClusterSecret } from "@millrace/broker";
 import { loadMirrors } from "@millrace/broker/internal";
 import { describe, expect, it } from "vitest";
+import { withMethod } from "../../harnesses/sim/cluster/planted-bugs.js";
 import { Site } from "../../harnesses/sim/site.js";
 import { World } from "../backups/world.js";
-import { earlierRelease } from "../settings/earlier-release.js";
 import { type Sites, withSites } from "./sites.js";
 
 await loadMirrors();
@@ -105,6 +105,12 @@ describe("a mirror's password", () => {
     }));
 });
 
+/** A broker without AES-GCM stores a login as releases before 0.4.0 did. */
+const withoutSealing = ({ runtime, ...parts }) => ({
+  ...parts,
+  runtime: { ...runtime, compute: withMethod(runtime.compute, "aes256Gcm", undefined) },
+});
+
 describe("a password that an earlier release stored", () => {
   /** `upgrade` takes effect at each broker's next start. */
   function stored(options, body: (sites: Sites, upgrade: () => void) => Promise<void>) {
@@ -123,9 +129,13 @@ describe("a password that an earlier release stored", () => {
         );
         await restart(sites.us);
         await expectCopying(sites);
-        expect((await sites.us.admin.quorum.describe()).metadataVersion).toBe(12);
       },
-      { us: { ...options, planted: earlierRelease(() => isEarlier) } },
+      {
+        us: {
+          ...options,
+          planted: { changeBroker: (parts) => (isEarlier ? withoutSealing(parts) : parts) },
+        },
+      },
     );
   }
 

@@ -1,7 +1,6 @@
 // Pause, rate limit and priority, in virtual time.
 
 import { describe, expect, it } from "vitest";
-import { OldRelease } from "../../harnesses/sim/everything/old-release.js";
 import { withSites } from "../mirrors/sites.js";
 import { peakCount } from "./rate-figures.js";
 import { QUEUE, SimulatedQueue } from "./simulated-queue.js";
@@ -85,26 +84,6 @@ describe("a rate limit", () => {
     }));
 
   // 0.4.0 does not load a partition of `__consumer_offsets` that holds a bucket.
-  it.each([
-    { perMs: 1_000, version: 11 },
-    { perMs: 30_000, version: 13 },
-  ])("shuts out an older release only if its bucket is stored: %j", ({ perMs, version }) =>
-    SimulatedQueue.run({}, async ({ site: { admin } }) => {
-      await admin.queues.setRateLimit(QUEUE, { max: 1, perMs });
-      expect((await admin.quorum.describe()).metadataVersion).toBe(version);
-    }),
-  );
-
-  it("shuts out an older release at the first grant of a limit that became slow", () =>
-    SimulatedQueue.run({}, async (queue) => {
-      const { admin } = queue.site;
-      await admin.queues.setRateLimit(QUEUE, { max: 1, perMs: 1_000 });
-      await admin.queues.setRateLimit(QUEUE, { max: 1, perMs: 30_000 });
-      await queue.send("bulk", 1);
-      void queue.work();
-      expect(await queue.during(2_000)).toHaveLength(1);
-      expect((await admin.quorum.describe()).metadataVersion).toBe(13);
-    }));
 });
 
 describe("a pause", () => {
@@ -209,17 +188,3 @@ describe("priority", () => {
       expect((await queue.during(4_000)).length).toBeGreaterThan(15);
     }));
 });
-
-it("refuses each feature while a broker runs an older release", () =>
-  SimulatedQueue.run({ nodes: 3, planted: new OldRelease().plant({}) }, async (queue) => {
-    const { queues } = queue.site.admin;
-    await queue.send("bulk", 1);
-    for (const call of [
-      () => queues.pause(QUEUE),
-      () => queues.setRateLimit(QUEUE, { max: 1, perMs: 1_000 }),
-      () => queue.work(prioritized),
-      () => queue.work({}, (record) => record.postpone({ delayMs: 1 })),
-    ]) {
-      expect(await call().catch(String)).toContain("upgrade all brokers first");
-    }
-  }));

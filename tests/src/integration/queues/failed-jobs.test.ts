@@ -208,24 +208,3 @@ it.each([
     expect((await queue.job(jobId)).state).toBe(state);
   }),
 );
-
-it("keeps a mark beside the bare offset of an older client, and opens it by a reset", () =>
-  simulated(async (scene) => {
-    const { client } = scene;
-    await failedJob(scene);
-    const groupId = `millrace-dead-letters-${DEAD}`;
-    const older = Client.clusterOf(scene.connect());
-    const { topicId } = await older.metadata.topic(DEAD);
-    const ask = (api, body) =>
-      older.retry(() => older.request("any", api, { groupId, ...body }), { timeoutMs: 30_000 });
-    const letters = await client.deadLetters(DEAD);
-    await ask("offsetFetch", { partitions: null, withProgress: true });
-    await letters.finish(letters.open);
-    const stale = { topicId, partition: 0, epoch: -1, offset: 0, leaderEpoch: -1 };
-    const partitions = [{ ...stale, metadata: null, progress: null }];
-    await ask("offsetCommit", { memberId: null, partitions });
-    expect((await client.deadLetters(DEAD)).open).toHaveLength(0);
-    await client.admin().planGroupMove(groupId, "earliest");
-    await client.admin().alterGroupOffsets(groupId, [{ topic: DEAD, partition: 0, offset: 0 }]);
-    expect((await client.deadLetters(DEAD)).open).toHaveLength(1);
-  }));

@@ -8,7 +8,6 @@ import { defineQueue, Millrace } from "millrace";
 import { expect, it } from "vitest";
 import { Site } from "../../harnesses/sim/site.js";
 import { simulated } from "../sdk/sdk-world.js";
-import { earlierRelease } from "../settings/earlier-release.js";
 import { evicted, hostOf, stateOf, tiered } from "../tiering/fixtures.js";
 
 await loadMirrors();
@@ -177,16 +176,13 @@ it("keeps a job in a restored topic, although its queue was deleted", () =>
     { broker },
   ));
 
-it.each([
-  ["this release", {}, String(RETENTION_MS)],
-  ["an earlier release", earlierRelease(() => true, { maxMetadataVersion: 18 }), "-1"],
-])("keeps a job in a mirror of %s, also after its promotion", (_, planted, retention) =>
+it("keeps a job in a mirror, also after its promotion", () =>
   simulated(
     async (scene) => {
       const { sleep, world } = scene;
       await withHeldJob(scene);
       await sleep(2 * RETENTION_MS);
-      const options = { planted, broker: { "log.retention.check.interval.ms": "100" } };
+      const options = { broker: { "log.retention.check.interval.ms": "100" } };
       const site = await Site.start(world.simulation, "dr", options);
       await site.admin.mirrors.create("trials", { from: world.prod.address });
       await site.caughtUp();
@@ -195,13 +191,12 @@ it.each([
       await site.mirror(({ state }) => state === "promoted");
       await sleep(RETENTION_MS);
       const { config } = await site.admin.describeTopic("trials");
-      expect(config.find(({ key }) => key === "retention.ms").value).toBe(retention);
+      expect(config.find(({ key }) => key === "retention.ms").value).toBe(String(RETENTION_MS));
       await using client = clientOf(world, site);
       await expectToRun(client.queue(defineQueue("trials")), sleep);
     },
     { broker },
-  ),
-);
+  ));
 
 it("deletes the done jobs of a transaction, whose marker ends the log", () =>
   simulated(
@@ -299,13 +294,3 @@ it.each([
       expect(warnings.filter((text) => text.includes("retention.ms"))).toHaveLength(count);
     }),
 );
-
-it("is refused while a broker runs an earlier release", () =>
-  simulated(
-    async ({ client }) => {
-      await expect(client.queue(trials).add(1)).rejects.toMatchObject({
-        code: "UNSUPPORTED_VERSION",
-      });
-    },
-    { nodes: 3, planted: earlierRelease((nodeId) => nodeId === 2, { maxMetadataVersion: 18 }) },
-  ));

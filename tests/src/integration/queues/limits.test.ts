@@ -1,7 +1,6 @@
 // The limits of running jobs, in virtual time.
 
 import { describe, expect, it } from "vitest";
-import { OldRelease } from "../../harnesses/sim/everything/old-release.js";
 import { clientOf } from "../backups/shop.js";
 import { World } from "../backups/world.js";
 import { withSites } from "../mirrors/sites.js";
@@ -194,14 +193,6 @@ describe("a limit needs one partition", () => {
       await queues.setLimits(GROUP, { maxRunning: null });
       await simulation.sleep(6_000);
       expect(await health()).not.toContain("2 partitions of orders");
-    }));
-
-  it("is refused beside an older broker", () =>
-    SimulatedQueue.run({ planted: new OldRelease().plant({}) }, async ({ site }) => {
-      await site.admin.queues.setLimits(GROUP, { maxRunning: null });
-      await expect(site.admin.queues.setLimits(GROUP, { maxRunning: 1 })).rejects.toMatchObject(
-        refusal("UNSUPPORTED_VERSION", "upgrade"),
-      );
     }));
 });
 

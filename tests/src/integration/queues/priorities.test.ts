@@ -2,7 +2,6 @@
 
 import { defineQueue, json } from "millrace";
 import { describe, expect, it } from "vitest";
-import { OldRelease } from "../../harnesses/sim/everything/old-release.js";
 import { clientOf } from "../backups/shop.js";
 import { World } from "../backups/world.js";
 import { withSites } from "../mirrors/sites.js";
@@ -311,13 +310,6 @@ describe("priorities are refused", () => {
       await site.admin.createPartitions(TOPIC, 2);
       await expect(queueOn(site).add(1, { priority: 1 })).rejects.toMatchObject(
         refusal("INVALID_CONFIG", "2 partitions of orders"),
-      );
-    }));
-
-  it("beside an older broker", () =>
-    withQueue({ cluster: { planted: new OldRelease().plant({}) } }, async ({ queue }) => {
-      await expect(queue.add(1, { priority: 1 })).rejects.toMatchObject(
-        refusal("UNSUPPORTED_VERSION", "priority"),
       );
     }));
 });

@@ -2,7 +2,6 @@
 
 import { Producer } from "@millrace/client-producer";
 import { describe, expect, it } from "vitest";
-import { OldRelease } from "../../harnesses/sim/everything/old-release.js";
 import { openTransaction } from "../backups/open-transaction.js";
 import { clientOf } from "../backups/shop.js";
 import { numbered, World } from "../backups/world.js";
@@ -111,14 +110,6 @@ describe("remove", () => {
       await expect(queues.remove(GROUP, { topic: TOPIC })).rejects.toMatchObject({
         code: "INVALID_ARGUMENT",
       });
-    }));
-
-  it("is refused beside an older broker", () =>
-    withJobs(1, { planted: new OldRelease().plant({}) }, async ({ queues, site }) => {
-      await expect(queues.remove(GROUP, at(0))).rejects.toMatchObject({
-        code: "UNSUPPORTED_VERSION",
-      });
-      expect(await drain(site)).toEqual([0]);
     }));
 
   it("is forgotten by a reset of the group", () =>

@@ -3,7 +3,6 @@
 import { defineQueue, json } from "millrace";
 import { describe, expect, it } from "vitest";
 import { simulated } from "../sdk/sdk-world.js";
-import { earlierRelease } from "../settings/earlier-release.js";
 
 const tasks = defineQueue("tasks");
 const sweep = { everyMs: 2_000, unique: true };
@@ -103,23 +102,6 @@ it("immediately runs only a new schedule, however many instances set it", () =>
     await sleep(1_000);
     expect(await queue.counts()).toMatchObject({ waiting: 2 });
   }));
-
-it.each(["unique", "immediately"])(
-  "%s is refused while a broker runs an earlier release",
-  (option) =>
-    simulated(
-      async ({ client }) => {
-        const queue = client.queue(tasks);
-        await expect(
-          queue.schedule("sweep", { everyMs: "1d", [option]: true }, 1),
-        ).rejects.toMatchObject({
-          code: "UNSUPPORTED_VERSION",
-        });
-        expect((await queue.schedules()).schedules).toEqual([]);
-      },
-      { nodes: 3, planted: earlierRelease((nodeId) => nodeId === 2, { maxMetadataVersion: 18 }) },
-    ),
-);
 
 it("gives a run its key, and warns of a missing one under a limit per key", () =>
   simulated(async ({ client, warnings }) => {

@@ -5,7 +5,6 @@ import { Client } from "millrace/internal";
 import { describe, expect, it } from "vitest";
 import { withMethod } from "../../harnesses/sim/cluster/planted-bugs.js";
 import { simulated } from "../sdk/sdk-world.js";
-import { earlierRelease } from "../settings/earlier-release.js";
 
 const pages = defineQueue("pages", { result: json() });
 const unique = { id: "page", unique: true };
@@ -123,15 +122,3 @@ it.each(["findDelayedJobs", "searchRecords"])("an add waits while %s fails", (ap
     { nodes: 3, planted },
   );
 });
-
-it("is refused while a broker runs an earlier release", () =>
-  simulated(
-    async ({ client }) => {
-      await expect(client.queue(pages).add(1, unique)).rejects.toMatchObject({
-        code: "UNSUPPORTED_VERSION",
-        message: expect.stringContaining("unique needs broker 2"),
-        details: { definite: true },
-      });
-    },
-    { nodes: 3, planted: earlierRelease((nodeId) => nodeId === 2, { maxMetadataVersion: 17 }) },
-  ));

@@ -2,8 +2,6 @@
 
 import { Producer } from "@millrace/client-producer";
 import { expect, it } from "vitest";
-import { submitting } from "../../harnesses/sim/cluster/planted-bugs.js";
-import { Site } from "../../harnesses/sim/site.js";
 import { numbered, withSites } from "../mirrors/sites.js";
 import { type Scene, simulated } from "../sdk/sdk-world.js";
 import { evicted, quick, tiered, values } from "../tiering/fixtures.js";
@@ -261,32 +259,3 @@ it("finds the ids from before added partitions in a restored topic", () =>
     await scene.connect().producer().send(all);
     expect(await stored(scene)).toHaveLength(12);
   }, quick()));
-
-it("refuses ids beside an older broker, but takes an Idempotency-Key and a mirror of ids", () =>
-  simulated(async ({ client, world: { prod, simulation } }) => {
-    const changeBroker = submitting("registerBroker", (request: object) => ({
-      ...request,
-      maxMetadataVersion: 10,
-    }));
-    const site = await Site.start(simulation, "mixed", { nodes: 3, planted: { changeBroker } });
-    await site.admin.createTopic(topic, { partitions: 1 });
-    await expect(new Producer({ client: site.client }).send(record("a"))).rejects.toMatchObject({
-      code: "POLICY_VIOLATION",
-    });
-    const { body } = await simulation
-      .node("web")
-      .request(`http://mixed-1:9092/v1/topics/${topic}`, {
-        method: "POST",
-        headers: { "idempotency-key": "a" },
-        body: new Uint8Array(1),
-      });
-    expect(JSON.parse(String(body))).toEqual({
-      records: [{ partition: 0, offset: 0 }],
-      warning: expect.stringContaining("Idempotency-Key"),
-    });
-    await prod.admin.createTopic("paid", { partitions: 1 });
-    await client.producer().send(record("a", { topic: "paid" }));
-    await site.admin.mirrors.create("paid", { from: prod.address });
-    await site.caughtUp();
-    expect(await site.records("paid")).toHaveLength(1);
-  }));

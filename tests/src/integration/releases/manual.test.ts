@@ -82,7 +82,6 @@ async function startBroker(
     value: JSON.stringify({ id }),
   }));
   await client.producer().send(orders);
-  // Only these examples get the topic, because it raises the broker's metadata.version.
   if (code.includes('"accounts"')) {
     await client.admin().createTopic("accounts", {
       partitions: 12,

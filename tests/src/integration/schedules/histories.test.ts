@@ -76,7 +76,6 @@ it("survive a restore of the cluster", () =>
     const id = await fill(world.prod);
     await world.prod.admin.backups.create();
     const { site } = await world.restore();
-    expect((await site.admin.quorum.describe()).metadataVersion).toBe(11);
     await expectFilled(site, id);
   }));
 

@@ -1,8 +1,6 @@
 // Schedules in one cluster, in virtual time.
 
 import { expect, it } from "vitest";
-import { submitting } from "../../harnesses/sim/cluster/planted-bugs.js";
-import { Site } from "../../harnesses/sim/site.js";
 import { clientOf } from "../backups/shop.js";
 import { numbered, World } from "../backups/world.js";
 import { gapsOf, HOUR_MS, jumpClocks, powerCut, runTimesIn, valuesIn } from "./helpers.js";
@@ -189,22 +187,4 @@ it("refuses bad input with its cause", () =>
       });
     }
     expect(await prod.admin.schedules.list()).toEqual([]);
-  }));
-
-it("is refused while a broker runs an older release, as are ids and rescheduling", () =>
-  World.run(async ({ simulation }) => {
-    const changeBroker = submitting("registerBroker", (request: object) => ({
-      ...request,
-      maxMetadataVersion: 10,
-    }));
-    const site = await Site.start(simulation, "mixed", { nodes: 3, planted: { changeBroker } });
-    await site.admin.createTopic("orders");
-    const producer = clientOf(site).producer();
-    const record = { topic: "orders", value: "", delayMs: HOUR_MS };
-    const refusal = "upgrade all brokers first";
-    await expect(producer.send({ ...record, recordId: "x" })).rejects.toThrow(refusal);
-    await expect(site.admin.schedules.upsert(tick)).rejects.toThrow(refusal);
-    const { id } = await producer.send(record);
-    await expect(site.admin.scheduled.reschedule(id, { delayMs: 0 })).rejects.toThrow(refusal);
-    expect(await site.admin.scheduled.cancel(id)).toBe(true);
   }));

@@ -158,9 +158,7 @@ it("config set takes every cluster key, and reaches coordinators and the control
       expect(await command(`config set ${key}=${example}${flags}`), key).toMatchObject({ code: 0 });
     }
   }
-  expect((await admin.quorum.describe()).metadataVersion).toBe(2);
   await command("config set max.partitions.per.topic=2 transaction.max.timeout.ms=1000");
-  expect((await admin.quorum.describe()).metadataVersion).toBe(13);
   await expect(admin.createTopic("wide", { partitions: 3 })).rejects.toMatchObject({
     code: "INVALID_PARTITIONS",
   });

@@ -2,7 +2,6 @@ import { loadMirrors } from "@millrace/broker/internal";
 import { describe, expect, it } from "vitest";
 import { Site } from "../../harnesses/sim/site.js";
 import { numbered, World } from "../backups/world.js";
-import { earlierRelease } from "./earlier-release.js";
 
 await loadMirrors();
 
@@ -90,15 +89,5 @@ describe("a changed topic default", () => {
         ]);
       },
       { nodes: 3 },
-    ));
-
-  it("is refused while a broker runs an earlier release", () =>
-    World.run(
-      async ({ prod }) => {
-        await expect(set(prod, { "log.retention.ms": 1 })).rejects.toMatchObject({
-          code: "POLICY_VIOLATION",
-        });
-      },
-      { nodes: 3, planted: earlierRelease(() => true) },
     ));
 });

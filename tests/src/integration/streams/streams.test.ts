@@ -101,12 +101,6 @@ it("emits the last window of a quiet stream whose other partition is empty", asy
   expect(await output()).toEqual([{ start: 1_000, end: 1_500, result: 1 }]);
 });
 
-it("raises metadata.version, because an older coordinator lacks its assignor", async () => {
-  await send(1);
-  await runUntil(counter(), 1);
-  expect((await client.admin().quorum.describe()).metadataVersion).toBe(7);
-});
-
 it("reads a table to its end before the stream", async () => {
   await broker.createTopic("rows", { partitions: 2 });
   await send(1);

@@ -20,5 +20,5 @@ export async function load(url, context, next) {
   if (!newest.test(source) && source.includes("function assertKnownVersion")) {
     throw new Error(`${url} has no constant NEWEST_KNOWN: correct ${import.meta.url}`);
   }
-  return { ...loaded, source: source.replace(newest, "$12;") };
+  return { ...loaded, source: source.replace(newest, "$1BASE_VERSION;") };
 }

@@ -7,7 +7,7 @@ const MB = 1e6;
 async function watched(capacityBytes: number, freeBytes: number) {
   const image = emptyImage();
   for (const nodeId of [0, 1]) {
-    image.brokers.set(nodeId, { nodeId, brokerEpoch: 1, maxMetadataVersion: 13 });
+    image.brokers.set(nodeId, { nodeId, brokerEpoch: 1 });
   }
   const received = { totalBytes: 0, waitingCount: 1, isPaused: false };
   const seen = { isTight: false, isStalled: false };

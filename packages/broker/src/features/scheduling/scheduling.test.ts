@@ -115,11 +115,6 @@ it("checks delayed records, schedules and their changes against their own topics
       expect((await admin.request("listSchedules", page)).body.schedules).toMatchObject([
         { topic: "theirs" },
       ]);
-
-      // A mirror of an earlier release would take the schedule for a record.
-      const end = { stableOffset: 99, endOffset: 99, undecided: [] };
-      const read = { partition: 0, topicIds: [theirs], offset: 0, end };
-      expect((await admin.request("readMirrorSchedule", read)).error).toBe("POLICY_VIOLATION");
     },
     {},
     { requiresLogin: true },

@@ -4,8 +4,15 @@ import type { AlterMirrorRequest, MirroredTopic } from "@millrace/controller/int
 import type { RequestOf } from "@millrace/protocol";
 import { asking, logging, type Planted, submitting, withMethod } from "../cluster/planted-bugs.js";
 import { forgetsRecordIds } from "./applications/receipts.js";
-import { withTopicId } from "./old-release.js";
 import { scheduleBugs } from "./schedule-bugs.js";
+
+const withTopicId = (
+  request: AlterMirrorRequest,
+  topicId: string | undefined,
+): AlterMirrorRequest =>
+  request.newTopic && topicId !== undefined
+    ? { ...request, newTopic: { ...request.newTopic, topicId } }
+    : request;
 
 const deciding = (change: (request: AlterMirrorRequest) => AlterMirrorRequest): Planted => ({
   changeBroker: submitting("alterMirror", change),

@@ -21,7 +21,6 @@ export async function restore(world: World): Promise<void> {
   const { clusters, simulation, storms } = world;
   const backup = await storms.during(() => clusters.backUp());
   await world.stop();
-  const isOneMoment = clusters.oldRelease.site !== clusters.active;
   const safeBeforeMs = clusters.virtualMs(backup.name.timeMs);
   for (const site of clusters.both) {
     site.retire();
@@ -31,7 +30,7 @@ export async function restore(world: World): Promise<void> {
   await world.moveTo(site, {
     guarantee: "A restore equals a power cut",
     safeBeforeMs,
-    isOneMoment,
+    isOneMoment: true,
   });
   await clusters.startStandby(simulation.random.below(3) === 0 ? 3 : 1);
 }

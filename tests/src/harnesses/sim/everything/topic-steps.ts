@@ -45,7 +45,7 @@ export async function trim(world: World): Promise<void> {
 /** Deletes the topic, often while a broker is away, and lets `bringBack` make its successor. */
 async function replace(world: World, bringBack: () => Promise<unknown>): Promise<void> {
   const { checker, clusters, events, simulation, storms } = world;
-  const { active, oldRelease, standby } = clusters;
+  const { active, standby } = clusters;
   const { random } = simulation;
   await events.writer.stop();
   const deletedId = await idAt(active);
@@ -68,7 +68,7 @@ async function replace(world: World, bringBack: () => Promise<unknown>): Promise
   await active.until(() => away?.isServing ?? true);
   await simulation.sleep(1_000);
   await checker.eventually(() => checkReplicas(active, EVENTS));
-  const isNew = (await idAt(active)) !== deletedId || oldRelease.reusedId === deletedId;
+  const isNew = (await idAt(active)) !== deletedId;
   demand("An id has one meaning", isNew, `the id of the deleted topic ${EVENTS} has returned`);
 }
 
@@ -104,19 +104,10 @@ function checkRestored({ checker, clusters }: World, timeMs: number): Promise<vo
 
 /** `restore --topic` onto a second broker, and `mirrors create --once` from there. */
 export async function drill(world: World): Promise<void> {
-  const { checker, clusters, events, simulation } = world;
-  const { active, oldRelease } = clusters;
-  const isOld = oldRelease.site === active;
-  // A reused id matters when the deleted topic's backups expire one by one, so it needs several.
-  await (isOld && simulation.sleep(9_000));
+  const { checker, clusters, simulation } = world;
+  const { active } = clusters;
   const backup = await clusters.backUp();
   const source = await clusters.restore(backup, EVENTS);
-  if (isOld) {
-    // The cursors of that release cannot tell the two topics apart.
-    await events.reader.stop();
-    events.reader.forget();
-    oldRelease.reusedId = await idAt(active);
-  }
   await replace(world, async () => {
     await simulation.sleep(simulation.random.below(5_000));
     await checker.eventually(async () => {
@@ -128,10 +119,6 @@ export async function drill(world: World): Promise<void> {
     await checkRestored(world, backup.name.timeMs);
   });
   source.retire();
-  oldRelease.reusedId = undefined;
-  if (isOld) {
-    events.reader.start(active);
-  }
 }
 
 /** `topics restore`. */

@@ -96,7 +96,6 @@ export class World {
     const context: Context = {
       ...options,
       checker: new Checker(options.simulation, options.log),
-      hasOldBrokers: () => this.clusters.oldRelease.site === this.clusters.active,
     };
     this.simulation = context.simulation;
     this.checker = context.checker;
@@ -143,7 +142,7 @@ export class World {
           partitions: withTwoPartitions.includes(name) ? 2 : 1,
           config: {
             ...(tieredTopics.includes(name === ACCOUNTS ? "debits" : name) && tiered),
-            ...(name === CLAIMS && !isOld && ENFORCED),
+            ...(name === CLAIMS && ENFORCED),
           },
         }),
       ),
@@ -266,7 +265,7 @@ export class World {
       new GuestBook(context, "guest-book"),
       new Reminders(context, "reminders"),
       // Older brokers refuse to enforce a schema.
-      ...(this.plan.isOld ? [] : [new Claims(context, "claims")]),
+      new Claims(context, "claims"),
     );
     this.printShop = new PrintShop(context, this.storms);
     this.producers.push(this.printShop.customers);
@@ -296,9 +295,7 @@ export class World {
 
   /** Tells the ledger what the operator has given up. A planned promotion gives up nothing. */
   #noteRollback({ guarantee, isOneMoment, lacksDelayed, safeBeforeMs }: Fork): void {
-    // Delayed records do not follow a mirror of older brokers.
-    const lagMs =
-      lacksDelayed || this.clusters.oldRelease.site ? Number.POSITIVE_INFINITY : DELAYED_LAG_MS;
+    const lagMs = lacksDelayed ? Number.POSITIVE_INFINITY : DELAYED_LAG_MS;
     if (Number.isFinite(safeBeforeMs)) {
       this.checker.ledger.rolledBack({
         sinceMs: safeBeforeMs,

@@ -22,8 +22,6 @@ export interface SentJob {
 export interface SendOptions {
   /** Ends the calls that are under way. */
   readonly signal?: AbortSignal;
-  /** The brokers take no ids and no removals. */
-  readonly isPlain?: boolean;
   /** The job gets a priority. */
   readonly hasPriority?: boolean;
 }
@@ -65,7 +63,7 @@ export class Sender {
     const { answers, runs } = this.#books;
     const data = this.#drawData(options);
     const sentAtMs = this.#simulation.nowMs;
-    const delayMs = !options.isPlain && random.below(4) === 0 ? random.below(3_000) : undefined;
+    const delayMs = random.below(4) === 0 ? random.below(3_000) : undefined;
     const jobId = await this.#send(client, data, { ...options, delayMs });
     if (jobId === undefined) {
       // The job may exist or not.
@@ -81,7 +79,7 @@ export class Sender {
     }
     answers.named(data.name, jobId);
     this.#calls.push(this.#ask(client, data.name, options.signal));
-    if (!options.isPlain && random.below(REMOVE_ONE_IN) === 0) {
+    if (random.below(REMOVE_ONE_IN) === 0) {
       this.#calls.push(this.#remove(client, data.name, job, options.signal));
     }
   }
@@ -112,7 +110,7 @@ export class Sender {
   async #send(
     client: Millrace,
     data: JobData,
-    { delayMs, isPlain, signal }: SendOptions & { readonly delayMs: number | undefined },
+    { delayMs, signal }: SendOptions & { readonly delayMs: number | undefined },
   ): Promise<string | undefined> {
     const { random } = this.#simulation;
     const { priority } = data;
@@ -124,7 +122,7 @@ export class Sender {
       () => queue.add(data, named),
       () => client.transaction((transaction) => queue.add(data, { ...named, transaction })),
     ];
-    const added = await ways[isPlain ? 0 : random.below(ways.length)]?.().catch(() => undefined);
+    const added = await ways[random.below(ways.length)]?.().catch(() => undefined);
     return added?.jobId;
   }
 

@@ -112,7 +112,7 @@ it("asks each replica once for a read to the end, and never for other reads", ()
   );
 });
 
-it("asks the controller if the other replicas have an earlier release", () =>
+it("asks the controller if the other replicas fail to answer", () =>
   withTopic(
     async ({ page, read }) => {
       expect(await read()).toEqual(["a"]);

@@ -4,7 +4,6 @@ import { silentLogger } from "@millrace/runtime";
 import { Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
 import { describe, expect, it } from "vitest";
-import { submitting } from "../cluster/planted-bugs.js";
 import { Cluster } from "./cluster.js";
 
 async function withCluster({ brokers = 3, planted = {} }, play) {
@@ -189,19 +188,6 @@ it("a former controller whose port is closed keeps its session, so that health n
     }
     expect([...seen]).toEqual(["unreachable"]);
   }));
-
-it("a cluster with a broker of an earlier release moves no leadership for a fault", () => {
-  const older = submitting("registerBroker", (request) =>
-    request.nodeId === 2 ? { ...request, maxMetadataVersion: 13 } : request,
-  );
-  return withCluster({ planted: { changeBroker: older } }, async ({ cluster, leaders, load }) => {
-    const before = await leaders();
-    cluster.members[2].machine.disk.delaySyncs(1_000);
-    await load(15_000);
-    expect(await leaders()).toEqual(before);
-    expect(await codesAt(cluster, cluster.members[0])).toEqual(["slow-disk"]);
-  });
-});
 
 describe("a broker that returns", () => {
   const followerOf = async (cluster, client) => {

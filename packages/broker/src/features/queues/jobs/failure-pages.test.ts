@@ -1,5 +1,4 @@
 import { readFileSync } from "node:fs";
-import { withoutFailurePages } from "@millrace/protocol/internal";
 import { expect, it } from "vitest";
 import { positionOf, windowOf } from "../storage/queue-progress.js";
 import { truncateProgress } from "../storage/truncate-progress.js";
@@ -46,7 +45,7 @@ it("keeps the outcomes before the end of a shorter log, and none behind it", () 
 it("falls back to the last 128 runs if a page is missing", () => {
   const position = stored();
   for (const damaged of [
-    withoutFailurePages(position),
+    { ...position, pages: undefined },
     { ...position, pages: position.pages.slice(1) },
   ]) {
     const { outcomes } = windowOf(damaged, clock);

@@ -11,8 +11,6 @@ import { punctualMachine } from "../machines.js";
 export interface Context {
   readonly simulation: Simulation;
   readonly checker: Checker;
-  /** Returns whether the active cluster awaits its upgrade. */
-  readonly hasOldBrokers: () => boolean;
   readonly log: ((line: string) => void) | undefined;
 }
 
@@ -28,15 +26,13 @@ export abstract class Application {
   protected readonly simulation: Simulation;
   protected readonly checker: Checker;
   protected readonly name: string;
-  protected readonly hasOldBrokers: () => boolean;
   readonly #log: Context["log"];
   #stop: (() => Promise<unknown>) | undefined;
 
-  constructor({ checker, hasOldBrokers, log, simulation }: Context, name: string) {
+  constructor({ checker, log, simulation }: Context, name: string) {
     this.simulation = simulation;
     this.checker = checker;
     this.name = name;
-    this.hasOldBrokers = hasOldBrokers;
     this.#log = log;
   }
 

@@ -41,9 +41,8 @@ class Customers extends User {
     const { signal } = run;
     const client = this.connect(run);
     await this.repeat(signal, 700, () => {
-      const isPlain = this.hasOldBrokers();
-      const hasPriority = !isPlain && this.simulation.seed % 2 === 1;
-      return this.#sender.add(client, { signal, isPlain, hasPriority });
+      const hasPriority = this.simulation.seed % 2 === 1;
+      return this.#sender.add(client, { signal, hasPriority });
     });
     await this.#sender.whenIdle();
   }
@@ -125,9 +124,7 @@ export class PrintShop extends User {
   protected async run(run: Run): Promise<void> {
     const { runtime, signal } = run;
     const client = this.connect(run);
-    // Older brokers refuse the limit.
-    const maxRunningPerKey = this.hasOldBrokers() ? undefined : KEY_LIMIT;
-    const definition = reportsWith({ hasResults: true, maxRunningPerKey });
+    const definition = reportsWith({ hasResults: true, maxRunningPerKey: KEY_LIMIT });
     const worker = { client, clock: runtime.clock, worker: this.next("printer") };
     const handler = handlerOf({ ...this.#books, definition }, worker);
     await client.queue(definition).work(handler, { signal, concurrency: 6 });

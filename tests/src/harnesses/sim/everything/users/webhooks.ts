@@ -10,8 +10,6 @@ const POST_TIMEOUT_MS = 3_000;
 interface Post {
   readonly order: string;
   readonly body: string;
-  /** Whether the cluster had no old brokers before the first attempt. */
-  readonly isUpgraded: boolean;
 }
 
 export class Webhooks extends User {
@@ -20,7 +18,7 @@ export class Webhooks extends User {
     await this.repeat(run.signal, 1_500, async () => {
       const order = this.next("order");
       for (const event of ["created", "paid"].slice(random.below(2))) {
-        const post = { order, body: `${order} ${event}`, isUpgraded: !this.hasOldBrokers() };
+        const post = { order, body: `${order} ${event}` };
         const { kind } = await this.#post(run, post);
         if (kind !== "acknowledged" || random.below(3) === 0) {
           await this.#post(run, post);
@@ -30,7 +28,7 @@ export class Webhooks extends User {
   }
 
   /** The sender reads only the status, and means the same record by the same request. */
-  #post({ site }: Run, { body, isUpgraded, order }: Post): Promise<Result> {
+  #post({ site }: Run, { body, order }: Post): Promise<Result> {
     const { simulation } = this;
     const broker = site.machines[simulation.random.below(site.machines.length)]?.name;
     const url = `http://${broker}:9092/v1/topics/${CARTS}?key=${order}`;
@@ -42,16 +40,8 @@ export class Webhooks extends User {
         .catch(() => undefined),
       simulation.sleep(POST_TIMEOUT_MS),
     ]);
-    // The header takes effect in the course of an upgrade. Until its end, each post means a record
-    // of its own, unless the response says that it has stored none.
-    const result = response.then((it): Result => {
-      const isDropped = !isUpgraded && String(it?.body).includes('"duplicate":true');
-      return isDropped ? { kind: "refused" } : resultOfStatus(it?.status);
-    });
-    return this.ledger.send(
-      { topic: CARTS, value: body, id: isUpgraded ? body : undefined },
-      result,
-    );
+    const result = response.then((it) => resultOfStatus(it?.status));
+    return this.ledger.send({ topic: CARTS, value: body, id: body }, result);
   }
 }
 
