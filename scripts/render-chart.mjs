@@ -19,7 +19,7 @@ const HEADER = `# Three brokers without TLS and logins, for a trusted network. d
 #   kubectl apply --filename kubernetes.yaml
 #
 # If you applied this file of release 0.5.0 or earlier, first read "Move from the manifest of 0.5.0"
-# in docs/reference/earlier-releases.md.
+# in CHANGELOG.md.
 # Drain a broker before you lower \`replicas\`: nothing in this file checks that.
 #
 # \`npm run chart\` generates this file from deploy/chart.

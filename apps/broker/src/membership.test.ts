@@ -497,3 +497,37 @@ describe("the controller", () => {
       expect(await isListed(world, b?.nodeId ?? -1)).toBe(true);
     }));
 });
+
+describe("a broker of a release before the previous one", () => {
+  const outdated = { softwareVersion: "0.9.0" };
+  const refusal = { code: "UNSUPPORTED_VERSION", message: expect.stringContaining("0.9.0") };
+
+  it("gets no client and no new node", () =>
+    World.run(async (world) => {
+      await world.start("a", { ...outdated, join: [], nodeUrl: join[0] });
+      await expect(world.describe("a")).rejects.toMatchObject(refusal);
+      await expect(world.start("b")).rejects.toMatchObject(refusal);
+    }));
+
+  it("stops a starting broker that finds no other", () =>
+    World.run(async (world) => {
+      await world.startAll();
+      await world.sleep(10_000);
+      await world.stop("c");
+      await world.start("c", outdated);
+      world.kill("a");
+      world.kill("b");
+      await expect(world.start("b")).rejects.toMatchObject(refusal);
+    }));
+
+  it("stops no broker that finds the others", () =>
+    World.run(async (world) => {
+      await world.startAll();
+      await world.sleep(10_000);
+      await world.stop("c");
+      await world.start("c", outdated);
+      await world.stop("b");
+      await world.start("b");
+      expect((await world.describe("b")).brokers).toHaveLength(3);
+    }));
+});

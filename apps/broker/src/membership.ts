@@ -16,7 +16,6 @@ import {
 } from "@millrace/broker";
 import { NodeAddresses } from "@millrace/broker/internal";
 import { type Controller, METADATA_VERSION_MAX } from "@millrace/controller";
-import { isMigrated } from "@millrace/controller/internal";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import {
   type AbortSignalLike,
@@ -183,7 +182,6 @@ export class Membership {
         signal,
         clusterId,
         dataDirectory,
-        isMigrated: isMigrated(controller.image),
       });
     }
     await this.#catchUp(controller);

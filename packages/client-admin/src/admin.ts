@@ -474,7 +474,7 @@ export class Admin implements AsyncDisposable {
 
   /**
    * Starts evening out the cluster, also if the balancer is off, and returns the plan.
-   * @throws MillraceError `POLICY_VIOLATION` while a broker runs an older release, ...
+   * @throws MillraceError `POLICY_VIOLATION`, ...
    */
   async rebalance(
     options: balance.RebalanceOptions<Duration> = {},

@@ -31,7 +31,7 @@ export type JobCounts = Readonly<Record<"delayed" | "retrying" | "running" | "wa
 export type QueueCounts = JobCounts & {
   /**
    * The jobs with an open dead letter. It is not enumerable, so `Object.values` gives only the unfinished jobs.
-   * It is absent while the dead-letter topic has no leader, and with a broker up to 0.7.0.
+   * It is absent while the dead-letter topic has no leader.
    */
   readonly failed?: number;
   /** Set if `waiting` may be too high, by up to this many offsets that the broker has not read. Not enumerable. */

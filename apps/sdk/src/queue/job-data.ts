@@ -139,7 +139,7 @@ async function deserialize<Data>(
   }
 }
 
-/** A broker adds the headers of a short value only on request. An older broker gives no content at all. */
+/** A broker adds the headers of a short value only on request. */
 async function readContent<Data>(
   { offset, partition, timestamp, topic, value, valueBytes }: QueueJob,
   { cluster, query, signal }: DataSource<Data>,

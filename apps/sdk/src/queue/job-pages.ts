@@ -154,7 +154,7 @@ export async function readJobPage<Result, Data, State extends ListedState>(
   >;
 }
 
-/** Jobs can wait before their group exists, and a broker up to 0.8.0 cannot list those. */
+/** Jobs can wait before their group exists. */
 const meansNoJobs = (error: unknown, state: ListedState): boolean =>
   state === "waiting" ? hasCode(error, "UNKNOWN_TOPIC_OR_PARTITION") : isMissing(error);
 

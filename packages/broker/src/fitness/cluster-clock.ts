@@ -165,7 +165,7 @@ export class ClusterClock implements CheckedClock {
     return Math.min(ownMs, this.#timeAt(offsets[(offsets.length - 1) >> 1] as number));
   }
 
-  /** Takes a broker's response. Brokers up to 0.9.0 tell no time. */
+  /** Takes a broker's response. */
   heard(nodeId: NodeId, timeMs: number | undefined): void {
     this.machineMs();
     const atMs = this.#elapsed.monotonicMs();

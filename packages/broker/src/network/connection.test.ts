@@ -28,6 +28,21 @@ describe("a connection", () => {
       );
     }));
 
+  it.each([
+    ["millrace-js", "0.9.0", "UNSUPPORTED_VERSION"],
+    ["millrace-js", "0.1.3", "UNSUPPORTED_VERSION"],
+    ["millrace-js", "0.10.0", "NONE"],
+    ["millrace-js", "1.2.0", "NONE"],
+    ["millrace-doctor", "0", "NONE"],
+    ["another-client", "0.1.0", "NONE"],
+  ])("of %s %s gets %s for its hello", (software, softwareVersion, error) =>
+    World.run(async ({ world }) => {
+      const client = await WireClient.connect(world.clientRuntime.network, BROKER_URL);
+      const answer = await client.request("hello", hello({ software, softwareVersion }));
+      expect(answer.error).toBe(error);
+    }),
+  );
+
   it("has a deadline for hello", () =>
     World.run(async ({ world }) => {
       const client = await WireClient.connect(world.clientRuntime.network, BROKER_URL);

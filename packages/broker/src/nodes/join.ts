@@ -243,27 +243,25 @@ async function register(
  * For a node that has its data directory already. Nodes that do not answer have no say.
  * @throws MillraceError `INCONSISTENT_CLUSTER_ID` when one of them belongs to another cluster;
  *   `SASL_AUTHENTICATION_FAILED` when none of them has the secret of this node;
- *   `UNSUPPORTED_VERSION` when one runs a release that this node's migration would shut out
+ *   `UNSUPPORTED_VERSION` when they all run a release that this node's migration would shut out
  */
 export async function assertSameCluster(
   urls: readonly string[],
   options: Pick<JoinOptions, "runtime" | "secret" | "signal"> & {
     readonly clusterId: string;
     readonly dataDirectory: string;
-    /** The metadata already shuts out the releases that cannot work beside this one. */
-    readonly isMigrated: boolean;
   },
 ): Promise<void> {
-  const { clusterId, dataDirectory, isMigrated } = options;
+  const { clusterId, dataDirectory } = options;
   const refusals: MillraceError[] = [];
   const found = await Promise.all(
     urls.map(async (url) => {
       try {
         return await clusterAt(url, options);
       } catch (error) {
-        if (isMillraceError(error) && error.code === "UNSUPPORTED_VERSION" && !isMigrated) {
+        if (isMillraceError(error) && error.code === "UNSUPPORTED_VERSION") {
           const message = `${error.reason}. A running cluster can only be upgraded from ${OLDEST_PEER_RELEASE}: start that release here, or stop all brokers and upgrade them together`;
-          throw new MillraceError(error.code, message, { cause: error });
+          refusals.push(new MillraceError(error.code, message, { cause: error }));
         }
         if (isMillraceError(error) && error.code === "SASL_AUTHENTICATION_FAILED") {
           refusals.push(new MillraceError(error.code, `${url}: ${error.reason}`, { cause: error }));

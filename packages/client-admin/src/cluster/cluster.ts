@@ -33,7 +33,7 @@ export interface ClusterProblem {
    * nothing to do, or not at once.
    */
   readonly severity: "error" | "warning" | "notice";
-  /** The kind of the problem, such as `config-differs`. Brokers up to 0.4.0 give none. */
+  /** The kind of the problem, such as `config-differs`. */
   readonly code?: string | undefined;
   /** The problem and its remedy. */
   readonly message: string;

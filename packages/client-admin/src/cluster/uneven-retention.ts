@@ -41,7 +41,7 @@ export async function unevenRetention(
       if (shorter.length > 0) {
         const listed = shorter.map(({ nodeId, value }) => `broker ${nodeId} has ${value}`);
         return [
-          `A new leader would delete records, because the brokers differ in ${key} (${listed.join(", ")}): first restart each of those with --set ${key}=${kept}, and let it copy its replicas again. The manual's page "Upgrades" has the steps.`,
+          `A new leader would delete records, because the brokers differ in ${key} (${listed.join(", ")}): first restart each of those with --set ${key}=${kept}, and let it copy its replicas again. The changelog has the steps, under "Brokers that differ in retention".`,
         ];
       }
     }

@@ -76,7 +76,7 @@ async function timesIn(
 ): Promise<(readonly [string, number | null])[]> {
   const offsets = new Map(ranges.map(({ offset, partition }) => [partition, offset]));
   const request = { topic, at: { offsets }, partitions: [...offsets.keys()] };
-  // An older broker or a damaged batch leaves the times unknown.
+  // A damaged batch leaves the times unknown.
   const found = await listOffsets(context, request, { signal }).catch((error: unknown) =>
     isMillraceError(error) ? [] : Promise.reject(error),
   );

@@ -1,12 +1,12 @@
 // The only place that guesses why work waits. It does so from counts and offsets, where no owner states
-// a reason: for Kafka's clients, for SDKs and brokers up to 0.9.0, and for a member that is absent or new.
+// a reason: for Kafka's clients, and for a member that is absent or new.
 
 import { queueWaits, STUCK_AFTER_MS, type Wait } from "@millrace/protocol/internal";
 import type { QueueSettings } from "../features/queue-types.js";
 import type { PartitionLag, RecordWait } from "./partition-lag.js";
 import { nameOf, type PartitionReport, type QueueFacts } from "./work-sources.js";
 
-/** Remembers earlier checks of a group. Up to 0.7.0, a broker takes a repeated commit for progress. */
+/** Remembers earlier checks of a group. */
 export class Sightings {
   /** The time since which each place has been seen waiting. */
   #waitingSince = new Map<string, number>();

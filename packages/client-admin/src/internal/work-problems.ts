@@ -106,7 +106,7 @@ export function problemsOf(
 ): readonly WorkProblem[] {
   const problems = groups.flatMap(waitProblems);
   for (const { groupId, lag } of groups.filter(({ isUncertain }) => isUncertain)) {
-    const message = `Group ${groupId} may have stalled: it is ${counted(lag ?? 0, "record")} behind without a recent commit. The age of these records is unknown; with older brokers, reading it requires the permission "read" on their topic.`;
+    const message = `Group ${groupId} may have stalled: it is ${counted(lag ?? 0, "record")} behind without a recent commit. The age of these records is unknown.`;
     problems.push({ kind: "unchecked", name: groupId, message });
   }
   for (const { expiringTopics = [], groupId } of groups) {

@@ -25,11 +25,11 @@ export type RecordTimes = (
 
 /** A member's report about one of its partitions. */
 export interface PartitionReport {
-  /** As SDK 0.9.0 reports it. `offset` is -1 for a list, or for none. */
+  /** The record that the member works on. `offset` is -1 for a list, or for none. */
   readonly held?:
     | { readonly isPaused: boolean; readonly busyMs: number; readonly offset: number }
     | undefined;
-  /** Absent for Kafka's clients, and with an SDK or a broker up to 0.9.0. */
+  /** Absent for Kafka's clients. */
   readonly stated?:
     | {
         readonly waits: readonly (Wait & { readonly offset: number; readonly attempts: number })[];
@@ -45,9 +45,8 @@ export interface GroupFacts {
 }
 
 export interface QueueFacts {
-  /** Absent if no worker has used the partition lately, and with a broker up to 0.8.0. */
+  /** Absent if no worker has used the partition lately. */
   readonly activity?: QueueActivity | undefined;
-  /** Absent with a broker up to 0.9.0. */
   readonly waits?: readonly Wait[] | undefined;
 }
 

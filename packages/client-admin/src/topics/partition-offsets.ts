@@ -72,7 +72,7 @@ const UNCOMMITTED = 0;
 /** A consumer that has read all committed records is at the end. */
 const COMMITTED = 1;
 
-/** The first committed record from each partition's offset on. Brokers up to 0.7.0 refuse it. */
+/** The first committed record from each partition's offset on. */
 interface ByOffset {
   readonly offsets: ReadonlyMap<number, Offset>;
 }

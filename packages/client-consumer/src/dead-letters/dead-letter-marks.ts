@@ -155,7 +155,7 @@ export class DeadLetterMarks {
     return this.add(spans);
   }
 
-  /** Brokers up to 0.8.0 do not merge marks, so a commit has all that are known. */
+  /** */
   async #store(added: Spans): Promise<void> {
     await this.load();
     const groupId = this.#groupId;

@@ -66,7 +66,7 @@ const GROUP_LOOK_UP_MS = 5_000;
  * `compressToFit`. A job keeps its id, even if you correct its value.
  *
  * With `options.group`, all other readers pass over the record, and it replaces no value in a
- * compacted topic. Kafka's clients still get it, and so do consumers without a group up to 0.6.0.
+ * compacted topic. Kafka's clients still get it.
  * Name the group on a topic with `key.index`, or the record becomes a second event of its key.
  */
 export function originalOf(

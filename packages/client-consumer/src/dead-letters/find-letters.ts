@@ -23,7 +23,7 @@ export type FoundRecord = NonNullable<ResponseOf<"searchRecords">["record"]> &
 export interface FoundLetter {
   readonly partition: number;
   readonly offset: Offset;
-  /** Undefined for a large letter, and with brokers up to 0.8.0. */
+  /** Undefined for a large letter. */
   readonly record: ConsumerRecord | undefined;
 }
 

@@ -18,7 +18,7 @@ export function replayPartition(
   if (partition === undefined || key === null) {
     return partition;
   }
-  // Brokers up to 0.7.0 do not tell whether a topic has grown.
+  //
   const { partitionsAddedAtMs: addedAtMs = Number.POSITIVE_INFINITY } = topic;
   const sentAtMs = Number(record.header(deadLetterHeaders.recordTimestamp));
   const isCountSame = addedAtMs < 0 || sentAtMs > addedAtMs + METADATA_AGE_MS;

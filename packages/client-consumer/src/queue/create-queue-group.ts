@@ -5,7 +5,7 @@ import type { QueueClient } from "./queue-options.js";
 
 /**
  * Creates the group unless it exists, and fixes its start in each partition of the topic.
- * @throws MillraceError `UNSUPPORTED_VERSION` from a broker up to 0.5.0, and what joining would throw
+ * @throws MillraceError what joining would throw
  */
 export async function createQueueGroup(
   client: QueueClient,

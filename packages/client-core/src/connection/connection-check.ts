@@ -12,7 +12,7 @@ import type { PendingRequest } from "./pending-request.js";
 
 /** The time that a ping gets before a second connection is opened, and again afterwards. */
 const PING_TIMEOUT_MS = 1_000;
-/** A ping waits behind the requests before it, and an older broker sends no receipts for them. */
+/** A ping waits behind the requests before it. */
 const UPLOAD_BYTES_PER_MS = 32;
 /**
  * On a very slow network, even one piece of a response takes seconds. Each replacement therefore

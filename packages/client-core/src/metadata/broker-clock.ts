@@ -1,5 +1,4 @@
-// The brokers' clock, as a client knows it from their metadata. Without a reading, as from brokers
-// up to 0.9.0, it equals the client's own.
+// The brokers' clock, as a client knows it from their metadata. Without a reading, it equals the client's own.
 
 import type { AbortSignalLike, Clock } from "@millrace/runtime";
 import { jobClock } from "@millrace/runtime/internal";

@@ -22,9 +22,9 @@ export interface TopicMetadata {
   readonly isInternal: boolean;
   /** The largest batch that the topic takes: `max.message.bytes`, or a smaller `segment.bytes`. */
   readonly maxMessageBytes: number;
-  /** @internal How long a compacted topic keeps its tombstones. Brokers before 0.6.0 do not say. */
+  /** @internal How long a compacted topic keeps its tombstones. */
   readonly deleteRetentionMs?: number | undefined;
-  /** @internal When the topic last got partitions; -1: never. Brokers up to 0.7.0 say neither this nor the next two. */
+  /** @internal When the topic last got partitions; -1: never. */
   readonly partitionsAddedAtMs?: number | undefined;
   /** @internal The topic has `key.index`, so each key lies in one known partition. */
   readonly hasKeyIndex?: boolean | undefined;

@@ -23,7 +23,7 @@ export function renewalOf(
     const nowMs = clock.monotonicMs();
     if (nowMs - renewedAtMs >= timeoutMs / RENEWALS_PER_TIMEOUT) {
       renewedAtMs = nowMs;
-      // If all renewals fail, as at an older broker, the commit reports the timeout.
+      // If all renewals fail, the commit reports the timeout.
       client.request("any", "renewTxn", { producerId, producerEpoch }).catch(() => undefined);
     }
   };

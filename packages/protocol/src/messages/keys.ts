@@ -133,7 +133,7 @@ export const produceExpectingRequest = withOptional<"appendIds" | "isDryRun">()(
       array(nullable(text(keyLimits.appendIdBytes)), keyLimits.entriesPerRequest),
       undefined,
     ),
-    /** The broker only checks the expectations. The frame has no batch, so an older broker refuses it. */
+    /** The broker only checks the expectations. The frame has no batch. */
     isDryRun: sparse<boolean | undefined>(boolean, undefined),
   }),
 );

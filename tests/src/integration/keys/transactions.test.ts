@@ -141,17 +141,6 @@ describe("appendId in a transaction", () => {
       await using by = new client.constructor({ bootstrap: site.host.urls, runtime });
       expect(await transfer("t1", { by })).toBe("duplicate");
     }));
-
-  it("is refused by a leader that ignores it", () =>
-    inBank(async ({ connect, history, transfer }) => {
-      const by = intercept(connect(), "produceExpecting", (body, send) =>
-        send({ ...body, appendIds: undefined }),
-      );
-      expect([await transfer("t1", { by }), await history("ada")]).toEqual([
-        "POLICY_VIOLATION",
-        [],
-      ]);
-    }));
 });
 
 it.each([

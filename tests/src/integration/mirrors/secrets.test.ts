@@ -186,6 +186,6 @@ describe("a password that an earlier release stored", () => {
         await us.admin.mirrors.delete("orders");
         await us.until(() => filesWith(us).length === 0);
       },
-      { planted: earlierRelease(() => true) },
+      { planted: { changeBroker: withoutSealing } },
     ));
 });

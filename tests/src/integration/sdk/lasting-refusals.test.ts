@@ -3,12 +3,12 @@
 
 import { Admin } from "@millrace/client-admin";
 import { Consumer } from "@millrace/client-consumer";
-import { BrokerConnection, ClusterClient } from "@millrace/client-core";
+import { ClusterClient } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
 import { Transactions } from "@millrace/client-producer/transactions";
 import { type ApiName, MillraceError } from "@millrace/protocol";
 import { silentLogger } from "@millrace/runtime";
-import { expect, it, vi } from "vitest";
+import { expect, it } from "vitest";
 import { ClientWorld, topic } from "../properties/client-world.js";
 
 interface Scene {
@@ -97,20 +97,6 @@ it("a transaction reports its refusal", () =>
   refusing("endTxn", async ({ client, expectLogged }) => {
     new Transactions(client).run((tx) => tx.send({ topic, value: "a" })).catch(ignore);
     await expectLogged();
-  }));
-
-it("a transaction sends nothing to a broker that cannot end it", () =>
-  refusing(undefined, async ({ client, world }) => {
-    using _ = vi
-      .spyOn(BrokerConnection.prototype, "supports")
-      .mockImplementation(({ api }) => api !== "endTxn");
-    const send = vi.spyOn(BrokerConnection.prototype, "send");
-    const running = new Transactions(client).run((tx) => tx.send({ topic, value: "a" }));
-    const error = await running.catch((reason: unknown) => reason);
-    expect(error).toMatchObject({ code: "UNSUPPORTED_VERSION", details: { definite: true } });
-    expect(send.mock.calls.map(([{ api }]) => api)).not.toContain("produce");
-    send.mockRestore();
-    await world.settle();
   }));
 
 it("a member without partitions is ready long before its heartbeat returns", () =>

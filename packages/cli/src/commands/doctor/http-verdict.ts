@@ -17,7 +17,7 @@ export interface BrokerHealth {
   /** Compacted partitions that the log cleaner leaves alone. */
   readonly uncleanable: readonly string[];
   /**
-   * The totals of the log cleaner and the background verification; undefined for an older broker.
+   * The totals of the log cleaner and the background verification.
    */
   readonly upkeep: Upkeep | undefined;
   /** The broker's clock when it answered; undefined when it did not say. */

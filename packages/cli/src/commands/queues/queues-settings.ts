@@ -109,10 +109,6 @@ export const queuesPrioritizeCommand: Definition = (command) =>
   command
     .with(addQueue)
     .option("--off", "ignore the priorities again")
-    .addHelpText(
-      "after",
-      "\nThe first prioritized queue prevents a rollback to 0.8.0, even after --off.",
-    )
     .examples(["millrace queues prioritize reports", "millrace queues prioritize reports --off"])
     .runs(prioritizeQueue);
 
@@ -136,7 +132,6 @@ export const queuesKeepUnfinishedCommand: Definition = (command) =>
   command
     .with(addQueue)
     .option("--off", "let retention.ms delete unfinished jobs again")
-    .addHelpText("after", "\nThe first such queue prevents a rollback to 0.9.0, even after --off.")
     .examples([
       "millrace queues keep-unfinished reports",
       "millrace queues keep-unfinished reports --off",

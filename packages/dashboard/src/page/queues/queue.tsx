@@ -62,8 +62,7 @@ export function QueueView({ groupId }: { readonly groupId: string }): JSX.Elemen
   firstTab.current ??= states.find((each) =>
     each === "failed" ? failed.data?.byGroup.has(groupId) : each !== "done" && queue[each] > 0,
   );
-  // Links of earlier releases call the failed jobs "dead".
-  const linked = route.value.query.get("state")?.replace(/^dead$/, "failed");
+  const linked = route.value.query.get("state");
   const state = states.find((each) => each === linked) ?? firstTab.current ?? "waiting";
   const { topics } = queue;
   const ended = { failed: failedCountOf(groupId, failed.data), done: done.data ?? "–" };

@@ -58,7 +58,7 @@ export const topicMetadata = withOptional<
     maxMessageBytes: optional(count, 0),
     /** The `delete.retention.ms` of a compacted topic. Absent if the topic is not compacted. */
     deleteRetentionMs: sparse<number | undefined>(safeInteger, undefined),
-    /** When the topic last got partitions; -1: never. Brokers up to 0.7.0 send neither this nor the next two. */
+    /** When the topic last got partitions; -1: never. */
     partitionsAddedAtMs: sparse<number | undefined>(safeInteger, undefined),
     /** The topic has `key.index`, and each of its keys is known to lie in its own partition. */
     hasKeyIndex: sparse<boolean | undefined>(boolean, undefined),

@@ -120,7 +120,7 @@ export const consumerGroupHeartbeatRequest = withOptional<"held" | "waits">()(
     maxWaitMs: milliseconds,
     /** Needed to join; later null: as before. */
     settings: optional(nullable(memberSettings), null),
-    /** For the health checks of 0.9.0, which do not know `waits`. */
+    /** For health, until the member states its `waits`. */
     held: sparse<readonly Infer<typeof heldPartition>[] | undefined>(
       array(heldPartition),
       undefined,

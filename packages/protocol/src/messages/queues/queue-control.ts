@@ -101,9 +101,9 @@ export const limitQueueRequest = withOptional<"prioritized" | "keepUnfinished">(
 
 export const limitQueueResponse = withOptional<"prioritized" | "keepUnfinished">()(
   map({
-    /** Repeats the field of the request, which brokers up to 0.8.0 ignore. */
+    /** Repeats the field of the request, for the SDK of 0.10.0. */
     prioritized: ifAny(boolean),
-    /** Repeats the field of the request, which brokers up to 0.9.0 ignore. */
+    /** Repeats the field of the request, for the SDK of 0.10.0. */
     keepUnfinished: ifAny(boolean),
   }),
 );

@@ -47,7 +47,7 @@ export const listSchedulesRequest = withOptional<
     partition: count,
     /** The last id of the previous page; empty for the first. */
     after: envelopeName,
-    /** Only this topic's schedules. Brokers up to 0.9.0 ignore this field and the next three. */
+    /** Only this topic's schedules. */
     topicId: ifAny(topicId),
     limit: ifAny(integer(1, LISTED_SCHEDULED_MAX)),
     onlyUnique: ifAny(boolean),

@@ -44,7 +44,7 @@ export const takeMirrorCutResponse = map({
             startOffset: integer(0),
             stableOffset: integer(0),
             endOffset: integer(0),
-            /** Releases up to 0.9.0 omit it. */
+            /** Absent in a cut that a release up to 0.9.0 has stored. */
             leaderEpoch: sparse<number | undefined>(int32, undefined),
           }),
         ),

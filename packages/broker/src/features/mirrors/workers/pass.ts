@@ -100,7 +100,7 @@ export class Pass implements Switch {
 
 /**
  * Whether a copy has been found to be the beginning of its source's log in that leader epoch. Until
- * then it may have records that the source has lost. A broker up to 0.9.0 does not tell.
+ * then it may have records that the source has lost.
  */
 export const isCompared = (copy: PartitionProgress | undefined, leaderEpoch: number): boolean =>
   copy !== undefined && (copy.comparedEpoch ?? leaderEpoch) >= leaderEpoch;

@@ -46,7 +46,7 @@ export class QueueHolder {
   confirmsSuspects = false;
   /**
    * The worker reconnects after a broken connection, and claims its locks again. It is false for
-   * Kafka's clients and for the SDK up to 0.5.0.
+   * Kafka's clients.
    */
   claimsLocks = false;
   /** The worker's client id and address, for people who look at its jobs. */

@@ -8,9 +8,7 @@ import { count, plural } from "../../data/format.js";
 import { usePolling } from "../../data/polling.js";
 import {
   describeReplay,
-  hasGeneratedId,
   type JobVerdicts,
-  jobIdOfLetter,
   judgeJobs,
   planReplay,
   type ReplayVerdict,
@@ -21,29 +19,9 @@ import { hasLogin } from "../../data/shared.js";
 import { Button, notify } from "../../ui/bits.js";
 import { Dialog, Form } from "../../ui/dialog.js";
 
-const LOOK_UP_TIMEOUT_MS = 5_000;
-
 interface Choice {
   readonly letters: DeadLetterTopic;
   readonly chosen: readonly FailedRecord[];
-}
-
-/** Warns if the brokers still report this letter's failure for a job that was just retried. */
-async function warnOfOlderBroker(letter: FailedRecord): Promise<void> {
-  const { group, origin } = letter;
-  const jobId = jobIdOfLetter(letter);
-  if (group === null || origin === undefined || jobId === undefined) {
-    return;
-  }
-  // The retry has succeeded, even if this look-up fails.
-  const job = await admin.queues
-    .job(group, { topic: origin.topic, jobId }, { timeoutMs: LOOK_UP_TIMEOUT_MS })
-    .catch(() => undefined);
-  if (job?.state === "failed" && job.offset === origin.offset) {
-    notify(
-      "The job runs again, but an older broker still shows it as failed. Upgrade all brokers.",
-    );
-  }
 }
 
 /** Removes each letter from `open` once it is sent, so that a second try sends only the others. */
@@ -61,7 +39,6 @@ async function replay(
   },
 ): Promise<number> {
   const chosen = permitted.filter((letter) => open.has(letter));
-  let retried: FailedRecord | undefined;
   // Ids may have got newer jobs while the dialog was open.
   const jobs = await judgeJobs([{ letters, chosen }]);
   for (const text of withHeld ? [] : jobs.heldNotes) {
@@ -75,16 +52,12 @@ async function replay(
     async send(record, letter) {
       await sharedProducer().send(record);
       open.delete(letter);
-      retried = hasGeneratedId(letter) ? letter : retried;
     },
     warn: (text) => notify(text),
     guard: withHeld ? undefined : jobs.guard,
   });
   if (errors.length > 0) {
     throw errors[0];
-  }
-  if (retried !== undefined) {
-    await warnOfOlderBroker(retried);
   }
   return sentCount;
 }
