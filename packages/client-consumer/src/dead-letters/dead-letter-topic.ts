@@ -5,9 +5,15 @@ import {
   AbortSource,
   type ClusterClient,
   linkSignals,
+  optional,
+  readOptions,
+  refusal,
+  textOf,
   throwIfAborted,
+  trueOrFalse,
+  withDefault,
 } from "@millrace/client-core";
-import { warnerOf, warnOfUnknown } from "@millrace/client-core/internal";
+import { warnerOf } from "@millrace/client-core/internal";
 import {
   isMillraceError,
   MillraceError,
@@ -47,45 +53,59 @@ import {
   withJobId,
 } from "./job-letters.js";
 import type { Source } from "./replay-evidence.js";
-import { createHistoryCheck, type HistoryCheck } from "./replay-history.js";
 
 export type { FailedRecord };
 
 /** `originalOf` has no client, so it asks the one that has read the letter. */
-const readers = new WeakMap<
-  FailedRecord["record"],
-  { readonly source: LetterSource; readonly checkHistory: HistoryCheck }
->();
+const readers = new WeakMap<FailedRecord["record"], LetterSource>();
 
 /** `read` waits no longer for the kinds of the groups, which only `originalOf` needs. */
 const GROUP_LOOK_UP_MS = 5_000;
+
+const audienceOptions = {
+  group: optional(textOf("a group's name")),
+  allGroups: withDefault(trueOrFalse, false),
+};
+const audienceHints = { groupId: 'write group: "..."' };
 
 /**
  * Returns the original record, addressed to `topic`, for a replay. It has a new time: with the old
  * one, the retention of a quiet topic would take it at once. Send it with a producer that has
  * `compressToFit`. A job keeps its id, even if you correct its value.
  *
- * With `options.group`, all other readers pass over the record, and it replaces no value in a
- * compacted topic. Kafka's clients still get it.
- * Name the group on a topic with `key.index`, or the record becomes a second event of its key.
+ * In its source topic, the record is for the group that failed, or for `options.group`. All other
+ * readers pass over it, and it replaces no value in a compacted topic. Kafka's clients still get it.
+ * With `allGroups: true`, and in any other topic, every reader gets it as a new record. On a topic with
+ * `key.index`, that is a further event of its key.
+ * @throws MillraceError `INVALID_ARGUMENT` if the letter names no group, or its group is gone, and the
+ *   options name no readers
  */
 export function originalOf(
   letter: FailedRecord,
   topic: string,
-  options?: { readonly group?: string | undefined },
+  options?: { readonly group?: string | undefined; readonly allGroups?: boolean | undefined },
 ): Omit<DeadLetter, "timestamp"> {
-  warnOfUnknown(options ?? {}, ["group"], warnerOf());
   // A letter without a group has null there, which plain JavaScript passes on.
-  const group = options?.group ?? undefined;
-  const reader = readers.get(letter.record);
-  if (group === undefined) {
-    void reader?.checkHistory(letter, topic);
+  const given = { ...options, group: options?.group ?? undefined };
+  const { allGroups, group: named } = readOptions(given, audienceOptions, audienceHints);
+  if (allGroups && named !== undefined) {
+    throw refusal("group, allGroups: expected only one of them");
+  }
+  const source = readers.get(letter.record);
+  const isForFailed = !allGroups && named === undefined && letter.origin?.topic === topic;
+  if (isForFailed && (letter.group === null || source?.groups.isOrphan(letter) === true)) {
+    throw new MillraceError(
+      "INVALID_ARGUMENT",
+      "originalOf: the letter names no group, or its group is gone; pass { allGroups: true } to send it to every reader, or name a group",
+      { fatal: false },
+    );
   }
   const jobId =
-    reader &&
-    keptJobId(reader.source, letter, topic, (text) =>
-      warnerOf(reader.source.place.client.runtime.logger)(`originalOf: ${text}`, "continuing"),
+    source &&
+    keptJobId(source, letter, topic, (text) =>
+      warnerOf(source.place.client.runtime.logger)(`originalOf: ${text}`, "continuing"),
     );
+  const group = isForFailed ? (letter.group ?? undefined) : named;
   return recordOf(letter, topic, { group, jobId });
 }
 
@@ -204,14 +224,10 @@ export class DeadLetterTopic {
       letters.#take(entry);
     }
     const all = [...letters.#byStory.values()].flat().map(({ letter }) => letter);
-    const reader = { source, checkHistory: createHistoryCheck(client) };
     for (const { record } of all) {
-      readers.set(record, reader);
+      readers.set(record, source);
     }
-    await tryToLookUpGroups(
-      source,
-      all.filter((it) => hasGeneratedId(it) || hasOwnId(it)),
-    );
+    await tryToLookUpGroups(source, all);
     return letters;
   }
 

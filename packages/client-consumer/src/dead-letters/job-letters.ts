@@ -67,7 +67,10 @@ export class GroupKinds {
   readonly #types = new Map<string, string | null | undefined>();
   readonly #doubted = new Set<string>();
 
-  async lookUp({ client, signal }: Source, letters: readonly FailedRecord[]): Promise<void> {
+  async lookUp(
+    { client, signal }: Omit<Source, "topic">,
+    letters: readonly FailedRecord[],
+  ): Promise<void> {
     const options = { signal, timeoutMs: client.requestTimeoutMs, isIdleTimeout: true };
     for (const { group } of letters) {
       if (group !== null && !this.#types.has(group)) {
@@ -78,6 +81,11 @@ export class GroupKinds {
         this.#types.set(group, type);
       }
     }
+  }
+
+  /** Returns whether the letter names no group, or one that is known to be gone. */
+  isOrphan({ group }: FailedRecord): boolean {
+    return group === null || this.#types.get(group) === null;
   }
 
   /** Without the coordinator's word, only the names that `defineQueue` gives show a queue. */

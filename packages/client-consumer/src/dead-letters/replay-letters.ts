@@ -103,6 +103,12 @@ export async function planRetries(
   letters: DeadLetterTopic,
   chosen: readonly FailedRecord[],
 ): Promise<PlannedLetters> {
-  const request = { allowed: [topic], isForAll: false, isLoggedIn: true, signal };
+  const request = {
+    allowed: [topic],
+    isForAll: false,
+    isLoggedIn: true,
+    areGroupsKnown: true,
+    signal,
+  };
   return { letters, chosen, verdicts: await planReplay(client, chosen, request) };
 }

@@ -4,7 +4,7 @@
 import { pathToFileURL } from "node:url";
 import { silentLogger } from "@millrace/runtime";
 import { startServer } from "@millrace/server";
-import { Millrace, partitionForKey } from "millrace";
+import { deadLetterHeaders, Millrace, partitionForKey } from "millrace";
 import type { Browser, Page } from "playwright-core";
 import { barriers } from "./barriers.js";
 import { Complaints } from "./chromium.js";
@@ -288,8 +288,18 @@ async function replayDeadLetter(
   await page.getByRole("button", { name: "Retry 1" }).click();
   await page.getByRole("button", { name: "Retry", exact: true }).click();
   await page.getByText("Nothing is waiting here").waitFor();
+  // A letter without a group needs consent, because every group gets it.
+  const headers = [{ key: deadLetterHeaders.topic, value: "payments" }];
+  await client.producer().send({ topic: "payments-dead", value: "no group", headers });
+  await page.reload();
+  await page.getByRole("button", { name: "Retry 1" }).click();
+  await page.getByText("stay open unless you send them to all groups").waitFor();
+  await look();
+  await page.getByLabel("Send to all groups").check();
+  await page.getByRole("button", { name: "Retry", exact: true }).click();
+  await page.getByText("Nothing is waiting here").waitFor();
   const [end0] = await client.admin().listOffsets("payments", "latest");
-  return end0?.offset === 2;
+  return end0?.offset === 3;
 }
 
 async function letSomebodyRead(

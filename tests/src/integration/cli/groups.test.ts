@@ -146,7 +146,7 @@ describe("millrace dead", () => {
     const cause = ["--cause", "for order #"];
     expect(await json("dead", "list", "payments-dead", ...cause)).toHaveLength(3);
     const fromMs = Date.now();
-    const replay = await run("dead", "replay", "payments-dead", "--yes");
+    const replay = await run("dead", "replay", "payments-dead", "--all-groups", "--yes");
     expect(replay.stdout).toContain("Sent 3 records to payments.");
     expect(replay.stderr).toContain("reads payments");
     const again = (await read("payments", 6)).slice(3);

@@ -41,11 +41,11 @@ async function scene(letterGroups = ["mailer"]) {
 }
 
 const mailer = { group: "mailer" };
-const REPLAY = "dead replay rows-dead --group mailer --yes";
+const REPLAY = "dead replay rows-dead --yes";
 
 it("reaches no other reader", async () => {
   const { broker, client, read, run } = await scene();
-  expect((await run(REPLAY)).stderr).toMatch(/Kafka's clients.*older SDKs/);
+  expect((await run(REPLAY)).stderr).toMatch(/Kafka's clients/);
   expect(await read(mailer)).toEqual(["1"]);
   expect(await read()).toEqual(["1", "2"]);
   expect(await read({ group: "other" })).toEqual(["1", "2"]);
@@ -104,7 +104,7 @@ it("keeps its meaning through an export to another topic", async () => {
 
 it("is what a replay for all becomes if the key has a newer value", async () => {
   const { read, run } = await scene();
-  expect(await run("dead replay rows-dead --yes")).toMatchObject({
+  expect(await run("dead replay rows-dead --all-groups --yes")).toMatchObject({
     code: 0,
     stderr: expect.stringContaining("newer value"),
   });

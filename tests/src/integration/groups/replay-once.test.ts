@@ -18,6 +18,9 @@ async function failures({ groups = ["billing"], isIndexed = false, partition = u
   await client.admin().createTopic(dead);
   await client.producer().send(keys.map((key) => ({ topic, key, value: key, partition })));
   const records = await broker.records(topic);
+  for (const group of groups.filter((name) => name !== "" && name !== "gone")) {
+    await client.admin().alterGroupOffsets(group, [{ topic, partition: 0, offset: 0 }]);
+  }
   const letterOf = ({ key, offset, partition, timestamp, value }, group) => {
     const story = { topic, partition, offset, recordTimestamp: timestamp, ...(group && { group }) };
     const headers = Object.entries(story).map(([name, field]) => ({
@@ -49,10 +52,42 @@ it("sends a record once, however many groups have failed and commands run", asyn
   const { openCount, replay, replays } = await failures({
     groups: ["billing", "mailing", "shipping"],
   });
-  const results = await Promise.all([replay(), replay(), replay()]);
+  const results = await Promise.all([1, 2, 3].map(() => replay("--all-groups")));
   expect(results.map(({ code }) => code)).toEqual([0, 0, 0]);
   expect([texts(await replays()).sort(), await openCount()]).toEqual([keys, 0]);
 });
+
+it("sends a letter to the group that failed, and to no other", async () => {
+  const { openCount, replay, topic } = await failures({});
+  expect(await replay()).toMatchObject({ code: 0 });
+  const countOf = async (group) => {
+    await using consumer = keyed.client.consumer({ group, topics: topic });
+    const lists = [];
+    await consumer.runBatches((records) => lists.push(records), { until: "end" });
+    return lists.flat().length;
+  };
+  expect([await countOf("billing"), await countOf("revenue"), await openCount()]).toEqual([
+    16, 8, 0,
+  ]);
+});
+
+it.each(["", "gone"])(
+  "leaves a letter of the group %j open without --all-groups",
+  async (group) => {
+    const { dead, openCount, replay, replays, topic } = await failures({ groups: [group] });
+    expect(await replay()).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining("--all-groups"),
+    });
+    expect([(await replays()).length, await openCount()]).toEqual([0, 8]);
+    const [letter] = (await keyed.client.deadLetters(dead)).open;
+    expect(() => originalOf(letter, topic)).toThrow(/allGroups/);
+    expect(originalOf(letter, topic, { allGroups: true }).headers).toEqual([]);
+    expect(originalOf(letter, "elsewhere").headers).toEqual([]);
+    expect(await replay("--all-groups")).toMatchObject({ code: 0 });
+    expect([(await replays()).length, await openCount()]).toEqual([8, 0]);
+  },
+);
 
 it("finishes the letters of other groups on other pages, unless their record could not be sent", async () => {
   const { dead, openCount } = await failures({ groups: ["billing", "mailing"] });
@@ -72,9 +107,9 @@ it("adds no event to a key, and leaves a letter without a group open", async () 
     groups: ["billing", "mailing", ""],
     isIndexed: true,
   });
-  expect(await replay()).toMatchObject({
+  expect(await replay("--all-groups")).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining("8 letters without a group"),
+    stderr: expect.stringContaining("8 letters without an existing group"),
   });
   expect([(await replays()).length, await openCount()]).toEqual([16, 8]);
   expect(texts((await keyed.client.key(topic, "a").read()).records)).toEqual(["a"]);
@@ -105,7 +140,7 @@ it.each([[[]], [[""]], [["first"]], [["-1"]]])(
       ...places.flatMap((value) => [partition, offset].map((key) => ({ key, value }))),
     ];
     await keyed.client.producer().send(keys.map((value) => ({ topic: dead, value, headers })));
-    await replay();
+    await replay("--all-groups");
     expect(texts(await replays()).sort()).toEqual(keys);
   },
 );
@@ -117,8 +152,8 @@ it.each([true, false])("tells whether --to adds events to keys: %s", async (isIn
 });
 
 it.each([
-  { isIndexed: true, warnings: ["another event of its key"] },
-  { isIndexed: true, group: null, warnings: ["another event of its key"] },
+  { isIndexed: true, warnings: [] },
+  { isIndexed: true, group: null, warnings: [] },
   {
     isIndexed: true,
     group: "billing",
@@ -139,5 +174,8 @@ it.each([
       .producer()
       .send(open.map((letter) => ({ ...originalOf(letter, topic, { group }), ...change })));
     expect(logged).toEqual(warnings.map((text) => expect.stringContaining(text)));
+    if (isIndexed && change === undefined) {
+      expect(texts((await client.key(topic, "a").read()).records)).toEqual(["a"]);
+    }
   },
 );

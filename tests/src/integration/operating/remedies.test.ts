@@ -27,7 +27,7 @@ it("skipping a stuck record repeats no later one", async () => {
 
 it.each([
   ["queues retry charges --failed", {}],
-  ["dead replay orders-dead --group", { page: "guides/retries.md" }],
+  ["dead replay orders-dead", { page: "guides/retries.md" }],
 ])("%s charges no order twice", async (command, options) => {
   await using shop = await Shop.open();
   const orders = await shop.order(5);

@@ -22,7 +22,10 @@ async function scene(deadLetterTopic: string, user = "alice") {
   );
   const env = { MILLRACE_USER: user, MILLRACE_PASSWORD: PASSWORD };
   const replay = (...more: string[]) =>
-    millrace(["dead", "replay", deadLetterTopic, "--yes", ...more, "-b", server.url], { env });
+    millrace(
+      ["dead", "replay", deadLetterTopic, "--all-groups", "--yes", ...more, "-b", server.url],
+      { env },
+    );
   const endOf = async (topic: string) =>
     (await client.admin().listOffsets(topic, "latest"))[0].offset;
   const ends = () => Promise.all(["orders", "payments"].map(endOf));
@@ -73,6 +76,7 @@ it("sends a letter that its source confirms to its own group, if its writers cou
   await enforceAcls(client);
   const topic = "payments";
   await client.producer().send({ topic, value: "paid" });
+  await client.admin().alterGroupOffsets("shop", [{ topic, partition: 0, offset: 0 }]);
   const letter = (value: string, offset: number, recordTimestamp: number) => {
     const story = { topic, partition: 0, offset, group: "shop", recordTimestamp };
     const headers = Object.entries(story).map(([name, fact]) => ({

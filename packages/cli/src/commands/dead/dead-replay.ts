@@ -1,5 +1,5 @@
 // `millrace dead replay TOPIC`: sends dead letters to the topics they came from, each once. They
-// are new records there, for every group, or with --group for that one alone. On a topic with
+// are new records there, for the group that failed, or with --all-groups for every reader. On a topic with
 // key.index each goes only to the group that failed. A letter whose
 // source is only a claim stays open until --allow or --to names its target. So does a record that
 // names no source, unless --to is given. A superseded job stays failed, unless --to or --superseded is given.
@@ -62,6 +62,12 @@ function replayError(sentCount: number, openCount: number, errors: readonly unkn
   );
 }
 
+/** The letters that stay open because of their readers. */
+type Kept = Pick<Survey, "groupless" | "orphaned" | "outdated">;
+
+const keptCount = ({ groupless, orphaned, outdated }: Kept): number =>
+  groupless + orphaned + outdated;
+
 interface Replay {
   readonly client: ClusterClient;
   readonly context: CommandContext;
@@ -75,14 +81,15 @@ interface Replay {
 async function sendAll(
   pages: AsyncIterable<PlannedPage>,
   { client, context: { signal, terminal }, count, guard, options }: Replay,
-): Promise<{ sent: number } & Pick<Survey, "groupless" | "outdated">> {
+): Promise<{ sent: number } & Kept> {
   const progress = new Progress({ terminal, label: "sending", format: formatCount });
   await using producer = new Producer({ client, compressToFit: true });
-  const leftOut = { groupless: 0, outdated: 0 };
+  const leftOut = { groupless: 0, orphaned: 0, outdated: 0 };
   async function* tallied(): AsyncGenerator<PlannedPage> {
     for await (const page of pages) {
       const kept = [...page.verdicts.values()].filter(({ recipients }) => recipients === "none");
       leftOut.groupless += kept.filter(({ doubt }) => doubt === "history").length;
+      leftOut.orphaned += kept.filter(({ doubt }) => doubt === "orphaned").length;
       leftOut.outdated += kept.filter(({ doubt }) => doubt === "outdated").length;
       yield page;
     }
@@ -152,11 +159,11 @@ async function replay(
       });
     const due = narrowed(all, (letter) => jobs.isDue(letter, { withHeld }));
     const survey = await surveyOf(plan(due), options);
-    const { count, groupless, outdated, sourceless, withheld } = survey;
+    const { count, sourceless, withheld } = survey;
     const topics = [...survey.topics];
     const noteOnce = notesOnce(context);
     noteOnce([...survey.notes, ...jobNotes(jobs, withHeld)]);
-    const leftCount = groupless + outdated + sourceless.count + withheld.size + jobs.heldCount;
+    const leftCount = keptCount(survey) + sourceless.count + withheld.size + jobs.heldCount;
     if (count + leftCount === 0 && options.group !== undefined) {
       terminal.note(`No open letter of the group ${options.group} matches.`);
     }
@@ -175,9 +182,9 @@ async function replay(
       options,
       guard: withHeld ? undefined : jobs.guard,
     });
-    const handled = sent + leftOut.groupless + leftOut.outdated + jobs.heldCount - heldBefore;
+    const handled = sent + keptCount(leftOut) + jobs.heldCount - heldBefore;
     terminal.out(summaryOf({ topic, sent, topics }, jobs, options));
-    if (handled < count + groupless + outdated) {
+    if (handled < count + keptCount(survey)) {
       terminal.note("Another program has finished the other letters meanwhile.");
     }
     reportLeftOut(context, topic, { ...survey, ...leftOut });
@@ -187,6 +194,7 @@ async function replay(
 export const deadReplayCommand: Definition = (command) =>
   command
     .argument("<topic>", "a dead-letter topic")
+    .option("--all-groups", "send to every reader, not only to the group that failed")
     .option("--to <topic>", "the target topic, instead of the source topic")
     .option(
       "--allow <topic>",
@@ -198,8 +206,9 @@ export const deadReplayCommand: Definition = (command) =>
     .with(addFilterOptions)
     .clientOptions()
     .examples([
-      "millrace dead replay payments-dead --group billing",
       "millrace dead replay payments-dead",
+      "millrace dead replay payments-dead --group billing",
+      "millrace dead replay payments-dead --all-groups",
       "millrace dead replay payments-dead --cause timeout --yes",
       "millrace dead replay failures --allow payments --allow refunds",
       "millrace dead replay payments-dead --to payments-again",

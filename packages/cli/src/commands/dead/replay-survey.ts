@@ -20,7 +20,7 @@ import type { ChosenPage } from "./letter-filter.js";
 
 export interface ReplayTargets {
   readonly allow?: readonly string[];
-  readonly group?: string;
+  readonly allGroups?: boolean;
   readonly to?: string;
 }
 
@@ -40,6 +40,8 @@ export interface Survey {
   outdated: number;
   /** The number of letters without a group that would repeat an event of their key. */
   groupless: number;
+  /** The number of letters that name no group, or whose group is gone. */
+  orphaned: number;
   /** The records that name no source, with the first few places. */
   readonly sourceless: { count: number; readonly places: string[] };
 }
@@ -59,14 +61,14 @@ const reachesAllGroups = (
 export async function* planned(
   client: ClusterClient,
   pages: AsyncIterable<ChosenPage>,
-  { allow: allowed = [], group, to }: ReplayTargets,
+  { allGroups = false, allow: allowed = [], to }: ReplayTargets,
   {
     sharesHeldJob,
     signal,
   }: { readonly signal: AbortSignal; readonly sharesHeldJob: (letter: FailedRecord) => boolean },
 ): AsyncGenerator<PlannedPage> {
   const isLoggedIn = await hasLogin(new Admin({ client }), signal);
-  const request = { allowed, isForAll: group === undefined, isLoggedIn, sharesHeldJob, signal };
+  const request = { allowed, isForAll: allGroups, isLoggedIn, sharesHeldJob, signal };
   for await (const page of pages) {
     if (page.chosen.length === 0) {
       continue;
@@ -96,9 +98,7 @@ function tally(
     survey.count += 1;
     topics.add(topic);
     if (verdict.recipients === "all" && targets.to === undefined) {
-      notes.add(
-        `Every group that reads ${topic} gets them, not only the one that failed. --group addresses one group; --to sends them elsewhere.`,
-      );
+      notes.add(`Every group that reads ${topic} gets them, not only the one that failed.`);
     }
     for (const sentence of describeReplay(verdict)) {
       notes.add(sentence);
@@ -107,6 +107,8 @@ function tally(
     survey.outdated += 1;
   } else if (verdict.doubt === "history") {
     survey.groupless += 1;
+  } else if (verdict.doubt === "orphaned") {
+    survey.orphaned += 1;
   } else {
     withheld.set(topic, (withheld.get(topic) ?? 0) + 1);
   }
@@ -123,6 +125,7 @@ export async function surveyOf(
     withheld: new Map(),
     outdated: 0,
     groupless: 0,
+    orphaned: 0,
     sourceless: { count: 0, places: [] },
   };
   const sharedNames = new Set<string>();
@@ -180,7 +183,7 @@ function outdatedError(count: number): CliError {
 
 function grouplessError(count: number): CliError {
   return new CliError(
-    `Not sent: ${counted(count, "letter")} without a group, from a topic with key.index. A replay for all readers would be a second event of its key.`,
+    `Not sent: ${counted(count, "letter")} without an existing group, from a topic with key.index. A replay for all readers would be a second event of its key.`,
     {
       code: "REPEATED_EVENT",
       hint: "They are still open. --to sends them to another topic, and `millrace dead drop` closes them.",
@@ -188,15 +191,23 @@ function grouplessError(count: number): CliError {
   );
 }
 
+function orphanedError(count: number): CliError {
+  return new CliError(`Not sent: ${counted(count, "letter")} without an existing group.`, {
+    code: "NO_GROUP",
+    hint: "They are still open. --all-groups sends them to every reader of their topic, and `millrace dead drop` closes them.",
+  });
+}
+
 /** @throws CliError if some records were left out */
 export function reportLeftOut(
   { terminal }: CommandContext,
   topic: string,
-  { groupless, outdated, sourceless, withheld }: Survey,
+  { groupless, orphaned, outdated, sourceless, withheld }: Survey,
 ): void {
   const errors = [
     ...(sourceless.count > 0 ? [sourcelessError(topic, sourceless)] : []),
     ...(groupless > 0 ? [grouplessError(groupless)] : []),
+    ...(orphaned > 0 ? [orphanedError(orphaned)] : []),
     ...(outdated > 0 ? [outdatedError(outdated)] : []),
     ...(withheld.size > 0 ? [withheldError(topic, withheld)] : []),
   ];

@@ -129,7 +129,6 @@ function ReplayDialog({
   const topics = [...new Set(permitted.flatMap(({ origin }) => origin?.topic ?? []))];
   const groups = [...new Set((plan.data ? permitted : chosen).flatMap(({ group }) => group ?? []))];
   const reachesAll = permitted.some((letter) => verdicts.get(letter)?.recipients === "all");
-  const withoutGroup = permitted.filter(({ group }) => group === null).length;
   const records = plural(permitted.length, "record");
   const submit = async (): Promise<void> => {
     const sentCount = await replay(letters, open, { verdicts, permitted, withHeld });
@@ -146,9 +145,9 @@ function ReplayDialog({
         />
         <p>
           Each record goes back to its topic{topics.length > 0 && ` (${topics.join(", ")})`},{" "}
-          {(isForAll && reachesAll) || groups.length === 0
+          {reachesAll
             ? "for every group that reads it."
-            : `for the group that failed: ${groups.join(", ")}.`}
+            : `for the group that failed${groups.length > 0 ? `: ${groups.join(", ")}` : ""}.`}
         </p>
         {Array.from(notes, (note) => (
           <p key={note}>{note}</p>
@@ -157,15 +156,10 @@ function ReplayDialog({
         {plan.error !== undefined && (
           <p role="alert">The replay cannot be planned: {String(plan.error)}</p>
         )}
-        {groups.length > 0 && withoutGroup > 0 && (
-          <p>Every group gets the {plural(withoutGroup, "record")} that failed without a group.</p>
-        )}
-        {groups.length > 0 && (
-          <label class="check">
-            <input type="checkbox" checked={isForAll} onChange={() => setForAll(!isForAll)} />
-            Also for the groups that have succeeded
-          </label>
-        )}
+        <label class="check">
+          <input type="checkbox" checked={isForAll} onChange={() => setForAll(!isForAll)} />
+          Send to all groups, also those that have succeeded
+        </label>
       </Form>
     </Dialog>
   );

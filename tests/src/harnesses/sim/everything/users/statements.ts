@@ -37,9 +37,10 @@ export async function replayStatements(
     isLoggedIn: false,
     allowed: [],
   });
+  const due = open.filter((letter) => verdicts.get(letter)?.recipients !== "none");
   await using producer = client.producer();
   await Promise.all(
-    open.map((letter) => producer.send(replayOf(letter, topic, verdicts.get(letter)))),
+    due.map((letter) => producer.send(replayOf(letter, topic, verdicts.get(letter)))),
   );
-  await letters.finish(open);
+  await letters.finish(due);
 }
