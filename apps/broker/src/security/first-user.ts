@@ -1,13 +1,13 @@
 // Makes the first user of a cluster that only serves users. This user creates the others, and
 // grants their permissions. The broker makes the password and shows it once.
 
-import { isNewCluster } from "@millrace/controller/internal";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { verifierToKeep } from "@millrace/broker/internal";
 import { toBase64 } from "@millrace/client-core";
 import { passwordKeys } from "@millrace/client-core/internal";
 import { type ClusterMetadata, userNames } from "@millrace/controller";
+import { isNewCluster } from "@millrace/controller/internal";
 import type { Logger, ServerRuntime } from "@millrace/runtime";
 import type { NodeConfig } from "../node-config.js";
 
