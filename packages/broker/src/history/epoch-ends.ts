@@ -10,11 +10,11 @@ import {
   type RequestOf,
   type ResponseOf,
 } from "@millrace/protocol";
+import { plainFetch } from "@millrace/protocol/internal";
 import { groupBy } from "@millrace/runtime/internal";
 import type { Needs } from "../broker-services.js";
 import { inParallel } from "../partitions/in-parallel.js";
 import { UNCOMMITTED } from "../partitions/partition.js";
-import { fetchRequest } from "../util/fetch-request.js";
 import { type PartitionName, partitionKey } from "../util/partition-map.js";
 
 /** A leader that takes longer counts as away, so that it holds up no reset. */
@@ -118,7 +118,7 @@ export class EpochEnds {
         lastFetchedEpoch: epoch,
       }));
       const limits = { maxBytes: 1, maxWaitMs: 0, minBytes: 0, isolationLevel: UNCOMMITTED };
-      const { partitions } = await this.#send(leaderId, fetchRequest(limits, wanted));
+      const { partitions } = await this.#send(leaderId, plainFetch(limits, wanted));
       const results = new Map(partitions.map((result) => [partitionKey(result), result]));
       for (const question of questions) {
         const result = results.get(partitionKey(question));

@@ -20,10 +20,10 @@ import {
   type Offset,
   reasonOf,
 } from "@millrace/protocol";
+import { plainFetch } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { Budget } from "@millrace/runtime/internal";
 import type { SnapshotId } from "@millrace/storage";
-import { fetchRequest } from "../util/fetch-request.js";
 import { decodePlain } from "./command-codec.js";
 import type { FoundController, FoundLog } from "./find-controller.js";
 import type { NodeRequests } from "./node-requests.js";
@@ -115,7 +115,7 @@ class RemoteNode implements Omit<ControllerLink, "controllerId" | "receive"> {
 
   async fetchMetadata(fromOffset: Offset, signal: AbortSignalLike): Promise<MetadataBatches> {
     const { nodeId: replicaId } = this.#options;
-    const request = fetchRequest(
+    const request = plainFetch(
       { replicaId, maxWaitMs: FETCH_WAIT_MS, maxBytes: FETCH_BYTES_MAX.limit, isolationLevel: 0 },
       [{ topicId: METADATA_TOPIC_ID, partition: 0, fetchOffset: fromOffset }],
     );

@@ -190,6 +190,10 @@ export class PartitionSet {
     return this.#options.replication?.setAside;
   }
 
+  get copyWatch(): Replication["copyWatch"] | undefined {
+    return this.#options.replication?.copyWatch;
+  }
+
   /** Hosted partitions that work. */
   *[Symbol.iterator](): IterableIterator<Partition> {
     for (const topic of this.#topics.values()) {

@@ -11,6 +11,7 @@ import { decodeProducerSnapshot } from "@millrace/storage/internal";
 import type { NodeRequests } from "../nodes/node-requests.js";
 import type { CheckedRestartsFile } from "./comparing/checked-restarts-file.js";
 import { Comparisons } from "./comparing/comparisons.js";
+import { CopyWatch } from "./comparing/copy-watch.js";
 import { MissedRestarts } from "./comparing/missed-restarts.js";
 import { SetAside } from "./comparing/set-aside.js";
 import { type GuardServices, TruncationGuard } from "./comparing/truncation-guard.js";
@@ -50,6 +51,7 @@ const CURRENT_MS = 1_000;
 export class Replication {
   readonly moves: MoveLimits;
   readonly setAside: SetAside;
+  readonly copyWatch: CopyWatch;
   readonly #guards: GuardServices;
   readonly #options: ReplicationOptions;
   readonly #logger: Logger;
@@ -80,6 +82,7 @@ export class Replication {
     });
     this.#watermarks = new WatermarkMonitor({ clock, stalls });
     this.setAside = new SetAside(options);
+    this.copyWatch = new CopyWatch(options);
     const { nodeId } = controller;
     this.#guards = {
       controller,

@@ -27,6 +27,11 @@ export const partitionsPart = (broker: PartContext): Part => ({
       intervalMs: SET_ASIDE_INTERVAL_MS,
       run: () => broker.partitions.setAside?.tend(deletionTime(broker.runtime.clock)),
     },
+    {
+      name: "comparing records that were set aside with their partitions",
+      intervalMs: SET_ASIDE_INTERVAL_MS,
+      run: () => broker.partitions.copyWatch?.round(),
+    },
   ],
   metrics(text, { withPartitions }) {
     addTopics(text, broker);

@@ -244,3 +244,5 @@ export {
   type WaitReason,
 } from "../waits/verdict.js";
 export { BY_OFFSET_TIMESTAMP } from "./by-offset.js";
+export { plainFetch } from "./plain-fetch.js";
+export { resendAdvice } from "./resend-advice.js";

@@ -21,7 +21,7 @@ import {
 } from "../state/kafka-producer-snapshot.js";
 import { decodeProducerSnapshot, type ProducerSnapshot } from "../state/producer-snapshot.js";
 
-const DECOMPRESSED_BYTES_MAX = 1024 * 1024 * 1024;
+export const DECOMPRESSED_BYTES_MAX = 1024 * 1024 * 1024;
 
 export interface DumpOptions {
   readonly compute: Compute;

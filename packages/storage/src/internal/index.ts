@@ -23,6 +23,7 @@ export {
   segmentFileName,
   TRIAL_DIRECTORY,
 } from "../files/segment-name.js";
+export { CopyCheck } from "../inspect/copy-check.js";
 export { canonicalTopicConfigValue, deduplicationSlackMs } from "../log-config.js";
 export { batchCrcAt, hasBatch } from "../names/derived-files.js";
 export { hashAsKind, kindOf, NameHash } from "../names/entries.js";

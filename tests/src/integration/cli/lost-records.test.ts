@@ -1,6 +1,6 @@
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { RecordBatchBuilder, transactionMarker } from "@millrace/protocol";
+import { RecordBatchBuilder, readBatchHeader, transactionMarker } from "@millrace/protocol";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { Millrace } from "millrace";
 import { afterAll, beforeAll, expect, it } from "vitest";
@@ -76,6 +76,34 @@ it("sends a copy's committed records to the partition that its note names", asyn
   expect(await read("orders")).toEqual(["1 plain 1", "1 committed 2"]);
 });
 
+it("sends no record twice, also from another copy of it", async () => {
+  const other = join(root, "other");
+  cpSync(join(root, "copy"), other, { recursive: true });
+  for (const path of [file, join(other, SEGMENT)]) {
+    const { stdout } = await run("log", "resend", path, "--yes", "--json");
+    expect(JSON.parse(stdout)).toMatchObject({ records: 0, stored: 2, isSent: false });
+  }
+  expect(await read("orders")).toHaveLength(2);
+});
+
+it("skips what the producer has repeated, but not an equal record with another sequence number", async () => {
+  await client.admin().createTopic("payments", { partitions: 1, config: { "retention.ms": -1 } });
+  await client.producer().send({ topic: "payments", value: "pay", timestamp: 5 });
+  const dump = () => readFileSync(join(data, "payments-0", SEGMENT));
+  await expect.poll(() => dump().length > 0 && dump()[16], { timeout: 30_000 }).toBe(2);
+  const { baseSequence, producerEpoch, producerId } = readBatchHeader(dump(), 0);
+  const builder = new RecordBatchBuilder();
+  builder.append({ key: null, value: "pay", timestamp: 5 });
+  builder.append({ key: null, value: "pay", timestamp: 5 });
+  const { compute } = createNodeRuntime();
+  const copy = join(root, "copy", "payments.log");
+  writeFileSync(copy, builder.build({ compute, baseSequence, producerEpoch, producerId }));
+  writeNote({ topic: "payments", partition: 0 });
+  const { stdout } = await run("log", "resend", copy, "--yes", "--json");
+  expect(JSON.parse(stdout)).toMatchObject({ records: 1, stored: 1 });
+  expect(await read("payments")).toEqual(["0 pay 5", "0 pay 5"]);
+});
+
 it("leaves a transaction without its marker out, and says so", async () => {
   const bytes = readFileSync(file);
   const secondAt = 12 + bytes.readInt32BE(8);
@@ -99,7 +127,7 @@ it.each([
 it("reads a note with a byte order mark and CRLF", async () => {
   const note = '\uFEFF{\r\n"topic": "orders",\r\n"partition": 1\r\n}\r\n';
   writeFileSync(join(root, "copy", "note.json"), note);
-  expect((await run("log", "resend", file, "--dry-run")).stdout).toContain("2 records to orders-1");
+  expect((await run("log", "resend", file, "--dry-run")).stdout).toContain("to orders-1");
 });
 
 it.each([
@@ -134,12 +162,11 @@ it("keeps a record's own id, so that the topic stores it once", async () => {
   const copy = join(root, "copy", "ids.log");
   writeFileSync(copy, builder.build({ compute: createNodeRuntime().compute }));
   writeNote({ topic: "ids", partition: 0, topicId });
-  for (const duplicates of [0, 1]) {
-    const { stdout } = await run("log", "resend", copy, "--yes", "--json");
-    expect(JSON.parse(stdout)).toMatchObject({ records: 2, duplicates });
-  }
+  await client.producer().send({ topic: "ids", value: "own", recordId: "a" });
+  const { stdout } = await run("log", "resend", copy, "--yes", "--json");
+  expect(JSON.parse(stdout)).toMatchObject({ records: 2, duplicates: 1 });
   const values = (await read("ids")).map((line) => line.split(" ")[1]);
-  expect(values).toEqual(["own", "forwarded", "forwarded"]);
+  expect(values).toEqual(["own", "forwarded"]);
 });
 
 it("lists and clears no loss on a sound broker", async () => {

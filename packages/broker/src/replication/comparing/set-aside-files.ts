@@ -145,7 +145,7 @@ export class SetAsideFiles {
   }
 }
 
-async function readBatches(log: Log, offset: Offset, maxBytes: number): Promise<Uint8Array> {
+export async function readBatches(log: Log, offset: Offset, maxBytes: number): Promise<Uint8Array> {
   const slice = await log.read({
     offset,
     endOffset: log.logEndOffset,

@@ -1,23 +1,23 @@
 // `millrace log resend FILE`: appends the records that a broker has set aside to their partition again.
 
 import { stat } from "node:fs/promises";
+import type { ClusterClient } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
 import type { DecodedRecord } from "@millrace/protocol";
 import { RECORD_COPY_HEADER, RECORD_ID_HEADER } from "@millrace/protocol/internal";
 import { counted } from "@millrace/runtime/internal";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { type DumpedBatch, dumpSegment } from "@millrace/storage";
+import { CopyCheck } from "@millrace/storage/internal";
 import { CliError, usageError } from "../../cli-error.js";
+import { withClient } from "../../client.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";
 import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
-import { withAdmin } from "../../with-admin.js";
 import { assertNoteFits, readNote } from "./copy-note.js";
-
-/** The last byte of a marker's key is 1 for a commit, and 0 for an abort. */
-const COMMIT = 1;
+import { readPartition } from "./read-partition.js";
 
 interface ResendOptions extends ClientOptions {
   readonly topic?: string;
@@ -31,15 +31,7 @@ interface Target {
   /** Absent with `--topic`. */
   readonly partition?: number;
   readonly topicId?: string | undefined;
-}
-
-/** The outcome of the transaction that a batch belongs to. A batch without one is `committed`. */
-type Outcome = "committed" | "aborted" | "unfinished";
-
-interface Survey {
-  /** By the batch's base offset. */
-  readonly outcomes: ReadonlyMap<number, Outcome>;
-  readonly recordCounts: Readonly<Record<Outcome, number>>;
+  readonly firstOffset?: number | undefined;
 }
 
 async function eachBatch(
@@ -60,33 +52,6 @@ async function eachBatch(
       return true;
     },
   });
-}
-
-async function survey(path: string): Promise<Survey> {
-  const outcomes = new Map<number, Outcome>();
-  const recordCounts = { committed: 0, aborted: 0, unfinished: 0 };
-  const open = new Map<number, DumpedBatch["header"][]>();
-  const decide = (headers: readonly DumpedBatch["header"][], outcome: Outcome): void => {
-    for (const { baseOffset, recordCount } of headers) {
-      outcomes.set(baseOffset, outcome);
-      recordCounts[outcome] += recordCount;
-    }
-  };
-  await eachBatch(path, ({ header, records }) => {
-    const { isControl, isTransactional, producerId } = header;
-    const batches = open.get(producerId) ?? [];
-    if (isControl) {
-      decide(batches, records[0]?.key?.at(-1) === COMMIT ? "committed" : "aborted");
-      open.delete(producerId);
-    } else if (isTransactional) {
-      batches.push(header);
-      open.set(producerId, batches);
-    } else {
-      decide([header], "committed");
-    }
-  });
-  decide([...open.values()].flat(), "unfinished");
-  return { outcomes, recordCounts };
 }
 
 /** Checks the file, and returns where its records go: to `--topic`, or to its note's partition. */
@@ -120,7 +85,7 @@ async function targetOf(path: string, { topic }: ResendOptions): Promise<Target>
       "Read them with `millrace log dump FILE --records`, and repeat the changes that they stand for.",
     );
   }
-  return { topic: note.topic, partition: note.partition, topicId: note.topicId };
+  return note;
 }
 
 /** Returns the id that the record's sender chose. A forwarded record has only inherited one. */
@@ -130,53 +95,96 @@ function ownIdOf({ headers }: DecodedRecord): string | undefined {
   return isOwn ? Buffer.from(id).toString() : undefined;
 }
 
-/** Returns how many records the topic has dropped, because it has their ids. */
-async function send(
-  context: CommandContext,
-  options: ResendOptions,
-  {
-    isWanted,
-    path,
-    target: { partition, topic, topicId },
-  }: { isWanted: (offset: number) => boolean; path: string; target: Target },
-): Promise<number> {
-  const { signal, terminal } = context;
-  return withAdmin(context, options, async (admin, client) => {
-    const found = topicId === undefined ? undefined : await admin.describeTopic(topic, { signal });
-    if (found?.topicId !== topicId) {
-      throw new CliError(
-        `The records belong to another topic ${topic}: that of another cluster, or one that was deleted. Nothing was sent.`,
-        { hint: `Check --bootstrap. To send them to this topic anyway, add --topic ${topic}.` },
-      );
-    }
-    await using producer = new Producer({ client, compressToFit: true });
-    let [sent, duplicates] = [0, 0];
-    await eachBatch(path, async ({ header, records }) => {
-      const copies = (isWanted(header.baseOffset) ? records : []).map((record) => {
-        const { headers, key, timestamp, value } = record;
-        const recordId = partition === undefined ? undefined : ownIdOf(record);
-        return { topic, partition, key, value, headers, timestamp, recordId };
-      });
-      const results = await producer.send(copies, { signal }).catch((error: unknown) => {
-        if (sent > 0) {
-          terminal.note(`The records before offset ${header.baseOffset} of the file were sent.`);
-        }
-        throw error;
-      });
-      sent += results.length;
-      duplicates += [...results].filter(({ duplicate }) => duplicate === true).length;
-    });
-    return duplicates;
+/** Compares the copy with its own partition. With `--topic`, every record counts as missing. */
+async function compare(
+  { signal }: CommandContext,
+  client: ClusterClient,
+  { path, target }: { readonly path: string; readonly target: Target },
+): Promise<CopyCheck> {
+  const { firstOffset = 0, partition, topic, topicId } = target;
+  const check = await CopyCheck.open({
+    compute: client.runtime.compute,
+    place: `${topic}-${partition}`,
+    read: (visit) => eachBatch(path, visit),
   });
+  if (partition === undefined) {
+    return check;
+  }
+  const found = await client.metadata.topic(topic, { signal });
+  if (found.topicId !== (topicId ?? found.topicId)) {
+    throw new CliError(
+      `The records belong to another topic ${topic}: that of another cluster, or one that was deleted. Nothing was sent.`,
+      { hint: `Check --bootstrap. To send them to this topic anyway, add --topic ${topic}.` },
+    );
+  }
+  if (partition >= found.partitions.length) {
+    throw new CliError(
+      `The records belong to partition ${partition}, but ${topic} has partitions 0 to ${found.partitions.length - 1}.`,
+      { hint: `To send them to this topic anyway, add --topic ${topic}.` },
+    );
+  }
+  for await (const bytes of readPartition(client, { topic, partition, firstOffset, signal })) {
+    await check.see(bytes);
+  }
+  return check;
 }
 
-function noteLeftOut({ terminal }: CommandContext, aborted: number, unfinished: number): void {
+interface Sending {
+  readonly check: CopyCheck;
+  readonly path: string;
+  readonly target: Target;
+  readonly wanted: readonly string[];
+}
+
+/** Returns how many records the topic has dropped, because it has their ids. */
+async function send(
+  { signal, terminal }: CommandContext,
+  client: ClusterClient,
+  { check, path, target: { partition, topic }, wanted }: Sending,
+): Promise<number> {
+  await using producer = new Producer({ client, compression: "none", compressToFit: true });
+  let [sent, duplicates] = [0, 0];
+  await eachBatch(path, async ({ header, records }) => {
+    const missing = records.filter((record) => wanted.includes(check.stateOf(header, record)));
+    const copies = (header.isControl ? [] : missing).map((record) => {
+      const { headers, key, timestamp, value } = record;
+      const copy = { topic, key, value, headers, timestamp };
+      return partition === undefined
+        ? copy
+        : {
+            ...copy,
+            partition,
+            headers: check.headersOf(header, record),
+            recordId: ownIdOf(record),
+          };
+    });
+    const results = await producer.send(copies, { signal }).catch((error: unknown) => {
+      if (sent > 0) {
+        terminal.note(`The records before offset ${header.baseOffset} of the file were sent.`);
+      }
+      throw error;
+    });
+    sent += results.length;
+    duplicates += [...results].filter(({ duplicate }) => duplicate === true).length;
+  });
+  return duplicates;
+}
+
+function noteLeftOut(
+  { terminal }: CommandContext,
+  { aborted, stored, unfinished }: Readonly<Record<"aborted" | "stored" | "unfinished", number>>,
+): void {
+  if (stored > 0) {
+    terminal.note(
+      `Leaving out ${counted(stored, "record")} that the partition has, from a repeat by their producer or from an earlier run.`,
+    );
+  }
   if (aborted > 0) {
     terminal.note(`Leaving out ${counted(aborted, "record")} of aborted transactions.`);
   }
   if (unfinished > 0) {
     terminal.note(
-      `Leaving out ${counted(unfinished, "record")} of transactions that do not end in this file. A run with --unfinished sends them, and the file's other records too.`,
+      `Leaving out ${counted(unfinished, "record")} of transactions that do not end in this file. A run with --unfinished sends them too.`,
     );
   }
 }
@@ -186,42 +194,39 @@ async function resend(
   path: string,
   options: ResendOptions,
 ): Promise<void> {
-  const { terminal } = context;
   const target = await targetOf(path, options);
+  await withClient(context, options, (client) =>
+    sendMissing(context, options, { client, path, target }),
+  );
+}
+
+async function sendMissing(
+  context: CommandContext,
+  options: ResendOptions,
+  { client, path, target }: { client: ClusterClient; path: string; target: Target },
+): Promise<void> {
+  const { terminal } = context;
   const { partition, topic } = target;
-  const { outcomes, recordCounts } = await survey(path);
-  const wanted: readonly Outcome[] = options.unfinished
-    ? ["committed", "unfinished"]
-    : ["committed"];
-  const count = wanted.reduce((sum, outcome) => sum + recordCounts[outcome], 0);
-  const { aborted } = recordCounts;
-  const unfinished = options.unfinished ? 0 : recordCounts.unfinished;
+  const check = await compare(context, client, { path, target });
+  const { committed, ...others } = await check.count();
+  const count = committed + (options.unfinished ? others.unfinished : 0);
+  const leftOut = options.unfinished ? { ...others, unfinished: 0 } : others;
   if (options.json !== true) {
-    // Before the question, because a second run with --unfinished would repeat the other records.
-    noteLeftOut(context, aborted, unfinished);
+    noteLeftOut(context, leftOut);
   }
   const place = partition === undefined ? topic : `${topic}-${partition}`;
   const isSent = options.dryRun !== true && count > 0;
-  let duplicates = 0;
-  if (isSent) {
-    const question = `Append ${counted(count, "record")} to ${place}? Readers get them after the newer records, so each replaces a newer value of its key.`;
-    if (!(await isConfirmed(context, options, question, "sent"))) {
-      return;
-    }
-    const isWanted = (offset: number): boolean =>
-      wanted.includes(outcomes.get(offset) ?? "aborted");
-    duplicates = await send(context, options, { isWanted, path, target });
-  }
-  context.exitCode = unfinished > 0 ? exitCodes.FAILURE : exitCodes.OK;
-  if (options.json) {
-    const counts = { records: count, duplicates, aborted, unfinished };
-    terminal.out(jsonText({ topic, partition, ...counts, isSent }));
+  const question = `Append ${counted(count, "record")} to ${place}? Readers get them after the newer records, so each replaces a newer value of its key.`;
+  if (isSent && !(await isConfirmed(context, options, question, "sent"))) {
     return;
   }
-  terminal.out(
-    `${options.dryRun ? "Would send" : "Sent"} ${counted(count, "record")} to ${place}.`,
-  );
-  if (duplicates > 0) {
+  const wanted = options.unfinished ? ["committed", "unfinished"] : ["committed"];
+  const duplicates = isSent ? await send(context, client, { check, path, target, wanted }) : 0;
+  context.exitCode = leftOut.unfinished > 0 ? exitCodes.FAILURE : exitCodes.OK;
+  const result = { topic, partition, records: count, duplicates, ...leftOut, isSent };
+  const text = `${options.dryRun ? "Would send" : "Sent"} ${counted(count, "record")} to ${place}.`;
+  terminal.out(options.json ? jsonText(result) : text);
+  if (duplicates > 0 && options.json !== true) {
     terminal.note(
       `The topic has dropped ${counted(duplicates, "duplicate")}, because it already has the record id. With --topic, every record is stored.`,
     );

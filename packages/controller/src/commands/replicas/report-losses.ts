@@ -17,13 +17,19 @@ export interface ReportLossesRequest {
   readonly added: readonly Loss[];
   /** The keys of the losses whose copies have been erased. */
   readonly erased: readonly string[];
+  /** The keys of the losses whose copies have no record left to send. */
+  readonly settled?: readonly string[];
 }
 
 export function reportLosses(
   image: MetadataImage,
-  { added, erased }: ReportLossesRequest,
+  { added, erased, settled = [] }: ReportLossesRequest,
 ): CommandOutcome<null> {
-  return { ok: true, records: lossRecords(image, added, erased), response: null };
+  const marks = settled.flatMap((key) => {
+    const loss = losses.get(image, key);
+    return loss === undefined ? [] : losses.record(key, { ...loss, isSettled: true });
+  });
+  return { ok: true, records: [...marks, ...lossRecords(image, added, erased)], response: null };
 }
 
 /** Reports each election at once, because the broker that has the missing records may never return. */

@@ -1,7 +1,7 @@
 // Where replicas are, and who leads: what operators change.
 
 import { NAMES_MAX } from "../../limits.js";
-import { boolean, integer, oneOf, text } from "../../schema.js";
+import { boolean, integer, oneOf, sparse, text, withOptional } from "../../schema.js";
 import {
   array,
   count,
@@ -181,19 +181,23 @@ const lossFields = {
   copiedEndOffset: safeInteger,
   /** When the broker erases the copy. */
   erasesAtMs: safeInteger,
+  /** The copy has no record left to send. */
+  isSettled: sparse<boolean | undefined>(boolean, undefined),
 };
 
-export const recordLoss = map(lossFields);
+export const recordLoss = withOptional<"isSettled">()(map(lossFields));
+
+const namedLoss = withOptional<"isSettled">()(map({ ...lossFields, topic: topicName }));
 
 export const listLossesRequest = map({ timeoutMs: milliseconds });
 
 export const listLossesResponse = map({
-  losses: array(map({ ...lossFields, topic: topicName })),
+  losses: array(namedLoss),
 });
 
 export const clearLossesRequest = map({ timeoutMs: milliseconds });
 
 /** The losses that were cleared. */
 export const clearLossesResponse = map({
-  losses: array(map({ ...lossFields, topic: topicName })),
+  losses: array(namedLoss),
 });

@@ -10,9 +10,9 @@ import {
   type ResponseOf,
   type TopicId,
 } from "@millrace/protocol";
+import { plainFetch } from "@millrace/protocol/internal";
 import type { FetchedPartition } from "../../../fetching/fetch-session.js";
 import { COMMITTED } from "../../../partitions/partition.js";
-import { fetchRequest } from "../../../util/fetch-request.js";
 import type { HttpApiBroker } from "../services.js";
 import type { Position } from "./cursor.js";
 
@@ -46,7 +46,7 @@ export async function fetchAt(
     fetchOffset: offset,
     lastFetchedEpoch: epoch,
   }));
-  const request = fetchRequest({ maxBytes, maxWaitMs, isolationLevel: COMMITTED }, wanted);
+  const request = plainFetch({ maxBytes, maxWaitMs, isolationLevel: COMMITTED }, wanted);
   const { body, records } = await broker.nodes.request(leader, "fetch", request, {
     channel: maxWaitMs === 0 ? "clients" : "client-waits",
     timeoutMs: maxWaitMs + TRAVEL_MS,

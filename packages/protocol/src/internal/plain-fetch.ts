@@ -1,13 +1,13 @@
 // The fetch request of a reader that has no session, and reports no log of its own.
 
-import type { RequestOf } from "@millrace/protocol";
+import type { RequestOf } from "../apis.js";
 
 type Request = RequestOf<"fetch">;
 type Wanted = Request["partitions"][number];
 type With<Fields, Needed extends keyof Fields> = Pick<Fields, Needed> & Partial<Fields>;
 
 /** Each partition may fill the whole response. Its epochs are checked only if they are given. */
-export function fetchRequest(
+export function plainFetch(
   fields: With<Request, "isolationLevel" | "maxBytes" | "maxWaitMs">,
   wanted: readonly With<Wanted, "fetchOffset" | "partition" | "topicId">[],
 ): Request {
