@@ -1,6 +1,5 @@
 // The client in browsers and workers.
 
-import type { Duration } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import { createBrowserRuntime } from "@millrace/runtime/browser";
 import { Client, type MillraceOptions, type RuntimeFactory } from "./client.js";
@@ -21,7 +20,7 @@ const createRuntime: RuntimeFactory = ({ tls }) => {
  */
 export class Millrace extends Client {
   /** @throws MillraceError `INVALID_ARGUMENT`, `INVALID_CONFIG_VALUE` */
-  constructor(...given: [options: string | readonly string[] | MillraceOptions<Duration>]) {
+  constructor(...given: [options: string | readonly string[] | MillraceOptions]) {
     super(given[0], createRuntime, given.slice(1));
   }
 }

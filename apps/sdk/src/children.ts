@@ -1,10 +1,9 @@
 // The objects that a client creates, and closes with itself.
 
-import type { Duration } from "@millrace/client-core";
 import type { CloseOptions } from "@millrace/client-producer";
 
 export interface Child {
-  close(options: CloseOptions<Duration>): Promise<void>;
+  close(options: CloseOptions): Promise<void>;
 }
 
 /**

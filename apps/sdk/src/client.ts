@@ -15,7 +15,6 @@ import {
   readDeadLetters,
   recordTimes,
 } from "@millrace/client-consumer";
-import type { Duration } from "@millrace/client-core";
 import {
   ClusterClient,
   type ClusterClientOptions,
@@ -61,8 +60,7 @@ import { isQueue, type TypedQueueConsumer, type TypedQueueOptions } from "./type
 import type { TypedRecord } from "./typed/typed-record.js";
 
 /** Options of a client. */
-export interface MillraceOptions<Time = number>
-  extends Omit<ClusterClientOptions<Time>, "runtime"> {
+export interface MillraceOptions extends Omit<ClusterClientOptions, "runtime"> {
   /**
    * The logger: pino's; or `console` or NestJS', which receive level info and above. Default: standard
    * error, or the browser's console. A healthy client logs nothing.
@@ -118,7 +116,7 @@ const millraceOptions = {
   runtime: optional(clusterClientOptions.runtime),
   tls: optional(objectOf<TlsOptions>(tlsOptions)),
   tracing: optional(tracingRule),
-} satisfies OptionTable<MillraceOptions<Duration>>;
+} satisfies OptionTable<MillraceOptions>;
 
 /**
  * Returns whether the options leave the address to the environment. An unknown option may be a
@@ -164,7 +162,7 @@ export abstract class Client implements AsyncDisposable {
 
   /** @throws MillraceError `INVALID_ARGUMENT`, `INVALID_CONFIG_VALUE` */
   constructor(
-    options: string | readonly string[] | MillraceOptions<Duration>,
+    options: string | readonly string[] | MillraceOptions,
     createRuntime: RuntimeFactory,
     ignored: readonly unknown[] = [],
   ) {
@@ -246,8 +244,8 @@ export abstract class Client implements AsyncDisposable {
    * await producer.send({ topic: "orders", value: "paid" });
    * ```
    */
-  producer(options: ProducerOptions<Duration, -1> = {}): Producer {
-    return this.#createProducer(options as ProducerOptions<Duration>, false);
+  producer(options: ProducerOptions = {}): Producer {
+    return this.#createProducer(options as ProducerOptions, false);
   }
 
   /**
@@ -268,7 +266,7 @@ export abstract class Client implements AsyncDisposable {
    */
   async transaction<T>(
     callback: (transaction: KeyedTransaction) => T | Promise<T>,
-    options?: TransactionOptions<Duration>,
+    options?: TransactionOptions,
   ): Promise<T> {
     const client = this.#shutdown.demandOpen();
     this.#transactions ??= this.#shutdown.others.add(
@@ -285,13 +283,13 @@ export abstract class Client implements AsyncDisposable {
 
   /** Creates a worker of a queue on a typed topic, as the topic's `consumer` does. */
   consumer<KeyIn, KeyOut, ValueIn, ValueOut>(
-    options: TypedQueueOptions<Duration> & {
+    options: TypedQueueOptions & {
       readonly topics: Topic<KeyIn, KeyOut, ValueIn, ValueOut>;
     },
   ): TypedQueueConsumer<KeyOut, ValueOut>;
   /** Creates a consumer of a typed topic, as the topic's `consumer` does. */
   consumer<KeyIn, KeyOut, ValueIn, ValueOut>(
-    options: TypedConsumerOptions<Duration> & {
+    options: TypedConsumerOptions & {
       readonly topics: Topic<KeyIn, KeyOut, ValueIn, ValueOut>;
     },
   ): TypedConsumer<KeyOut, ValueOut>;
@@ -299,7 +297,7 @@ export abstract class Client implements AsyncDisposable {
    * Creates a worker of a queue. Any number of them share a partition.
    * @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED`
    */
-  consumer(options: QueueConsumerOptions<Duration>): QueueConsumer;
+  consumer(options: QueueConsumerOptions): QueueConsumer;
   /**
    * Creates a consumer. With `group`, it shares the topics' partitions with the group's other
    * members, and continues at the group's committed offsets. Without one, it reads all partitions.
@@ -310,12 +308,12 @@ export abstract class Client implements AsyncDisposable {
    * await consumer.run((record) => console.log(record.text()));
    * ```
    */
-  consumer(options: ConsumerOptions<Duration>): Consumer;
+  consumer(options: ConsumerOptions): Consumer;
   consumer(given: object): object {
-    const options = copyOptions<ConsumerOptions<Duration>>(given);
+    const options = copyOptions<ConsumerOptions>(given);
     const { topics, ...rest } = options;
     if (topics instanceof Topic) {
-      return Topic.consumerOn(this, topics, rest as TypedConsumerOptions<Duration>);
+      return Topic.consumerOn(this, topics, rest as TypedConsumerOptions);
     }
     this.#outlet ??= createOutlet({
       admin: () => this.admin(),
@@ -464,7 +462,7 @@ export abstract class Client implements AsyncDisposable {
    * await client.admin().createTopic("orders", { partitions: 3, ifNotExists: true });
    * ```
    */
-  admin(options: AdminOptions<Duration> = {}): Admin {
+  admin(options: AdminOptions = {}): Admin {
     return this.#shutdown.others.add(
       new Admin({ ...copyOptions(options), client: this.#shutdown.demandOpen() }),
     );
@@ -483,7 +481,7 @@ export abstract class Client implements AsyncDisposable {
    * process.once("SIGTERM", () => void client.close());
    * ```
    */
-  async close(options: ReaderCloseOptions<Duration> = {}): Promise<void> {
+  async close(options: ReaderCloseOptions = {}): Promise<void> {
     await this.#shutdown.run(options);
   }
 
@@ -509,7 +507,7 @@ export abstract class Client implements AsyncDisposable {
     return parts;
   }
 
-  #createProducer(options: ProducerOptions<Duration>, isDeadLetter: boolean): Producer {
+  #createProducer(options: ProducerOptions, isDeadLetter: boolean): Producer {
     const all = { ...copyOptions(options), client: this.#shutdown.demandOpen() };
     const tracing = this.#tracing;
     return this.#shutdown.others.add(
@@ -534,7 +532,7 @@ export abstract class Client implements AsyncDisposable {
 
 /** Any other value is a bootstrap address, or is refused as one. */
 function isObject(
-  options: string | readonly string[] | MillraceOptions<Duration>,
-): options is MillraceOptions<Duration> {
+  options: string | readonly string[] | MillraceOptions,
+): options is MillraceOptions {
   return typeof options === "object" && options !== null && !Array.isArray(options);
 }

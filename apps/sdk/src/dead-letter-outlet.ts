@@ -3,7 +3,7 @@
 
 import type { Admin } from "@millrace/client-admin";
 import type { DeadLetter, DeadLetterProducer } from "@millrace/client-consumer";
-import type { ClusterClient, Duration } from "@millrace/client-core";
+import type { ClusterClient } from "@millrace/client-core";
 import { withIdleTimeouts } from "@millrace/client-core/internal";
 import { loadResults, type Producer, type ProducerOptions } from "@millrace/client-producer";
 import type { AroundSend } from "@millrace/client-producer/internal";
@@ -35,7 +35,7 @@ const hasCode = (error: unknown, ...codes: readonly ErrorName[]): boolean =>
 
 interface Clients {
   admin(): Admin;
-  producer(options: ProducerOptions<Duration>): Producer;
+  producer(options: ProducerOptions): Producer;
   readonly cluster: ClusterClient;
   readonly aroundSend?: AroundSend | undefined;
 }

@@ -1,6 +1,5 @@
 // The client on Node, Bun and Deno.
 
-import type { Duration } from "@millrace/client-core";
 import { copyOptions } from "@millrace/client-core";
 import {
   bootstrapFromEnvironment,
@@ -12,7 +11,7 @@ import { Client, type MillraceOptions, omitsBootstrap, type RuntimeFactory } fro
 /** The logger of all clients that are given none. */
 const logger = createStderrLogger({ level: "info" });
 
-type Bootstrap = MillraceOptions<Duration>["bootstrap"] | undefined;
+type Bootstrap = MillraceOptions["bootstrap"] | undefined;
 
 /**
  * A client of one cluster. It connects on first use and reconnects without limit. Without an
@@ -28,7 +27,7 @@ export class Millrace extends Client {
       | [
           options:
             | Bootstrap
-            | (Omit<MillraceOptions<Duration>, "bootstrap"> & { readonly bootstrap?: Bootstrap }),
+            | (Omit<MillraceOptions, "bootstrap"> & { readonly bootstrap?: Bootstrap }),
         ]
   ) {
     const [options] = given.length === 0 ? [{}] : given;
@@ -36,6 +35,6 @@ export class Millrace extends Client {
       ? { ...copyOptions(options), bootstrap: bootstrapFromEnvironment() }
       : options;
     const createRuntime: RuntimeFactory = ({ tls }) => createNodeRuntime({ tls, logger });
-    super(all as MillraceOptions<Duration>, createRuntime, given.slice(1));
+    super(all as MillraceOptions, createRuntime, given.slice(1));
   }
 }

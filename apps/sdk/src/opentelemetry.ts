@@ -6,7 +6,6 @@
  * @packageDocumentation
  */
 
-import type { Duration } from "@millrace/client-core";
 import { describeCauses, ownRecordId } from "@millrace/client-core/internal";
 import type { ProducerRecord } from "@millrace/client-producer";
 import { reasonOf } from "@millrace/protocol";
@@ -242,9 +241,9 @@ function placeOf(record: unknown): Attributes {
 }
 
 /** Copies of the records; undefined when the producer is going to refuse one of them. */
-function readable(input: RecordsToSend): ProducerRecord<Duration>[] | undefined {
+function readable(input: RecordsToSend): ProducerRecord[] | undefined {
   try {
-    const given = (Array.isArray(input) ? input : [input]) as readonly ProducerRecord<Duration>[];
+    const given = (Array.isArray(input) ? input : [input]) as readonly ProducerRecord[];
     // Each member by name: a record may be an object of a class, with getters.
     const records = given.map((record) => {
       const { topic, key, value, partition, headers, timestamp } = record;

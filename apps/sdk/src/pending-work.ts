@@ -1,6 +1,5 @@
 // Work that must end before producers close: schema look-ups, behind which records wait, and appends to keys.
 
-import type { Duration } from "@millrace/client-core";
 import { Closing } from "@millrace/client-core/internal";
 import type { CloseOptions } from "@millrace/client-producer";
 import type { Clock } from "@millrace/runtime";
@@ -29,7 +28,7 @@ export class PendingWork {
   }
 
   /** Waits within the time limit of a `close`, and returns its deadline for the next step. */
-  async beforeClose(options: CloseOptions<Duration>): Promise<CloseOptions<Duration>> {
+  async beforeClose(options: CloseOptions): Promise<CloseOptions> {
     const closing = new Closing(this.#clock, "writer").begin(options);
     await closing.wait(this.ended());
     return closing;

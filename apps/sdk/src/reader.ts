@@ -13,7 +13,6 @@ import {
   clusterClientHabits,
   clusterClientOptions,
   copyOptions,
-  type Duration,
   type OptionTable,
   optional,
   readOptions,
@@ -34,13 +33,13 @@ export { isMillraceError, MillraceError } from "@millrace/protocol";
 export type { LoopConsumer };
 
 /** Options of a reader. */
-export type ReaderOptions<Time = number> = Omit<MillraceOptions<Time>, "tls" | "tracing">;
+export type ReaderOptions = Omit<MillraceOptions, "tls" | "tracing">;
 
 const readerOptions = {
   ...clusterClientOptions,
   logger: optional(loggerRule),
   runtime: optional(clusterClientOptions.runtime),
-} satisfies OptionTable<ReaderOptions<Duration>>;
+} satisfies OptionTable<ReaderOptions>;
 
 /** A client of one cluster that only reads. It uses the platform's own `WebSocket`. */
 export class MillraceReader implements AsyncDisposable {
@@ -49,7 +48,7 @@ export class MillraceReader implements AsyncDisposable {
   readonly #keys: ClientKeys;
 
   /** @throws MillraceError `INVALID_ARGUMENT`, `INVALID_CONFIG_VALUE` */
-  constructor(options: string | readonly string[] | ReaderOptions<Duration>) {
+  constructor(options: string | readonly string[] | ReaderOptions) {
     const isAddress = typeof options !== "object" || Array.isArray(options);
     const warnings: string[] = [];
     const {
@@ -85,7 +84,7 @@ export class MillraceReader implements AsyncDisposable {
    * Creates a consumer for `for await` loops. It has every method of a `Consumer` except `run`.
    * @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED`
    */
-  consumer(options: ConsumerOptions<Duration>): LoopConsumer {
+  consumer(options: ConsumerOptions): LoopConsumer {
     if (Object(options).mode !== undefined) {
       throw refusal('mode: a reader cannot work on a queue; use Millrace from "millrace"');
     }
@@ -106,7 +105,7 @@ export class MillraceReader implements AsyncDisposable {
   }
 
   /** Closes the consumers, and then the connections. Calling it again is harmless. */
-  async close(options: ReaderCloseOptions<Duration> = {}): Promise<void> {
+  async close(options: ReaderCloseOptions = {}): Promise<void> {
     await this.#shutdown.run(options);
   }
 

@@ -2,7 +2,6 @@
 // reader's handlers, so they keep every call of the client, and the readers that they have opened.
 
 import { Supervisor } from "@millrace/client-consumer/internal";
-import type { Duration } from "@millrace/client-core";
 import { isThenable } from "@millrace/client-core/internal";
 import type { CloseOptions } from "@millrace/client-producer";
 import type { ClientRuntime } from "@millrace/runtime";
@@ -48,7 +47,7 @@ export class RunningCallbacks {
   }
 
   /** Waits for the callbacks that run now. */
-  async close(options: CloseOptions<Duration>): Promise<void> {
+  async close(options: CloseOptions): Promise<void> {
     await this.#pending.beforeClose(options);
     this.#supervisor.work.close();
   }

@@ -1,7 +1,7 @@
 // The one way by which sends reach the user's `tracing`: those of producers, of transactions and of
 // transactional runs.
 
-import { type Duration, onAbort } from "@millrace/client-core";
+import { onAbort } from "@millrace/client-core";
 import { SLOW_CALLBACK_WARNING_MS, slowCallback, warnerOf } from "@millrace/client-core/internal";
 import {
   Producer,
@@ -77,21 +77,14 @@ export class TracedProducer extends Producer {
   readonly #trace: SendTracer;
   readonly #isDeadLetter: boolean;
 
-  constructor(
-    options: ProducerConstructorOptions<Duration>,
-    trace: SendTracer,
-    isDeadLetter: boolean,
-  ) {
+  constructor(options: ProducerConstructorOptions, trace: SendTracer, isDeadLetter: boolean) {
     super(options);
     this.#trace = trace;
     this.#isDeadLetter = isDeadLetter;
   }
 
-  override send(record: ProducerRecord<Duration>, options?: SendOptions): Promise<RecordMetadata>;
-  override send(
-    records: readonly ProducerRecord<Duration>[],
-    options?: SendOptions,
-  ): Promise<SentRecords>;
+  override send(record: ProducerRecord, options?: SendOptions): Promise<RecordMetadata>;
+  override send(records: readonly ProducerRecord[], options?: SendOptions): Promise<SentRecords>;
   override send(input: RecordsToSend, options?: SendOptions): Sent {
     let sent: Sent | undefined;
     const send = (records: RecordsToSend): Sent => {

@@ -8,7 +8,7 @@
 
 import type { ReaderCloseOptions } from "@millrace/client-consumer";
 import { type RunningWork, Supervisor } from "@millrace/client-consumer/internal";
-import type { ClusterClient, Duration } from "@millrace/client-core";
+import type { ClusterClient } from "@millrace/client-core";
 import { Closing, GRACE_MS, warnerOf } from "@millrace/client-core/internal";
 import { MillraceError } from "@millrace/protocol";
 import { settlesWithin } from "@millrace/runtime/internal";
@@ -85,7 +85,7 @@ export class Shutdown {
   }
 
   /** Further calls return the first call's promise, and their options can shorten it. */
-  run(options: ReaderCloseOptions<Duration>): Promise<void> {
+  run(options: ReaderCloseOptions): Promise<void> {
     this.#closing.begin(options);
     this.#closed ??= this.#close();
     return this.#closed;

@@ -2,12 +2,11 @@
 // `millrace/opentelemetry` does for OpenTelemetry.
 
 import type { ConsumerRecord } from "@millrace/client-consumer";
-import type { Duration } from "@millrace/client-core";
 import { objectWith, parseBootstrap } from "@millrace/client-core";
 import type { ProducerRecord } from "@millrace/client-producer";
 
 /** The argument of `producer.send`. */
-export type RecordsToSend = ProducerRecord<Duration> | readonly ProducerRecord<Duration>[];
+export type RecordsToSend = ProducerRecord | readonly ProducerRecord[];
 
 /** The context of each traced call. */
 export interface TracedClient {

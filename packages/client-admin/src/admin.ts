@@ -1,12 +1,7 @@
 // The public admin client. Every method repeats what may be repeated until `timeoutMs`; one about
 // several things returns a result for each.
 
-import {
-  type Duration,
-  type OptionHints,
-  readArgument,
-  readOptionsAndClient,
-} from "@millrace/client-core";
+import { type OptionHints, readArgument, readOptionsAndClient } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import { type AdminConstructorOptions, adminOptions } from "./admin-options.js";
 import * as takes from "./arguments.js";
@@ -65,7 +60,7 @@ export class Admin implements AsyncDisposable {
   #closed: Promise<void> | undefined;
 
   /** @throws MillraceError `INVALID_ARGUMENT`, `INVALID_CONFIG_VALUE` */
-  constructor(options: AdminConstructorOptions<Duration>) {
+  constructor(options: AdminConstructorOptions) {
     const { client, config, ownsClient } = readOptionsAndClient<ClusterPort, typeof adminOptions>(
       options,
       adminOptions,
@@ -84,7 +79,7 @@ export class Admin implements AsyncDisposable {
    */
   async createTopic(
     name: string,
-    options: topicCalls.TopicSettings & topicCalls.CreateTopicsOptions<Duration> = {},
+    options: topicCalls.TopicSettings & topicCalls.CreateTopicsOptions = {},
   ): Promise<topicCalls.CreatedTopic> {
     // A `NewTopic` serves as the options, too.
     const table = { ...takes.createTopicOptions, name: () => undefined };
@@ -99,7 +94,7 @@ export class Admin implements AsyncDisposable {
   /** Creates several topics. Returns one result per topic, in order. */
   async createTopics(
     topics: readonly topicCalls.NewTopic[],
-    options: topicCalls.CreateTopicsOptions<Duration> = {},
+    options: topicCalls.CreateTopicsOptions = {},
   ): Promise<readonly ItemResult<topicCalls.CreatedTopic>[]> {
     const given = this.#read(options, takes.createTopicsOptions);
     const checked = readArgument(topics, "topics", takes.newTopics, warnIn(this.#context));
@@ -111,10 +106,7 @@ export class Admin implements AsyncDisposable {
    * Deletes a topic with all its records.
    * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`, ...
    */
-  async deleteTopic(
-    name: string,
-    options: CallOptions<Duration> = {},
-  ): Promise<topicCalls.DeletedTopic> {
+  async deleteTopic(name: string, options: CallOptions = {}): Promise<topicCalls.DeletedTopic> {
     const topic = readArgument(name, "name", takes.topicName);
     const given = this.#read(options, takes.callOptions);
     return requireValue((await topicCalls.deleteTopics(this.#open, [topic], given)).get(topic));
@@ -127,10 +119,7 @@ export class Admin implements AsyncDisposable {
    * @throws MillraceError `TOPIC_ALREADY_EXISTS`, `RESOURCE_NOT_FOUND` without a backup,
    *   `CORRUPT_MESSAGE` for a damaged one, `INVALID_CONFIG` if backups are off
    */
-  async restoreTopic(
-    name: string,
-    options: RestoreTopicOptions<Duration> = {},
-  ): Promise<RestoredTopic> {
+  async restoreTopic(name: string, options: RestoreTopicOptions = {}): Promise<RestoredTopic> {
     const topic = readArgument(name, "name", takes.topicName);
     const given = this.#read(options, restoreOptions);
     return await restoreTopic(this.#open, topic, given);
@@ -139,7 +128,7 @@ export class Admin implements AsyncDisposable {
   /** Deletes several topics. Returns one result per name, in order. */
   async deleteTopics(
     names: readonly string[],
-    options: CallOptions<Duration> = {},
+    options: CallOptions = {},
   ): Promise<readonly ItemResult<topicCalls.DeletedTopic>[]> {
     const topics = readArgument(names, "names", takes.topicNames);
     const given = this.#read(options, takes.callOptions);
@@ -149,7 +138,7 @@ export class Admin implements AsyncDisposable {
 
   /** Lists the topics, sorted by name. Internal topics are included on request. */
   async listTopics(
-    options: CallOptions<Duration> & { readonly includeInternal?: boolean | undefined } = {},
+    options: CallOptions & { readonly includeInternal?: boolean | undefined } = {},
   ): Promise<readonly topicCalls.TopicListing[]> {
     return topicCalls.listTopics(this.#open, this.#read(options, takes.listTopicsOptions));
   }
@@ -160,7 +149,7 @@ export class Admin implements AsyncDisposable {
    */
   async describeTopic(
     name: string,
-    options: CallOptions<Duration> = {},
+    options: CallOptions = {},
   ): Promise<topicCalls.TopicDescription> {
     const topic = readArgument(name, "name", takes.topicName);
     const given = this.#read(options, takes.callOptions);
@@ -170,7 +159,7 @@ export class Admin implements AsyncDisposable {
   /** Describes the named topics, or all. Returns one result per topic, in order. */
   async describeTopics(
     names?: readonly string[],
-    options: CallOptions<Duration> = {},
+    options: CallOptions = {},
   ): Promise<readonly ItemResult<topicCalls.TopicDescription>[]> {
     const topics = names && readArgument(names, "names", takes.topicNames);
     const given = this.#read(options, takes.callOptions);
@@ -186,7 +175,7 @@ export class Admin implements AsyncDisposable {
   async createPartitions(
     name: string,
     totalCount: number,
-    options: CallOptions<Duration> & { readonly validateOnly?: boolean | undefined } = {},
+    options: CallOptions & { readonly validateOnly?: boolean | undefined } = {},
   ): Promise<void> {
     const given = this.#read(options, takes.validateOptions);
     const request = {
@@ -203,7 +192,7 @@ export class Admin implements AsyncDisposable {
    */
   async describeConfig(
     resource: configs.ConfigResource,
-    options: CallOptions<Duration> & { readonly keys?: readonly string[] | undefined } = {},
+    options: CallOptions & { readonly keys?: readonly string[] | undefined } = {},
   ): Promise<configs.ConfigDescription> {
     const one = readArgument(resource, "resource", takes.configResource);
     const given = this.#read(options, takes.describeConfigOptions);
@@ -214,7 +203,7 @@ export class Admin implements AsyncDisposable {
   /** Returns the settings of several resources, one result each, in order. */
   async describeConfigs(
     resources: readonly configs.ConfigResource[],
-    options: CallOptions<Duration> & { readonly keys?: readonly string[] | undefined } = {},
+    options: CallOptions & { readonly keys?: readonly string[] | undefined } = {},
   ): Promise<readonly ItemResult<configs.ConfigDescription>[]> {
     const all = readArgument(resources, "resources", takes.configResources);
     const given = this.#read(options, takes.describeConfigOptions);
@@ -230,7 +219,7 @@ export class Admin implements AsyncDisposable {
   async alterConfig(
     resource: configs.ConfigResource,
     change: configs.ConfigChange,
-    options: CallOptions<Duration> & { readonly validateOnly?: boolean | undefined } = {},
+    options: CallOptions & { readonly validateOnly?: boolean | undefined } = {},
   ): Promise<void> {
     const one = {
       resource: readArgument(resource, "resource", takes.configResource),
@@ -244,7 +233,7 @@ export class Admin implements AsyncDisposable {
   /** Changes several resources, each atomically. Returns one result per resource, in order. */
   async alterConfigs(
     changes: readonly configs.ResourceChange[],
-    options: CallOptions<Duration> & { readonly validateOnly?: boolean | undefined } = {},
+    options: CallOptions & { readonly validateOnly?: boolean | undefined } = {},
   ): Promise<readonly ItemResult<{ readonly name: string }>[]> {
     const all = readArgument(changes, "changes", takes.resourceChanges, warnIn(this.#context));
     const given = this.#read(options, takes.validateOptions);
@@ -260,8 +249,8 @@ export class Admin implements AsyncDisposable {
    */
   async listOffsets(
     topic: string,
-    at: partitionOffsets.OffsetSpec<Duration>,
-    options: CallOptions<Duration> & { readonly partitions?: readonly number[] | undefined } = {},
+    at: partitionOffsets.OffsetSpec,
+    options: CallOptions & { readonly partitions?: readonly number[] | undefined } = {},
   ): Promise<readonly partitionOffsets.PartitionOffset[]> {
     const given = this.#read(options, takes.listOffsetsOptions);
     const request = {
@@ -279,7 +268,7 @@ export class Admin implements AsyncDisposable {
    */
   async findRecord(
     record: { readonly topic: string; readonly recordId: string },
-    options: CallOptions<Duration> = {},
+    options: CallOptions = {},
   ): Promise<FoundRecord | undefined> {
     const wanted = readArgument(record, "record", takes.recordById);
     const given = this.#read(options, takes.callOptions);
@@ -293,7 +282,7 @@ export class Admin implements AsyncDisposable {
   async deleteRecords(
     topic: string,
     deletions: readonly partitionOffsets.RecordDeletion[],
-    options: CallOptions<Duration> = {},
+    options: CallOptions = {},
   ): Promise<readonly partitionOffsets.DeletedRecords[]> {
     const request = {
       topic: readArgument(topic, "topic", takes.topicName),
@@ -307,7 +296,7 @@ export class Admin implements AsyncDisposable {
   }
 
   /** Lists all consumer groups, sorted by name. */
-  async listGroups(options: CallOptions<Duration> = {}): Promise<readonly groups.GroupListing[]> {
+  async listGroups(options: CallOptions = {}): Promise<readonly groups.GroupListing[]> {
     return groups.listGroups(this.#open, this.#read(options, takes.callOptions));
   }
 
@@ -317,7 +306,7 @@ export class Admin implements AsyncDisposable {
    */
   async describeGroup(
     groupId: string,
-    options: CallOptions<Duration> = {},
+    options: CallOptions = {},
   ): Promise<groups.GroupDescription> {
     const id = readArgument(groupId, "groupId", takes.groupId);
     return groups.describeGroup(this.#open, id, this.#read(options, takes.callOptions));
@@ -329,7 +318,7 @@ export class Admin implements AsyncDisposable {
    */
   async describeQueue(
     groupId: string,
-    options: CallOptions<Duration> = {},
+    options: CallOptions = {},
   ): Promise<readonly QueuePartition[]> {
     const id = readArgument(groupId, "groupId", takes.groupId);
     return describeQueue(this.#open, id, this.#read(options, takes.callOptions));
@@ -339,7 +328,7 @@ export class Admin implements AsyncDisposable {
    * Deletes a group and its committed offsets.
    * @throws MillraceError `NON_EMPTY_GROUP` while it has members, ...
    */
-  async deleteGroup(groupId: string, options: CallOptions<Duration> = {}): Promise<void> {
+  async deleteGroup(groupId: string, options: CallOptions = {}): Promise<void> {
     const id = readArgument(groupId, "groupId", takes.groupId);
     await groups.deleteGroup(this.#open, id, this.#read(options, takes.callOptions));
   }
@@ -347,7 +336,7 @@ export class Admin implements AsyncDisposable {
   /** Returns a group's committed offsets, sorted by topic and partition. */
   async listGroupOffsets(
     groupId: string,
-    options: CallOptions<Duration> = {},
+    options: CallOptions = {},
   ): Promise<readonly groups.GroupOffset[]> {
     const id = readArgument(groupId, "groupId", takes.groupId);
     return groups.listGroupOffsets(this.#open, id, this.#read(options, takes.callOptions));
@@ -359,7 +348,7 @@ export class Admin implements AsyncDisposable {
    */
   async groupLag(
     groupId: string,
-    options: progress.GroupLagOptions<Duration> = {},
+    options: progress.GroupLagOptions = {},
   ): Promise<readonly progress.GroupLag[]> {
     const id = readArgument(groupId, "groupId", takes.groupId);
     return progress.groupLag(this.#open, id, this.#read(options, takes.groupLagOptions));
@@ -371,8 +360,8 @@ export class Admin implements AsyncDisposable {
    */
   async planGroupMove(
     groupId: string,
-    to: progress.GroupTarget<Duration>,
-    options: progress.GroupMoveOptions<Duration> = {},
+    to: progress.GroupTarget,
+    options: progress.GroupMoveOptions = {},
   ): Promise<readonly progress.GroupMove[]> {
     const request = {
       groupId: readArgument(groupId, "groupId", takes.groupId),
@@ -388,7 +377,7 @@ export class Admin implements AsyncDisposable {
   async alterGroupOffsets(
     groupId: string,
     offsets: readonly groups.GroupOffsetChange[],
-    options: CallOptions<Duration> = {},
+    options: CallOptions = {},
   ): Promise<void> {
     const request = {
       groupId: readArgument(groupId, "groupId", takes.groupId),
@@ -404,7 +393,7 @@ export class Admin implements AsyncDisposable {
   async removeGroupMembers(
     groupId: string,
     members: readonly groups.GroupMemberName[],
-    options: CallOptions<Duration> = {},
+    options: CallOptions = {},
   ): Promise<void> {
     const request = {
       groupId: readArgument(groupId, "groupId", takes.groupId),
@@ -414,7 +403,7 @@ export class Admin implements AsyncDisposable {
   }
 
   /** Returns the cluster's id, its brokers and its controller. */
-  async describeCluster(options: CallOptions<Duration> = {}): Promise<ClusterDescription> {
+  async describeCluster(options: CallOptions = {}): Promise<ClusterDescription> {
     return askAny(this.#open, "describeCluster", {}, this.#read(options, takes.callOptions));
   }
 
@@ -426,7 +415,7 @@ export class Admin implements AsyncDisposable {
   async alterReplicationFactor(
     name: string,
     factor: number,
-    options: CallOptions<Duration> = {},
+    options: CallOptions = {},
   ): Promise<void> {
     const request = {
       topic: readArgument(name, "name", takes.topicName),
@@ -443,7 +432,7 @@ export class Admin implements AsyncDisposable {
   async alterPartitionReassignments(
     topic: string,
     partitions: readonly replicas.PartitionReassignment[],
-    options: CallOptions<Duration> = {},
+    options: CallOptions = {},
   ): Promise<readonly ItemResult<replicas.PartitionName>[]> {
     const request = {
       topic: readArgument(topic, "topic", takes.topicName),
@@ -460,14 +449,14 @@ export class Admin implements AsyncDisposable {
    */
   async electLeaders(
     electionType: "preferred" | "unclean",
-    options: replicas.ElectLeadersOptions<Duration> = {},
+    options: replicas.ElectLeadersOptions = {},
   ): Promise<readonly ItemResult<replicas.ElectedLeader>[]> {
     const type = readArgument(electionType, "electionType", takes.electionType);
     return replicas.electLeaders(this.#open, type, this.#read(options, takes.electLeadersOptions));
   }
 
   /** Returns each broker's load, the running moves and the balancer's plan. */
-  async describeBalance(options: CallOptions<Duration> = {}): Promise<balance.BalanceDescription> {
+  async describeBalance(options: CallOptions = {}): Promise<balance.BalanceDescription> {
     const given = this.#read(options, takes.callOptions);
     return balance.describeBalance(this.#open, given);
   }
@@ -476,18 +465,13 @@ export class Admin implements AsyncDisposable {
    * Starts evening out the cluster, also if the balancer is off, and returns the plan.
    * @throws MillraceError `POLICY_VIOLATION`, ...
    */
-  async rebalance(
-    options: balance.RebalanceOptions<Duration> = {},
-  ): Promise<balance.BalanceDescription> {
+  async rebalance(options: balance.RebalanceOptions = {}): Promise<balance.BalanceDescription> {
     const given = this.#read(options, takes.rebalanceOptions);
     return balance.rebalance(this.#open, given);
   }
 
   /** Unpins a topic and starts evening it out over the brokers. Returns the moving partitions. */
-  async spreadTopic(
-    topic: string,
-    options: CallOptions<Duration> = {},
-  ): Promise<readonly number[]> {
+  async spreadTopic(topic: string, options: CallOptions = {}): Promise<readonly number[]> {
     const name = readArgument(topic, "topic", takes.topicName);
     const given = this.#read(options, takes.callOptions);
     return balance.spreadTopic(this.#open, name, given);
@@ -496,7 +480,7 @@ export class Admin implements AsyncDisposable {
   /** Lets the balancer move partitions that were placed by hand. Returns those that were pinned. */
   async unpinPartitions(
     topic: string,
-    options: balance.UnpinOptions<Duration> = {},
+    options: balance.UnpinOptions = {},
   ): Promise<readonly number[]> {
     const name = readArgument(topic, "topic", takes.topicName);
     const given = this.#read(options, takes.unpinOptions);
@@ -510,7 +494,7 @@ export class Admin implements AsyncDisposable {
    */
   async drainBroker(
     nodeId: number,
-    options: CallOptions<Duration> & { readonly isDraining?: boolean | undefined } = {},
+    options: CallOptions & { readonly isDraining?: boolean | undefined } = {},
   ): Promise<number> {
     const node = readArgument(nodeId, "nodeId", takes.nodeId);
     const { isDraining = true, ...given } = this.#read(options, takes.drainOptions);
@@ -522,10 +506,7 @@ export class Admin implements AsyncDisposable {
    * keep working. The answer reserves nothing, so stop brokers from one place.
    * @throws MillraceError `BROKER_ID_NOT_REGISTERED`
    */
-  async safeToStop(
-    nodeIds: readonly number[],
-    options: CallOptions<Duration> = {},
-  ): Promise<StopSafety> {
+  async safeToStop(nodeIds: readonly number[], options: CallOptions = {}): Promise<StopSafety> {
     const nodes = readArgument(nodeIds, "nodeIds", takes.nodeIds);
     const given = this.#read(options, takes.callOptions);
     return checkBrokers(this.#open, { nodeIds: nodes, goal: "stop" }, given);
@@ -535,10 +516,7 @@ export class Admin implements AsyncDisposable {
    * Returns whether the cluster needs neither the replicas nor the votes of these brokers.
    * @throws MillraceError `BROKER_ID_NOT_REGISTERED`
    */
-  async safeToRemove(
-    nodeIds: readonly number[],
-    options: CallOptions<Duration> = {},
-  ): Promise<StopSafety> {
+  async safeToRemove(nodeIds: readonly number[], options: CallOptions = {}): Promise<StopSafety> {
     const nodes = readArgument(nodeIds, "nodeIds", takes.nodeIds);
     const given = this.#read(options, takes.callOptions);
     return checkBrokers(this.#open, { nodeIds: nodes, goal: "remove" }, given);
@@ -548,7 +526,7 @@ export class Admin implements AsyncDisposable {
    * Removes a stopped broker that has no replicas.
    * @throws MillraceError `POLICY_VIOLATION` when it has, ...
    */
-  async unregisterBroker(nodeId: number, options: CallOptions<Duration> = {}): Promise<void> {
+  async unregisterBroker(nodeId: number, options: CallOptions = {}): Promise<void> {
     const node = readArgument(nodeId, "nodeId", takes.nodeId);
     await replicas.unregisterBroker(this.#open, node, this.#read(options, takes.callOptions));
   }
@@ -562,7 +540,7 @@ export class Admin implements AsyncDisposable {
   }
 
   /** Returns one node's current and past traffic, and on request its clients, groups and topics. */
-  async describeStats(options: NodeStatsOptions<Duration> = {}): Promise<NodeStats> {
+  async describeStats(options: NodeStatsOptions = {}): Promise<NodeStats> {
     return describeStats(this.#open, this.#read(options, takes.nodeStatsOptions));
   }
 

@@ -1,7 +1,6 @@
 // Validation of the arguments of `Admin`'s methods: one table for each set of options, one rule for
 // each other argument.
 
-import type { Duration } from "@millrace/client-core";
 import {
   abortSignal,
   integerFrom,
@@ -42,7 +41,7 @@ export const topicNames = listOf(topicName);
 export const callOptions = {
   timeoutMs: optional(timeout),
   signal: optional(abortSignal),
-} satisfies OptionTable<CallOptions<Duration>>;
+} satisfies OptionTable<CallOptions>;
 
 /** An operation and what it is done with: of ACLs, and of tokens. */
 export const right = {
@@ -75,7 +74,7 @@ export const electLeadersOptions = {
   ...callOptions,
   topics: optional(topicNames),
   partitions: optional(listOf(partition)),
-} satisfies OptionTable<ElectLeadersOptions<Duration>>;
+} satisfies OptionTable<ElectLeadersOptions>;
 
 const replicas: Rule<readonly number[] | null> = (value, name) =>
   value === null ? null : listOf(nodeId)(value, name);
@@ -101,12 +100,12 @@ export const nodeStatsOptions = {
   points: optional(integerFrom(0, INT32_MAX)),
   intervalSeconds: optional(intervalSeconds),
   include: optional(listOf(oneOf("clients", "groups", "topics"))),
-} satisfies OptionTable<NodeStatsOptions<Duration>>;
+} satisfies OptionTable<NodeStatsOptions>;
 
 export const createTopicsOptions = {
   ...validateOptions,
   ifNotExists: optional(trueOrFalse),
-} satisfies OptionTable<CreateTopicsOptions<Duration>>;
+} satisfies OptionTable<CreateTopicsOptions>;
 
 const configValue = rule<ConfigValue>("a string, a number or a boolean", (value) =>
   ["string", "number", "boolean"].includes(typeof value),

@@ -1,7 +1,6 @@
 // A cluster's traffic as one: each node's statistics, added up, and what changed since the time
 // before.
 
-import type { Duration } from "@millrace/client-core";
 import type { NodeId } from "@millrace/protocol";
 import type { Admin } from "./admin.js";
 import type { BrokerDescription, ClusterDescription } from "./cluster/cluster.js";
@@ -58,7 +57,7 @@ export class ClusterWatch {
    * Waits at most a second for a node while others answer.
    * @throws MillraceError when no node answers
    */
-  async read(options: Omit<NodeStatsOptions<Duration>, "nodeId"> = {}): Promise<ClusterTraffic> {
+  async read(options: Omit<NodeStatsOptions, "nodeId"> = {}): Promise<ClusterTraffic> {
     const cluster = await this.#admin.describeCluster(
       options.signal === undefined ? {} : { signal: options.signal },
     );
@@ -80,7 +79,7 @@ export class ClusterWatch {
    */
   async #ask(
     brokers: readonly BrokerDescription[],
-    options: Omit<NodeStatsOptions<Duration>, "nodeId">,
+    options: Omit<NodeStatsOptions, "nodeId">,
   ): Promise<ClusterTraffic["nodes"]> {
     const nodes = brokers.map((): NodeStats | undefined => undefined);
     let failure: unknown;

@@ -23,16 +23,15 @@ import {
 } from "./processing/run-options.js";
 
 /** Options of `runBatches`: the size of its lists, concurrency and failure handling. */
-export interface RunBatchesOptions<Time = number>
-  extends Pick<RunOptions<Time>, "holdAfterTimeout" | "timeoutMs"> {
+export interface RunBatchesOptions extends Pick<RunOptions, "holdAfterTimeout" | "timeoutMs"> {
   /** The most records in one list; 1 to 100,000. Default 1,000. */
   readonly maxRecords?: number | undefined;
   /** How long a list that is not full waits for more records, from its first one. Default 1,000. */
-  readonly lingerMs?: Time | undefined;
+  readonly lingerMs?: Duration | undefined;
   /** Lists at a time, each of another partition; 1 to 1,000. Default 1. */
   readonly concurrency?: number | undefined;
   /** The retry policy. A failed list is tried again whole. Default: one attempt. */
-  readonly retry?: RetryOptions<Time> | undefined;
+  readonly retry?: RetryOptions | undefined;
   /**
    * The topic for records that fail alone. After a list's last attempt, or an error that
    * `retry.isRetriable` refuses, it is halved until the bad records run alone, with new attempts.
@@ -45,7 +44,7 @@ export interface RunBatchesOptions<Time = number>
    * The bound at which the run resolves, after its commit. It takes the forms of a loop's `until`.
    * With it, the run rejects if `close` or `signal` stops it earlier. Default: the run has no end.
    */
-  readonly until?: EndPosition<Time> | undefined;
+  readonly until?: EndPosition | undefined;
 }
 
 /** Rules for options of `run` that lists cannot honour. Their defaults pass. */
@@ -86,7 +85,7 @@ const batchHints: OptionHints = {
 
 /** @throws MillraceError `INVALID_CONFIG_VALUE` */
 export function readBatchOptions(
-  options: RunBatchesOptions<Duration>,
+  options: RunBatchesOptions,
   warn?: Warn,
 ): RunConfig & { readonly until: EndPosition | undefined } {
   const table = { ...batchOptions, ...refusedOptions };

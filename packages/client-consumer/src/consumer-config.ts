@@ -50,7 +50,7 @@ export interface AssignedPartition {
 }
 
 /** Options of a consumer. Only `topics` or `partitions` is required. */
-export interface ConsumerOptions<Time = number> extends GroupOptions<Time> {
+export interface ConsumerOptions extends GroupOptions {
   /**
    * All partitions of these topics, also those added later. Either this or `partitions`. With a
    * `group`, one of them may be a pattern, in which `*` stands for any characters and `?` for one:
@@ -71,7 +71,7 @@ export interface ConsumerOptions<Time = number> extends GroupOptions<Time> {
    * topics that appear later begin at their earliest record. Default: `"earliest"` in a group, and
    * if a loop with `until: "end"` or a past time starts the consumer; else `"latest"`.
    */
-  readonly from?: StartPosition<Time> | undefined;
+  readonly from?: StartPosition | undefined;
   /**
    * The response to a position outside the log: continue at its first record, continue at its end,
    * or throw. By default, a deleted position or recreated topic continues at the first record with
@@ -111,7 +111,7 @@ export interface ConsumerOptions<Time = number> extends GroupOptions<Time> {
    * Time that the broker may hold a fetch while it waits for records. Default 500; 10,000 with `keys`,
    * and while a consumer without `minBytes` is idle.
    */
-  readonly maxWaitMs?: Time | undefined;
+  readonly maxWaitMs?: Duration | undefined;
   /** The broker responds to a fetch once it has this many bytes. Default 1. */
   readonly minBytes?: number | undefined;
   /** Maximum bytes of a fetch response. Default 8 MiB. */
@@ -126,13 +126,13 @@ export interface ConsumerOptions<Time = number> extends GroupOptions<Time> {
   /** A compressed batch that grows beyond this is refused as corrupt. Default 64 MiB. */
   readonly maxDecompressedBytes?: number | undefined;
   /** How often to look for new partitions, and for topics that are gone. Default 30,000. */
-  readonly metadataRefreshMs?: Time | undefined;
+  readonly metadataRefreshMs?: Duration | undefined;
   /** Timeout of each request, in addition to `maxWaitMs`. Default: 30,000 without progress. */
-  readonly requestTimeoutMs?: Time | undefined;
+  readonly requestTimeoutMs?: Duration | undefined;
   /** First delay between attempts; doubles, with jitter. Default 100. */
-  readonly retryBackoffMs?: Time | undefined;
+  readonly retryBackoffMs?: Duration | undefined;
   /** Largest delay between attempts. Default 1,000. */
-  readonly retryBackoffMaxMs?: Time | undefined;
+  readonly retryBackoffMaxMs?: Duration | undefined;
 }
 
 const SIZE_MAX = 0x7fffffff;
@@ -147,7 +147,8 @@ const names = listOf(name);
 const topics: Rule<string | readonly string[]> = (value, option) =>
   Array.isArray(value) ? names(value, option) : name(value, option);
 
-export const startPosition: Rule<StartPosition> = commonPosition;
+export const startPosition: Rule<StartPosition> = (value, option, warn) =>
+  commonPosition(value, option, warn);
 
 const assignedPartition = {
   topic: name,
@@ -189,7 +190,7 @@ export const consumerOptions = {
   retryBackoffMs: withDefault(delay, 100),
   retryBackoffMaxMs: withDefault(delay, 1_000),
 } satisfies OptionTable<
-  Omit<ConsumerOptions<Duration>, "from"> & Pick<ConsumerOptions, "from"> & ConsumerSurroundings
+  Omit<ConsumerOptions, "from"> & Pick<ConsumerOptions, "from"> & ConsumerSurroundings
 >;
 
 /** Options of kafkajs and of Kafka's other clients. */
@@ -250,9 +251,9 @@ export interface ConsumerSurroundings {
 /**
  * With a client that others use too (`client`), or with one of its own (`runtime` and `bootstrap`).
  */
-export type ConsumerConstructorOptions<Time = number> = ConsumerOptions<Time> &
+export type ConsumerConstructorOptions = ConsumerOptions &
   ConsumerSurroundings &
-  ({ readonly client: ClusterPort } | ClusterClientOptions<Time>);
+  ({ readonly client: ClusterPort } | ClusterClientOptions);
 
 export interface ConsumerSetup {
   readonly client: ClusterPort;
@@ -262,7 +263,7 @@ export interface ConsumerSetup {
 }
 
 /** @throws MillraceError `INVALID_CONFIG_VALUE`; `INVALID_ARGUMENT` for an address */
-export function readConsumerOptions(options: ConsumerConstructorOptions<Duration>): ConsumerSetup {
+export function readConsumerOptions(options: ConsumerConstructorOptions): ConsumerSetup {
   const {
     client,
     ownsClient,
@@ -311,7 +312,7 @@ export function readConsumerOptions(options: ConsumerConstructorOptions<Duration
 
 function keyedSettings(
   { from, group, keys, maxWaitMs }: ConfigOf<typeof consumerOptions>,
-  options: ConsumerOptions<Duration>,
+  options: ConsumerOptions,
 ): { readonly keys: readonly Uint8Array[] | undefined; readonly maxWaitMs: number } {
   if (keys === undefined) {
     return { keys, maxWaitMs };

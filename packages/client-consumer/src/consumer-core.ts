@@ -1,7 +1,6 @@
 // The inside of a consumer: connects fetching, delivery, the group and the run, reacts to the
 // errors of partitions, and closes the parts in order.
 
-import type { Duration } from "@millrace/client-core";
 import { type OptionTable, optional, readOptions } from "@millrace/client-core";
 import { GRACE_MS, warnerOf } from "@millrace/client-core/internal";
 import type { BatchHeader, MillraceError, TopicPartition } from "@millrace/protocol";
@@ -94,7 +93,7 @@ export class ConsumerCore {
   #closing: Promise<void> | undefined;
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-  constructor(options: ConsumerConstructorOptions<Duration>, owner: object) {
+  constructor(options: ConsumerConstructorOptions, owner: object) {
     this.owner = owner;
     const { client, ownsClient, config } = readConsumerOptions(options);
     this.client = client;
@@ -169,7 +168,7 @@ export class ConsumerCore {
   }
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-  readLoopOptions(options: ConsumerIterationOptions<Duration>): LoopOptions {
+  readLoopOptions(options: ConsumerIterationOptions): LoopOptions {
     const warn = warnerOf(this.client.runtime.logger);
     const { signal, until } = readOptions(options, loopOptions, {}, warn);
     const { group } = this.config;
@@ -275,7 +274,7 @@ export class ConsumerCore {
     this.#run?.run.wake();
   }
 
-  close(options: ReaderCloseOptions<Duration>): Promise<void> {
+  close(options: ReaderCloseOptions): Promise<void> {
     this.#supervisor.closing.begin(options);
     if (this.#closing === undefined) {
       let onCommitted = (): void => {};

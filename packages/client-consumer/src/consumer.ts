@@ -1,6 +1,5 @@
 // The whole consumer: its loops, and `run` and `runBatches` for handlers.
 
-import type { Duration } from "@millrace/client-core";
 import { warnerOf } from "@millrace/client-core/internal";
 import {
   handlerOption,
@@ -48,12 +47,12 @@ export class Consumer extends LoopConsumer {
    */
   run(
     handler: TransactionHandler<KeyedRecordTransaction>,
-    options: TransactionalRunOptions<Duration>,
+    options: TransactionalRunOptions,
   ): Promise<void>;
-  run(handler: RecordHandler, options?: RunOptions<Duration>): Promise<void>;
+  run(handler: RecordHandler, options?: RunOptions): Promise<void>;
   async run(
     handler: RecordHandler | TransactionHandler<KeyedRecordTransaction>,
-    options: RunOptions<Duration> = {},
+    options: RunOptions = {},
   ): Promise<void> {
     await LoopConsumer.coreOf(this).run((context) => {
       const config = readRunOptions(options, warnerOf(context.runtime.logger));
@@ -74,7 +73,7 @@ export class Consumer extends LoopConsumer {
    * await consumer.runBatches((records) => console.log(records.length), { until: "end" });
    * ```
    */
-  async runBatches(handler: ListHandler, options: RunBatchesOptions<Duration> = {}): Promise<void> {
+  async runBatches(handler: ListHandler, options: RunBatchesOptions = {}): Promise<void> {
     const core = LoopConsumer.coreOf(this);
     await core.run((context) => {
       const { until, ...config } = readBatchOptions(options, warnerOf(context.runtime.logger));

@@ -25,7 +25,7 @@ export const REBALANCE_TIMEOUT_MAX_MS = 1_800_000;
 export type AssignmentListener = (partitions: readonly TopicPartition[]) => unknown;
 
 /** For a consumer that shares its topics with others. */
-export interface GroupOptions<Time = number> {
+export interface GroupOptions {
   /**
    * The name of the consumer group. Its members share the partitions of their topics: each
    * partition has one of them. The group remembers how far it has come, so that a restart goes on
@@ -49,24 +49,24 @@ export interface GroupOptions<Time = number> {
    * long a record's handler takes does not matter. Default: the broker's
    * `group.consumer.session.timeout.ms`, 30,000.
    */
-  readonly sessionTimeoutMs?: Time | undefined;
+  readonly sessionTimeoutMs?: Duration | undefined;
   /**
    * How long, in milliseconds, this member may finish records of a partition that goes to another
    * one. Then the partition is taken away. Default 300,000, at most 1,800,000.
    */
-  readonly rebalanceTimeoutMs?: Time | undefined;
+  readonly rebalanceTimeoutMs?: Duration | undefined;
   /**
    * How long a handler may go on before its signal aborts, when its partition goes to another member.
    * Set it above the time of a handler that must not run twice. Default 3,000.
    */
-  readonly rebalanceGraceMs?: Time | undefined;
+  readonly rebalanceGraceMs?: Duration | undefined;
   /**
    * Whether processed positions are committed in the background, when a partition goes to another
    * member, and at `close()`. Default true. Otherwise call `commit()`.
    */
   readonly autoCommit?: boolean | undefined;
   /** How often to commit in the background, in milliseconds, if there is news. Default 1,000. */
-  readonly commitIntervalMs?: Time | undefined;
+  readonly commitIntervalMs?: Duration | undefined;
   /** Called with newly assigned partitions. The listener may `seek()`. */
   readonly onAssigned?: AssignmentListener | undefined;
   /**
@@ -100,7 +100,7 @@ export const groupOptions = {
   onAssigned: optional(listener),
   onRevoked: optional(listener),
   onLost: optional(listener),
-} satisfies OptionTable<GroupOptions<Duration>>;
+} satisfies OptionTable<GroupOptions>;
 
 type Given = ConfigOf<typeof groupOptions>;
 

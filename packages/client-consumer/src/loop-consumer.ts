@@ -1,6 +1,5 @@
 // The public API of a consumer: an async iterable of records, with its positions.
 
-import type { Duration } from "@millrace/client-core";
 import { partitionPosition } from "@millrace/client-core/internal";
 import type { Offset, TopicPartition } from "@millrace/protocol";
 import type { ReaderCloseOptions } from "./attempts/close-options.js";
@@ -30,7 +29,7 @@ export class LoopConsumer implements AsyncIterable<ConsumerRecord>, AsyncDisposa
   readonly #core: ConsumerCore;
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-  constructor(options: ConsumerConstructorOptions<Duration>) {
+  constructor(options: ConsumerConstructorOptions) {
     this.#core = new ConsumerCore(options, this);
   }
 
@@ -61,12 +60,12 @@ export class LoopConsumer implements AsyncIterable<ConsumerRecord>, AsyncDisposa
    * }
    * ```
    */
-  records(options: ConsumerIterationOptions<Duration> = {}): AsyncIterableIterator<ConsumerRecord> {
+  records(options: ConsumerIterationOptions = {}): AsyncIterableIterator<ConsumerRecord> {
     return new RecordIteration(this.#core.delivery, this.#core.readLoopOptions(options));
   }
 
   /** Iterates over the batches as producers wrote them, which is cheaper for many records. */
-  batches(options: ConsumerIterationOptions<Duration> = {}): AsyncIterableIterator<ConsumerBatch> {
+  batches(options: ConsumerIterationOptions = {}): AsyncIterableIterator<ConsumerBatch> {
     return new BatchIteration(this.#core.delivery, this.#core.readLoopOptions(options));
   }
 
@@ -81,7 +80,7 @@ export class LoopConsumer implements AsyncIterable<ConsumerRecord>, AsyncDisposa
    * console.log(records.map((record) => record.text()));
    * ```
    */
-  poll(options: PollOptions<Duration> = {}): Promise<ConsumerRecord[]> {
+  poll(options: PollOptions = {}): Promise<ConsumerRecord[]> {
     return this.#core.poller.poll(options);
   }
 
@@ -139,7 +138,7 @@ export class LoopConsumer implements AsyncIterable<ConsumerRecord>, AsyncDisposa
    * @throws MillraceError `INVALID_ARGUMENT` for a partition that is not read,
    *   `INVALID_CONFIG_VALUE`
    */
-  seek(topic: string, partition: number, to: Offset | StartPosition<Duration>): void {
+  seek(topic: string, partition: number, to: Offset | StartPosition): void {
     const start = partitionPosition(typeof to === "number" ? { offset: to } : to, "to");
     this.#core.seek({ topic, partition }, start);
   }
@@ -235,7 +234,7 @@ export class LoopConsumer implements AsyncIterable<ConsumerRecord>, AsyncDisposa
    * member also waits for a loop's body, up to `loopTimeoutMs`. It then commits and leaves the group,
    * which get two seconds even after the timeout. Calling it again is harmless.
    */
-  close(options: ReaderCloseOptions<Duration> = {}): Promise<void> {
+  close(options: ReaderCloseOptions = {}): Promise<void> {
     return this.#core.close(options);
   }
 

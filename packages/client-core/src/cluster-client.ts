@@ -33,7 +33,6 @@ import { shuffled } from "./connection/node-search.js";
 import { openRequest } from "./connection/open-request.js";
 import type { PendingRequest } from "./connection/pending-request.js";
 import { IdleTimer, isIdleTimeout } from "./idle-timeout.js";
-import type { Duration } from "./internal/duration-rule.js";
 import { BrokerClock } from "./metadata/broker-clock.js";
 import { MetadataCache } from "./metadata/metadata-cache.js";
 import type { Answer, RequestOptions, Target } from "./request.js";
@@ -66,7 +65,7 @@ export class ClusterClient {
   #closed: Promise<void> | undefined;
 
   /** @throws MillraceError `INVALID_ARGUMENT`, `INVALID_CONFIG_VALUE` */
-  constructor(options: ClusterClientOptions<Duration>) {
+  constructor(options: ClusterClientOptions) {
     this.#config = parseClusterClientOptions(options);
     this.hasIdleTimeout = isIdleTimeout(options, "requestTimeoutMs");
     const { bootstrap, runtime } = this.#config;

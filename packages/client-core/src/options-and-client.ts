@@ -7,7 +7,6 @@ import {
   clusterClientHabits,
   clusterClientOptions,
 } from "./cluster-client-options.js";
-import type { Duration } from "./internal/duration-rule.js";
 import { objectWith } from "./options/option-rules.js";
 import {
   type AnyTable,
@@ -30,7 +29,7 @@ export interface OptionsAndClient<Client, Table extends AnyTable> {
  * @throws MillraceError `INVALID_CONFIG_VALUE`; `INVALID_ARGUMENT` for an address
  */
 export function readOptionsAndClient<Client extends object, Table extends AnyTable>(
-  options: { readonly client: Client } | ClusterClientOptions<Duration>,
+  options: { readonly client: Client } | ClusterClientOptions,
   table: Table,
   hints: OptionHints = {},
 ): OptionsAndClient<Client, Table> {
@@ -66,5 +65,5 @@ const hintsBesideClient: OptionHints = Object.fromEntries(
 /** From those of `options` that a `ClusterClient` takes; it checks them itself. */
 function ownClient(options: object): ClusterClient {
   const own = Object.entries(options).filter(([name]) => Object.hasOwn(clusterClientOptions, name));
-  return new ClusterClient(Object.fromEntries(own) as unknown as ClusterClientOptions<Duration>);
+  return new ClusterClient(Object.fromEntries(own) as unknown as ClusterClientOptions);
 }

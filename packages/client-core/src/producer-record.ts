@@ -1,12 +1,13 @@
 // The record that a user passes to a producer or a transaction.
 
 import type { TimestampMs } from "@millrace/protocol";
+import type { Duration } from "./internal/duration-rule.js";
 
 /**
  * A record to send. Strings are encoded as UTF-8. Do not change bytes until `send` has settled,
  * because they are copied only when the record enters a batch.
  */
-export interface ProducerRecord<Time = number> {
+export interface ProducerRecord {
   /** The name of an existing topic. */
   readonly topic: string;
   /** Records of one key share a partition, and so keep their order. Default null. */
@@ -32,7 +33,7 @@ export interface ProducerRecord<Time = number> {
    */
   readonly deliverAt?: TimestampMs | Date | undefined;
   /** Like `deliverAt`, in milliseconds from when the broker has the record. */
-  readonly delayMs?: Time | undefined;
+  readonly delayMs?: Duration | undefined;
   /**
    * Debounces a delayed record with a `recordId`. The record replaces the waiting one with that id,
    * and is delivered whatever the topic has stored under that id before.
@@ -42,14 +43,14 @@ export interface ProducerRecord<Time = number> {
    * Consumers skip the record this many milliseconds after it was sent, or was delivered if it is
    * delayed.
    */
-  readonly ttlMs?: Time | undefined;
+  readonly ttlMs?: Duration | undefined;
 }
 
 /**
  * Returns the record's `recordId`, unless it is a record that was read. Such a record has an
  * offset, and its class gives it the id that another sender chose.
  */
-export function ownRecordId(record: ProducerRecord<unknown>): string | undefined {
+export function ownRecordId(record: Pick<ProducerRecord, "recordId">): string | undefined {
   const { recordId } = record;
   const isInherited =
     recordId !== undefined && "offset" in record && !Object.hasOwn(record, "recordId");

@@ -25,12 +25,12 @@ import type { ClusterPort } from "./cluster-port.js";
 import type { PartitionerOption } from "./intake/partitioner.js";
 
 /** Options of a producer. The defaults never lose, duplicate or reorder a record. */
-export interface ProducerOptions<Time = number, AcksAlias = never> {
+export interface ProducerOptions {
   /**
    * Time in milliseconds that a batch waits for more records while another request to the same
    * broker is in flight. Without such a request a record leaves immediately. Default 5.
    */
-  readonly lingerMs?: Time | undefined;
+  readonly lingerMs?: Duration | undefined;
   /**
    * A batch of this size, in bytes before compression, leaves without lingering. Default: a sixteenth
    * of `bufferBytes`, between 64 and 256 KiB, and at most `maxRequestBytes`.
@@ -44,12 +44,12 @@ export interface ProducerOptions<Time = number, AcksAlias = never> {
    * Time limit for waiting for metadata and buffer space, capped by `deliveryTimeoutMs`. Default
    * 60,000.
    */
-  readonly maxBlockMs?: Time | undefined;
+  readonly maxBlockMs?: Duration | undefined;
   /**
    * The acknowledgement to wait for. `"all"`: durable on every in-sync replica. `1`: durable on the
    * leader. `0`: none. `-1` is Kafka's name for `"all"`. Default `"all"`.
    */
-  readonly acks?: "all" | 0 | 1 | AcksAlias | undefined;
+  readonly acks?: "all" | 0 | 1 | -1 | undefined;
   /**
    * Lets the broker deduplicate retries, and keeps the order with up to `maxInFlight` batches in
    * flight. It needs `acks: "all"`, and is the default there. Otherwise one batch per partition is
@@ -77,13 +77,13 @@ export interface ProducerOptions<Time = number, AcksAlias = never> {
    * Time limit from `send` to the acknowledgement, including all waits and retries. In a list, each
    * record's time starts with its turn. Default: 120,000 without progress.
    */
-  readonly deliveryTimeoutMs?: Time | undefined;
+  readonly deliveryTimeoutMs?: Duration | undefined;
   /** Timeout of one attempt, capped by the rest of `deliveryTimeoutMs`. Default: 30,000 without progress. */
-  readonly requestTimeoutMs?: Time | undefined;
+  readonly requestTimeoutMs?: Duration | undefined;
   /** First delay between attempts; doubles, with jitter. Default 100. */
-  readonly retryBackoffMs?: Time | undefined;
+  readonly retryBackoffMs?: Duration | undefined;
   /** Largest delay between attempts. Default 1,000. */
-  readonly retryBackoffMaxMs?: Time | undefined;
+  readonly retryBackoffMaxMs?: Duration | undefined;
   /** Maximum requests in flight per broker, and batches per partition; 1 to 5. Default 5. */
   readonly maxInFlight?: number | undefined;
 }
@@ -119,7 +119,7 @@ const producerOptions = {
   retryBackoffMs: withDefault(delay, 100),
   retryBackoffMaxMs: withDefault(delay, 1_000),
   maxInFlight: withDefault(integerFrom(1, IN_FLIGHT_BATCHES_MAX), IN_FLIGHT_BATCHES_MAX),
-} satisfies OptionTable<ProducerOptions<Duration, -1>>;
+} satisfies OptionTable<ProducerOptions>;
 
 function isPartitioner(value: unknown): boolean {
   const isNamed = value === "sticky" || value === "roundRobin";
@@ -161,8 +161,8 @@ interface Dependent {
 /**
  * With a client that others use too (`client`), or with one of its own (`runtime` and `bootstrap`).
  */
-export type ProducerConstructorOptions<Time = number> = ProducerOptions<Time> &
-  ({ readonly client: ClusterPort } | ClusterClientOptions<Time>);
+export type ProducerConstructorOptions = ProducerOptions &
+  ({ readonly client: ClusterPort } | ClusterClientOptions);
 
 export interface ProducerSetup {
   readonly client: ClusterPort;
@@ -176,7 +176,7 @@ export interface ProducerSetup {
  * @throws MillraceError `INVALID_CONFIG_VALUE`, `UNSUPPORTED_COMPRESSION_TYPE`; `INVALID_ARGUMENT`
  *   for an address
  */
-export function readProducerOptions(options: ProducerConstructorOptions<Duration>): ProducerSetup {
+export function readProducerOptions(options: ProducerConstructorOptions): ProducerSetup {
   const {
     client,
     ownsClient,

@@ -4,7 +4,6 @@
 import {
   AbortSource,
   abortSignal,
-  type Duration,
   type OptionHints,
   type OptionTable,
   onAbort,
@@ -73,12 +72,12 @@ const KEPT_BUFFERS_SHARE = 0.25;
 export interface Producer {
   /** @hidden */
   send(
-    input: ProducerRecord<Duration> | ProducerRecord<Duration>[],
+    input: ProducerRecord | ProducerRecord[],
     options?: SendOptions,
   ): Promise<RecordMetadata | SentRecords>;
   /** @hidden */
   send(
-    input: ProducerRecord<Duration> | readonly ProducerRecord<Duration>[],
+    input: ProducerRecord | readonly ProducerRecord[],
     options?: SendOptions,
   ): Promise<RecordMetadata | SentRecords>;
 }
@@ -110,7 +109,7 @@ export class Producer implements AsyncDisposable {
   #closing: Promise<void> | undefined;
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-  constructor(options: ProducerConstructorOptions<Duration>) {
+  constructor(options: ProducerConstructorOptions) {
     const { client, ownsClient, config } = readProducerOptions(options);
     this.#client = client;
     this.#ownsClient = ownsClient;
@@ -168,7 +167,7 @@ export class Producer implements AsyncDisposable {
    * Sends a list of records, which is cheaper than separate calls. If any record fails, the promise
    * rejects after all have settled, with `details.failed` and `details.acknowledged`.
    */
-  send(records: readonly ProducerRecord<Duration>[], options?: SendOptions): Promise<SentRecords>;
+  send(records: readonly ProducerRecord[], options?: SendOptions): Promise<SentRecords>;
   /**
    * Sends one record, and resolves with its partition and offset when the brokers have stored it,
    * as `acks` asks. The producer retries by itself, without storing the record twice. While its
@@ -187,9 +186,9 @@ export class Producer implements AsyncDisposable {
    * });
    * ```
    */
-  send(record: ProducerRecord<Duration>, options?: SendOptions): Promise<RecordMetadata>;
+  send(record: ProducerRecord, options?: SendOptions): Promise<RecordMetadata>;
   send(
-    input: ProducerRecord<Duration> | readonly ProducerRecord<Duration>[],
+    input: ProducerRecord | readonly ProducerRecord[],
     options?: SendOptions,
   ): Promise<RecordMetadata | SentRecords> {
     try {
@@ -253,7 +252,7 @@ export class Producer implements AsyncDisposable {
    * Refuses new records, and sends the buffered ones. Records that are not stored after `timeoutMs`
    * (default 30,000) fail with `CLOSED`. Calling it again is harmless.
    */
-  async close(options: CloseOptions<Duration> = {}): Promise<void> {
+  async close(options: CloseOptions = {}): Promise<void> {
     this.#deadline ??= new Closing(this.#client.runtime.clock, "writer", this.#warn);
     this.#deadline.begin(options);
     this.#closing ??= this.#close(this.#deadline);
@@ -311,7 +310,7 @@ export class Producer implements AsyncDisposable {
   }
 
   #start(
-    input: ProducerRecord<Duration> | readonly ProducerRecord<Duration>[],
+    input: ProducerRecord | readonly ProducerRecord[],
     submit = (call: SendCall): void => this.#submit(call),
   ): Promise<RecordMetadata | SentRecords> {
     return new Promise((resolve, reject) => {
@@ -331,7 +330,7 @@ export class Producer implements AsyncDisposable {
   }
 
   #startUnder(
-    input: ProducerRecord<Duration> | readonly ProducerRecord<Duration>[],
+    input: ProducerRecord | readonly ProducerRecord[],
     signal: AbortSignalLike,
   ): Promise<RecordMetadata | SentRecords> {
     const calls: SendCall[] = [];
@@ -450,7 +449,7 @@ function signalOf(options: SendOptions, warn: Warn): AbortSignalLike | undefined
 }
 
 function isList(
-  input: ProducerRecord<Duration> | readonly ProducerRecord<Duration>[],
-): input is readonly ProducerRecord<Duration>[] {
+  input: ProducerRecord | readonly ProducerRecord[],
+): input is readonly ProducerRecord[] {
   return Array.isArray(input);
 }

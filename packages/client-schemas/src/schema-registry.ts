@@ -26,9 +26,9 @@ import {
 } from "./schema.js";
 
 /** Options of every call to the registry. */
-export interface RegistryCallOptions<Time = number> {
+export interface RegistryCallOptions {
   /** The time for the call and its retries. Default 30,000. */
-  readonly timeoutMs?: Time | undefined;
+  readonly timeoutMs?: Duration | undefined;
   readonly signal?: AbortSignalLike | undefined;
 }
 
@@ -82,12 +82,8 @@ const withType = <T extends Schema>(stored: T): T => ({
 
 interface RegistryInternals {
   readonly runtime: ClientRuntime;
-  readonly get: <T>(path: string, options: RegistryCallOptions<Duration>) => Promise<T>;
-  readonly post: <T>(
-    path: string,
-    options: RegistryCallOptions<Duration>,
-    body: object,
-  ) => Promise<T>;
+  readonly get: <T>(path: string, options: RegistryCallOptions) => Promise<T>;
+  readonly post: <T>(path: string, options: RegistryCallOptions, body: object) => Promise<T>;
 }
 
 /** Gives this package's other modules the requests that applications do not need. */
@@ -115,15 +111,12 @@ export class SchemaRegistry {
   }
 
   /** Lists the subjects. */
-  async subjects(options: RegistryCallOptions<Duration> = {}): Promise<readonly string[]> {
+  async subjects(options: RegistryCallOptions = {}): Promise<readonly string[]> {
     return this.#call("GET", "/subjects", options);
   }
 
   /** Lists a subject's version numbers, oldest first. */
-  async versions(
-    subject: string,
-    options: RegistryCallOptions<Duration> = {},
-  ): Promise<readonly number[]> {
+  async versions(subject: string, options: RegistryCallOptions = {}): Promise<readonly number[]> {
     return this.#call("GET", `/subjects/${segment(subject)}/versions`, options);
   }
 
@@ -131,14 +124,14 @@ export class SchemaRegistry {
   async get(
     subject: string,
     version: number | "latest" = "latest",
-    options: RegistryCallOptions<Duration> = {},
+    options: RegistryCallOptions = {},
   ): Promise<SchemaVersion> {
     const path = `/subjects/${segment(subject)}/versions/${encodeURIComponent(version)}`;
     return withType(await this.#call<SchemaVersion>("GET", path, options));
   }
 
   /** Returns the schema with this id or GUID. */
-  async getById(id: number | string, options: RegistryCallOptions<Duration> = {}): Promise<Schema> {
+  async getById(id: number | string, options: RegistryCallOptions = {}): Promise<Schema> {
     const path = `/schemas/${typeof id === "number" ? "ids" : "guids"}/${encodeURIComponent(id)}`;
     return withType(await this.#call<Schema>("GET", path, options));
   }
@@ -147,7 +140,7 @@ export class SchemaRegistry {
   async find(
     subject: string,
     schema: Schema,
-    options: RegistryCallOptions<Duration> = {},
+    options: RegistryCallOptions = {},
   ): Promise<SchemaVersion | undefined> {
     const path = `/subjects/${segment(subject)}`;
     return this.#call<SchemaVersion>("POST", path, options, bodyOf(schema)).then(
@@ -160,7 +153,7 @@ export class SchemaRegistry {
   async register(
     subject: string,
     schema: Schema,
-    options: RegistryCallOptions<Duration> = {},
+    options: RegistryCallOptions = {},
   ): Promise<SchemaVersion> {
     const path = `/subjects/${segment(subject)}/versions?verbose=true`;
     const stored = await this.#call<SchemaVersion>("POST", path, options, bodyOf(schema));
@@ -171,7 +164,7 @@ export class SchemaRegistry {
   async check(
     subject: string,
     schema: Schema,
-    options: RegistryCallOptions<Duration> = {},
+    options: RegistryCallOptions = {},
   ): Promise<CompatibilityResult> {
     const path = `/compatibility/subjects/${segment(subject)}/versions?verbose=true`;
     const result = await this.#call<{ is_compatible: boolean; messages?: string[] }>(
@@ -186,7 +179,7 @@ export class SchemaRegistry {
   /** Returns the level that applies to a subject; for null, the default level. */
   async compatibility(
     subject: string | null,
-    options: RegistryCallOptions<Duration> = {},
+    options: RegistryCallOptions = {},
   ): Promise<CompatibilityLevel> {
     const path = `${configPath(subject)}?defaultToGlobal=true`;
     const config = await this.#call<{ compatibilityLevel: CompatibilityLevel }>(
@@ -201,7 +194,7 @@ export class SchemaRegistry {
   async setCompatibility(
     subject: string | null,
     level: CompatibilityLevel | null,
-    options: RegistryCallOptions<Duration> = {},
+    options: RegistryCallOptions = {},
   ): Promise<void> {
     if (level === null) {
       await this.#call("DELETE", configPath(subject), options).catch(unlessNotFound);
@@ -217,7 +210,7 @@ export class SchemaRegistry {
    */
   async delete(
     subject: string,
-    options: RegistryCallOptions<Duration> & {
+    options: RegistryCallOptions & {
       readonly version?: number | undefined;
       readonly permanent?: boolean | undefined;
     } = {},
@@ -231,12 +224,7 @@ export class SchemaRegistry {
     return [await this.#call<number | number[]>("DELETE", path, rest)].flat();
   }
 
-  #call<T>(
-    method: string,
-    path: string,
-    options: RegistryCallOptions<Duration>,
-    body?: object,
-  ): Promise<T> {
+  #call<T>(method: string, path: string, options: RegistryCallOptions, body?: object): Promise<T> {
     const client = this.#client;
     const given = readOptions(options, callOptions, {}, warnerOf(client.runtime.logger));
     const request = { method, path, body: body === undefined ? null : JSON.stringify(body) };

@@ -1,6 +1,5 @@
 // Translates between schemas with the text of their references, and the registry's versions.
 
-import type { Duration } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import type { Schema, SchemaReference, SchemaVersion } from "./schema.js";
 import { internalsOf, type RegistryCallOptions, type SchemaRegistry } from "./schema-registry.js";
@@ -10,7 +9,7 @@ import type { ReferencedSchema, SchemaSource, Warn } from "./schema-serde.js";
 export async function resolveSource(
   registry: Pick<SchemaRegistry, "get">,
   root: Schema,
-  options: RegistryCallOptions<Duration> = {},
+  options: RegistryCallOptions = {},
 ): Promise<SchemaSource> {
   const fetched = new Map<string, SchemaSource>();
   const resolve = async ({ schemaType, schema, references }: Schema): Promise<SchemaSource> => {
@@ -31,7 +30,7 @@ export async function resolveSource(
 export async function fetchSource(
   registry: SchemaRegistry,
   id: number | string,
-  options: RegistryCallOptions<Duration> = {},
+  options: RegistryCallOptions = {},
 ): Promise<SchemaSource> {
   return resolveSource(registry, await registry.getById(id, options), options);
 }

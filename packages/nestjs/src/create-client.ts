@@ -1,8 +1,8 @@
 import { Logger } from "@nestjs/common";
-import { type Duration, Millrace, type MillraceOptions } from "millrace";
+import { Millrace, type MillraceOptions } from "millrace";
 
 /** The options of `new Millrace()`. The default `logger` is NestJS'. */
-export type ClientOptions = Partial<MillraceOptions<Duration>>;
+export type ClientOptions = Partial<MillraceOptions>;
 
 export const logger: Logger = new Logger("Millrace");
 

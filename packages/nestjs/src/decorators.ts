@@ -4,7 +4,6 @@ import { SetMetadata } from "@nestjs/common";
 import type {
   Consumer,
   ConsumerOptions,
-  Duration,
   JobHandler,
   JobWorker,
   Millrace,
@@ -16,9 +15,9 @@ import type {
 } from "millrace";
 
 /** The options of `client.consumer()`, which must name a group. */
-export type GroupHandlerOptions = ConsumerOptions<Duration> & { readonly group: string };
+export type GroupHandlerOptions = ConsumerOptions & { readonly group: string };
 /** The options of `client.consumer()` for a queue. */
-export type QueueHandlerOptions = Omit<QueueConsumerOptions<Duration>, "mode">;
+export type QueueHandlerOptions = Omit<QueueConsumerOptions, "mode">;
 
 /** Decorates a method that takes jobs with this data, and returns this result. Another method does not compile. */
 export type JobMethodDecorator<Data, Result = unknown> = <Handler extends JobHandler<Data, Result>>(
@@ -71,10 +70,7 @@ export function assertGroup(options: { readonly group?: string } | undefined, ow
 }
 
 /** Runs the method as the handler of a consumer group, as `client.consumer(options).run(method, run)` does. */
-export function GroupHandler(
-  options: GroupHandlerOptions,
-  run?: RunOptions<Duration>,
-): MethodDecorator {
+export function GroupHandler(options: GroupHandlerOptions, run?: RunOptions): MethodDecorator {
   assertGroup(options, "@GroupHandler");
   return mark((client, method) => {
     const consumer = client.consumer(options);
@@ -88,13 +84,10 @@ export function QueueHandler<In, Out, ResultIn = unknown, ResultOut = ResultIn>(
   options?: WorkOptions,
 ): JobMethodDecorator<Out, ResultIn>;
 /** Runs the method as a worker of any topics, as `client.consumer(options).run(method, run)` does. */
-export function QueueHandler(
-  options: QueueHandlerOptions,
-  run?: QueueRunOptions<Duration>,
-): MethodDecorator;
+export function QueueHandler(options: QueueHandlerOptions, run?: QueueRunOptions): MethodDecorator;
 export function QueueHandler(
   queue: QueueDefinition | QueueHandlerOptions,
-  run?: QueueRunOptions<Duration>,
+  run?: QueueRunOptions,
 ): MethodDecorator {
   return mark((client, method, onWorker) => {
     if (!isDefinition(queue)) {

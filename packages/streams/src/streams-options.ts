@@ -19,7 +19,7 @@ import { memoryStore } from "./state/memory-store.js";
 import type { StoreProvider } from "./state/store.js";
 
 /** Options of an application. */
-export interface StreamsOptions<Time = number> {
+export interface StreamsOptions {
   /**
    * The application's name, of letters, digits, `_` and `-`. It names the consumer group, and the
    * internal topics start with it. Processes with the same name share the work.
@@ -33,7 +33,7 @@ export interface StreamsOptions<Time = number> {
    * The retry policy for an operator that throws. The record's task waits during the backoff, and
    * each process counts its own attempts. Default: one attempt.
    */
-  readonly retry?: RetryOptions<Time> | undefined;
+  readonly retry?: RetryOptions | undefined;
   /**
    * The topic for records that failed for the last time. It is created if it does not exist.
    * Default: none, and such a record ends the run.
@@ -43,16 +43,16 @@ export interface StreamsOptions<Time = number> {
    * The event time of a partition follows the wall clock once it has had no record for this long.
    * `Infinity` turns that off. Default 30,000.
    */
-  readonly idleMs?: Time | undefined;
+  readonly idleMs?: Duration | undefined;
   /**
    * Warns about keys outside their murmur2 partition, and ends the run if two tasks of a process
    * turn out to share a key. Default true.
    */
   readonly checkPartitioning?: boolean | undefined;
   /** The time between commits, which delays the output at each `keyBy` and `to`. Default 100. */
-  readonly commitIntervalMs?: Time | undefined;
+  readonly commitIntervalMs?: Duration | undefined;
   /** The group takes the tasks of a process that is silent for this long. Default: the broker's. */
-  readonly sessionTimeoutMs?: Time | undefined;
+  readonly sessionTimeoutMs?: Duration | undefined;
   /** A stable name of this process, which then keeps its tasks across a quick restart. */
   readonly instanceId?: string | undefined;
 }
@@ -70,7 +70,7 @@ const streamsOptions = {
   name: simpleName,
   client: optional(objectWith<Millrace>("a Millrace client", "consumer", "admin")),
   store: optional(objectWith<StoreProvider>("memoryStore() or diskStore()", "open")),
-  retry: optional(retryOption<Duration>()),
+  retry: optional(retryOption),
   deadLetter: optional(topicName),
   idleMs: withDefault(
     duration(
@@ -82,7 +82,7 @@ const streamsOptions = {
   commitIntervalMs: withDefault(duration(integerFrom(1, 60_000)), 100),
   sessionTimeoutMs: optional(duration(integerFrom(1, 0x7fffffff))),
   instanceId: optional(matching("a name of 1 to 249 characters", /^.{1,249}$/)),
-} satisfies OptionTable<StreamsOptions<Duration>>;
+} satisfies OptionTable<StreamsOptions>;
 
 export type StreamsConfig = Omit<ConfigOf<typeof streamsOptions>, "retry" | "store"> & {
   readonly retry: ConfigOf<typeof retryTable>;
@@ -90,7 +90,7 @@ export type StreamsConfig = Omit<ConfigOf<typeof streamsOptions>, "retry" | "sto
 };
 
 /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-export function readStreamsOptions(options: StreamsOptions<Duration>): StreamsConfig {
+export function readStreamsOptions(options: StreamsOptions): StreamsConfig {
   const given = readOptions(options, streamsOptions);
   const retry = readOptions(given.retry ?? { attempts: 1 }, retryTable);
   return { ...given, retry, store: given.store ?? memoryStore() };

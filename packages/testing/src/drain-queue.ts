@@ -24,7 +24,7 @@ export async function drainQueue<In, Out>(
   const queue = client.queue(definition);
   const { queues } = client.admin();
   const deadlineMs = nodeClock.monotonicMs() + timeoutMs;
-  let lifted: RateLimit | undefined;
+  let lifted: Record<keyof RateLimit, number> | undefined;
   try {
     // A count is no snapshot, so it can miss a job that a finishing handler adds.
     for (let emptyCounts = 0; emptyCounts < 2; ) {

@@ -28,7 +28,7 @@ import { nodeConfig, type TestBrokerOptions } from "./test-broker-options.js";
 import { TestTime } from "./test-time.js";
 
 /** Like the SDK's own, without the address. The logger is silent unless one is given. */
-export type TestClientOptions<Time = number> = Omit<MillraceOptions<Time>, "bootstrap">;
+export type TestClientOptions = Omit<MillraceOptions, "bootstrap">;
 
 /** How a broker is restarted. */
 export interface RestartOptions {
@@ -140,7 +140,7 @@ export class TestBroker implements AsyncDisposable {
    * A client of this broker, closed with it.
    * @throws MillraceError `CLOSED`
    */
-  client(options: TestClientOptions<Duration> = {}): Millrace {
+  client(options: TestClientOptions = {}): Millrace {
     this.#checkOpen();
     const client = this.#parts.time.client({ ...options, bootstrap: this.url });
     this.#clients.add(client);

@@ -100,7 +100,7 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /** A client of the cluster, closed with it. @throws MillraceError `CLOSED` */
-  client(options: TestClientOptions<Duration> = {}): Millrace {
+  client(options: TestClientOptions = {}): Millrace {
     if (this.#closing !== undefined) {
       throw new MillraceError("CLOSED", "the test cluster is closed");
     }

@@ -59,7 +59,7 @@ export class TestTime {
   }
 
   /** Returns a client that follows the advances, unless the options choose its runtime. */
-  client(options: MillraceOptions<Duration>): Millrace {
+  client(options: MillraceOptions): Millrace {
     const platform = createNodeRuntime({ logger: silentLogger });
     const runtime = { ...platform, clock: this.clockOver(platform.clock) };
     return new Millrace({

@@ -2,7 +2,7 @@
 
 import type { ConsumerRecord } from "@millrace/client-consumer";
 import { keyRule } from "@millrace/client-consumer/internal";
-import { type Duration, readArgument, textOf } from "@millrace/client-core";
+import { readArgument, textOf } from "@millrace/client-core";
 import type { ProducerRecord } from "@millrace/client-producer";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { OnInvalid } from "../typed/typed-consumer.js";
@@ -11,12 +11,12 @@ export interface KeyCodec<Record> {
   readonly topic: string;
   readonly key: Uint8Array;
   /** Returns the record with its topic, its key and its serialized value. */
-  encode(record: ProducerRecord<Duration>): ProducerRecord<Duration>;
+  encode(record: ProducerRecord): ProducerRecord;
   /** Absent without types. It resolves to undefined for a record that `onInvalid` has dealt with. */
   readonly decode?: (record: ConsumerRecord, onInvalid: OnInvalid) => Promise<Record | undefined>;
   readonly ids: {
     readonly areKnown: boolean;
-    stamp(record: ProducerRecord<Duration>): ProducerRecord<Duration>;
+    stamp(record: ProducerRecord): ProducerRecord;
     whenKnown<T>(work: () => Promise<T>, signal?: AbortSignalLike): Promise<T>;
   };
 }

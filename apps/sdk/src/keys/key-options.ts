@@ -27,11 +27,11 @@ import type { AbortSignalLike } from "@millrace/runtime";
 import { type OnInvalid, onInvalidOption } from "../typed/typed-consumer.js";
 
 /** The options of a key's calls that wait for a broker. */
-export interface KeyCallOptions<Time = Duration> {
+export interface KeyCallOptions {
   /** Ends the wait with `ABORTED`. */
   readonly signal?: AbortSignalLike | undefined;
   /** How long the client tries, through failovers and open transactions. Default 120,000. */
-  readonly timeoutMs?: Time | undefined;
+  readonly timeoutMs?: Duration | undefined;
 }
 
 /** The option of a key's reads on a typed topic. */
@@ -44,7 +44,7 @@ export interface KeyDecodingOptions {
 }
 
 /** Options of `KeyLog.read`. */
-export interface KeyReadOptions<Time = Duration> extends KeyCallOptions<Time>, KeyDecodingOptions {
+export interface KeyReadOptions extends KeyCallOptions, KeyDecodingOptions {
   /** Reads only the records behind this version. Default: all. */
   readonly after?: string | undefined;
   /** The most records. Without it, a history of more than 32 MiB fails with `HISTORY_TOO_LARGE`. */
@@ -56,7 +56,7 @@ export interface KeyReadOptions<Time = Duration> extends KeyCallOptions<Time>, K
 }
 
 /** Options of `KeyLog.append`. */
-export interface KeyAppendOptions<Time = Duration> extends KeyCallOptions<Time>, Expectation {
+export interface KeyAppendOptions extends KeyCallOptions, Expectation {
   /**
    * Your own name for the append, up to 256 bytes. While the key has the append with this name,
    * another one stores nothing, and gets that append's version with `duplicate: true`.
@@ -228,7 +228,7 @@ export function checkAppendId(appendId: string | undefined): void {
 }
 
 /** Returns one record or several as a list, with only the fields that an append takes. */
-export function appendedList(given: unknown): ProducerRecord<Duration>[] {
+export function appendedList(given: unknown): ProducerRecord[] {
   const list: unknown[] = Array.isArray(given) ? given : [given];
   if (list.length === 0 || list.length > keyLimits.recordsPerRequest) {
     const remedy = list.length === 0 ? "; skip the append if there is nothing to store" : "";
@@ -242,7 +242,7 @@ export function appendedList(given: unknown): ProducerRecord<Duration>[] {
         `records[${index}]: expected { value }; write append({ value: event }, ...)`,
       );
     }
-    const record = item as ProducerRecord<Duration>;
+    const record = item as ProducerRecord;
     if ("offset" in record) {
       // A record that was read brings its content, and not its place.
       return {

@@ -1,7 +1,6 @@
 // The codec for a key of a typed topic.
 
 import type { ConsumerRecord } from "@millrace/client-consumer";
-import type { Duration } from "@millrace/client-core";
 import type { Warn } from "@millrace/client-core/internal";
 import { quoteInput } from "@millrace/client-core/internal";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
@@ -28,11 +27,7 @@ export function typedCodec<KeyIn, KeyOut, ValueIn, ValueOut>(
     key,
     ids,
     encode: (record) =>
-      serialize(
-        topic,
-        withKey,
-        record as unknown as TypedProducerRecord<unknown, ValueIn, Duration>,
-      ),
+      serialize(topic, withKey, record as unknown as TypedProducerRecord<unknown, ValueIn>),
     decode: (record, onInvalid) =>
       readTyped(record, { serdes, onInvalid }).catch((error: unknown) => {
         throw onInvalid === "fail" ? namingKey(error, record) : error;

@@ -2,7 +2,7 @@
 
 import type { ReaderCloseOptions } from "@millrace/client-consumer";
 import { Supervisor } from "@millrace/client-consumer/internal";
-import { AbortSource, type Duration, linkSignals, underSignal } from "@millrace/client-core";
+import { AbortSource, linkSignals, underSignal } from "@millrace/client-core";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 
 export class WatchLoop {
@@ -42,7 +42,7 @@ export class WatchLoop {
     }
   }
 
-  close(options: ReaderCloseOptions<Duration>): Promise<void> {
+  close(options: ReaderCloseOptions): Promise<void> {
     const { closing, work } = this.#supervisor;
     closing.begin(options);
     this.#stop.abort("the client is closing");

@@ -32,10 +32,7 @@ import { passed, type QueueDefinition, refuseUnknown } from "./queue-definition.
 
 /** The options of a job. */
 export interface AddOptions
-  extends Pick<
-    ProducerRecord<Duration>,
-    "delayMs" | "deliverAt" | "headers" | "replace" | "ttlMs"
-  > {
+  extends Pick<ProducerRecord, "delayMs" | "deliverAt" | "headers" | "replace" | "ttlMs"> {
   /** The job's record id. The queue takes one job for each id within the deduplication window, unless the job is `unique`. */
   readonly id?: string | undefined;
   /**
@@ -159,7 +156,7 @@ export function jobRecordOf<Data>(
   definition: Pick<QueueDefinition, "prioritized">,
   value: Data,
   options: AddOptions & { readonly transaction?: unknown },
-): TypedProducerRecord<JobKey, Data, Duration> {
+): TypedProducerRecord<JobKey, Data> {
   const { id, maxDelayMs, priority, signal, transaction, unique, ...rest } = options;
   if (unique === true) {
     // It travels in an envelope, and as a replacement, which no window of ids drops.

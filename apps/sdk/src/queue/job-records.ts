@@ -1,6 +1,5 @@
 // Turns a job's data into its record, so that every attempt of the job sees the same data.
 
-import type { Duration } from "@millrace/client-core";
 import type { ProducerRecord } from "@millrace/client-producer";
 import { type ClientRuntime, createTextEncoder } from "@millrace/runtime";
 import { innerOfNullable, type Serde, toSerde } from "../typed/serde.js";
@@ -38,7 +37,7 @@ export class JobRecords<In, Out> {
   }
 
   /** @throws MillraceError `INVALID_RECORD` */
-  job(job: TypedProducerRecord<JobKey, In, Duration>): ProducerRecord<Duration> {
+  job(job: TypedProducerRecord<JobKey, In>): ProducerRecord {
     const record = Topic.recordToSend(this.#topic, job);
     const inventions = this.#inventionsOf(job.value, record);
     if (inventions === undefined) {
@@ -59,18 +58,18 @@ export class JobRecords<In, Out> {
   }
 
   /** All runs of a schedule share one record, so a stored value would be the same in each of them. */
-  scheduled(value: In): ProducerRecord<Duration> {
+  scheduled(value: In): ProducerRecord {
     const record = this.#topic.record({ value });
     this.#warnOf(this.#inventionsOf(value, record), "derive it from the job's id or offset");
     return record;
   }
 
-  #inventionsOf(data: In, record: ProducerRecord<Duration>): Inventions | undefined {
+  #inventionsOf(data: In, record: ProducerRecord): Inventions | undefined {
     const { clock } = this.#services.cluster.runtime;
     return this.#serde && findInventions(data, () => this.#parse(record), clock.nowMs());
   }
 
-  #parse({ value }: ProducerRecord<Duration>): Out | undefined {
+  #parse({ value }: ProducerRecord): Out | undefined {
     const bytes = typeof value === "string" ? encoder.encode(value) : (value as Uint8Array | null);
     return this.#serde?.deserialize(bytes);
   }

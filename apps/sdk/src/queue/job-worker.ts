@@ -14,7 +14,6 @@ import { type HeldJob, Listeners } from "@millrace/client-consumer/internal";
 import {
   AbortSource,
   abortSignal,
-  type Duration,
   linkSignals,
   optional,
   readArgument,
@@ -84,7 +83,7 @@ export type JobHandler<Data, Result = unknown> = (
 ) => Result | Settled | PromiseLike<Result | Settled>;
 
 /** The options of a worker. The queue's definition has the retries. */
-export type WorkOptions = Omit<QueueRunOptions<Duration>, "deadLetter" | "retry">;
+export type WorkOptions = Omit<QueueRunOptions, "deadLetter" | "retry">;
 
 const workOptions = {
   concurrency: passed,
@@ -232,7 +231,7 @@ export class JobWorker<Data, Result = unknown> {
    * Takes no more jobs, waits for the running ones, and stores their outcomes. After `timeoutMs`
    * (default: no limit) it aborts their signals, and gives them to other workers.
    */
-  close(options: ReaderCloseOptions<Duration> = {}): Promise<void> {
+  close(options: ReaderCloseOptions = {}): Promise<void> {
     this.#closed.abort("the worker is closed");
     return this.#parts.consumer.close(options);
   }

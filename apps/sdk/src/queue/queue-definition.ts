@@ -45,9 +45,7 @@ export interface JobToRetry<Data> {
 export type RetryFor<Data> = {
   choose(
     job: JobToRetry<Data>,
-  ):
-    | { readonly [Name in keyof RetryOptions]?: RetryOptions<Duration>[Name] | undefined }
-    | undefined;
+  ): { readonly [Name in keyof RetryOptions]?: RetryOptions[Name] | undefined } | undefined;
 }["choose"];
 
 /** The options of `defineQueue`. */
@@ -72,7 +70,7 @@ export interface QueueOptions<In, Out, ResultIn = unknown, ResultOut = ResultIn>
    */
   readonly keepUnfinished?: boolean | undefined;
   /** The retries before a job becomes a dead letter. Default: 5 attempts. */
-  readonly retry?: RetryOptions<Duration> | undefined;
+  readonly retry?: RetryOptions | undefined;
   /**
    * Overrides options of `retry` for one job, such as `(job) => ({ attempts: job.data.attempts })`.
    * Workers call it at each failure, at each repeated delivery, and for `job.isLastAttempt`. It must be synchronous.
@@ -118,7 +116,7 @@ export interface QueueDefinition<In = unknown, Out = In, ResultIn = unknown, Res
   readonly keepMs?: number | undefined;
   readonly retentionMs?: number | undefined;
   readonly keepUnfinished?: boolean | undefined;
-  readonly retry: RetryOptions<Duration>;
+  readonly retry: RetryOptions;
   readonly retryFor?: RetryFor<Out> | undefined;
   readonly keepFailed?: boolean | undefined;
   readonly limit: RateLimit | null | undefined;
@@ -169,7 +167,7 @@ const queueOptions = {
   keepMs: optional(retention),
   retentionMs: optional(retention),
   keepUnfinished: optional(trueOrFalse),
-  retry: withDefault(retryOption<Duration>(), { attempts: 5 }),
+  retry: withDefault(retryOption, { attempts: 5 }),
   retryFor: optional(
     rule<unknown>(
       "a function of the job without async",

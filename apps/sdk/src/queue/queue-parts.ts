@@ -3,7 +3,7 @@
 import type { Admin, CallOptions } from "@millrace/client-admin";
 import type { JobQuery } from "@millrace/client-admin/internal";
 import { stopReasons } from "@millrace/client-consumer/internal";
-import type { ClusterClient, Duration } from "@millrace/client-core";
+import type { ClusterClient } from "@millrace/client-core";
 import { GRACE_MS, withIdleTimeouts } from "@millrace/client-core/internal";
 import type { Producer, ProducerOptions } from "@millrace/client-producer";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
@@ -20,7 +20,7 @@ export interface QueueHost {
   readonly cluster: ClusterClient;
   readonly lookUps: PendingWork;
   admin(): Admin;
-  producer(options?: ProducerOptions<Duration>): Producer;
+  producer(options?: ProducerOptions): Producer;
 }
 
 export class QueueParts {
@@ -69,7 +69,7 @@ export class QueueParts {
     return this.#resultWaits;
   }
 
-  queryOf(options: CallOptions<Duration>): JobQuery {
+  queryOf(options: CallOptions): JobQuery {
     return {
       context: { client: this.cluster, timeoutMs: LOOKUP_IDLE_TIMEOUT_MS, isIdleTimeout: true },
       groupId: this.#name,

@@ -5,7 +5,6 @@ import { listQueueSchedules, RUN_RULES } from "@millrace/client-admin/internal";
 import {
   abortSignal,
   copyOptions,
-  type Duration,
   integerFrom,
   optional,
   readArgument,
@@ -24,7 +23,7 @@ import type { QueueParts } from "./queue-parts.js";
 import { isMissing } from "./queue-setup.js";
 
 /** The times of a schedule, `cron` or `everyMs`, and the options of its jobs. */
-export type JobSchedule = Omit<NewSchedule<Duration>, "id" | "topic" | "value"> &
+export type JobSchedule = Omit<NewSchedule, "id" | "topic" | "value"> &
   Pick<AddOptions, "priority"> & {
     /**
      * Skips a run while an earlier one is unfinished. Each run then has the `id` that `schedule`
@@ -87,7 +86,7 @@ export function newSchedule(
   definition: Pick<QueueDefinition, "maxRunningPerKey" | "name" | "prioritized">,
   parts: QueueParts,
   { id, times, value }: Pick<NewSchedule, "id" | "value"> & { readonly times: JobSchedule },
-): NewSchedule<Duration> {
+): NewSchedule {
   const given = readArgument(times, "times", copyOptions) as JobSchedule;
   readOptions(given, scheduleOptions, hints, refuseUnknown);
   const { immediately = false, priority, unique = false, ...rest } = given;

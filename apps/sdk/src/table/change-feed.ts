@@ -3,7 +3,6 @@
 
 import type { ReaderCloseOptions } from "@millrace/client-consumer";
 import { Supervisor, type TimeSlicer } from "@millrace/client-consumer/internal";
-import type { Duration } from "@millrace/client-core";
 import { onAbort } from "@millrace/client-core";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 
@@ -57,7 +56,7 @@ export class ChangeFeed<Change> implements AsyncIterableIterator<Change> {
   }
 
   /** Ends the feed, and waits for its loop as `loopTimeoutMs` says. */
-  close(options: ReaderCloseOptions<Duration>): Promise<void> {
+  close(options: ReaderCloseOptions): Promise<void> {
     this.#supervisor.closing.begin(options);
     this.#closed ??= this.#supervisor.awaitLoop(this.#finish());
     return this.#closed;

@@ -1,6 +1,5 @@
 // Stores a table's sets, deletes and updates, those of one row in the order of their calls.
 
-import type { Duration } from "@millrace/client-core";
 import { Closing, watchCallback } from "@millrace/client-core/internal";
 import type { CloseOptions, Producer, RecordMetadata } from "@millrace/client-producer";
 import { withCopiedBytes } from "@millrace/client-producer/internal";
@@ -39,7 +38,7 @@ export class RowWriter<Key, Value> {
 
   /** The record is encoded at once, so a later change of its value does not reach it. */
   send(
-    record: TypedProducerRecord<Key, Value | null, Duration>,
+    record: TypedProducerRecord<Key, Value | null>,
     signal: AbortSignalLike | undefined,
   ): Promise<RecordMetadata> {
     const { ids, name, serdes } = this.#parts;
@@ -63,7 +62,7 @@ export class RowWriter<Key, Value> {
   }
 
   /** Calls that still wait for an update after `timeoutMs` fail with `CLOSED`. */
-  async close(options: CloseOptions<Duration>): Promise<void> {
+  async close(options: CloseOptions): Promise<void> {
     if (!this.#order.hasUnsent) {
       return await this.#producer?.close(options);
     }

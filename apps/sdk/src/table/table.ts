@@ -3,7 +3,6 @@
 import type { ConsumerEvents, ConsumerHealth, ReaderCloseOptions } from "@millrace/client-consumer";
 import { Consumer } from "@millrace/client-consumer";
 import { EventListeners, TimeSlicer } from "@millrace/client-consumer/internal";
-import type { Duration } from "@millrace/client-core";
 import {
   AbortSource,
   abortSignal,
@@ -363,7 +362,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   }
 
   /** Sends the pending writes, stops reading and frees the entries. Idempotent. */
-  async close(options: ReaderCloseOptions<Duration> = {}): Promise<void> {
+  async close(options: ReaderCloseOptions = {}): Promise<void> {
     const closing = this.#closing.begin(options);
     this.#isUnopened = false;
     this.#events.close();
@@ -381,7 +380,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   }
 
   async #write(
-    record: TypedProducerRecord<KeyIn, ValueIn | null, Duration>,
+    record: TypedProducerRecord<KeyIn, ValueIn | null>,
     options: TableWaitOptions,
   ): Promise<void> {
     demandGuarantees(options);
@@ -572,8 +571,8 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     key: KeyIn,
     value: ValueIn | null,
     place?: { readonly partition: number; readonly timestamp?: number },
-  ): TypedProducerRecord<KeyIn, ValueIn | null, Duration> {
-    return { key, value, ...place } as TypedProducerRecord<KeyIn, ValueIn | null, Duration>;
+  ): TypedProducerRecord<KeyIn, ValueIn | null> {
+    return { key, value, ...place } as TypedProducerRecord<KeyIn, ValueIn | null>;
   }
 
   #invalid(problem: string): MillraceError {

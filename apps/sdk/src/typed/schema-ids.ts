@@ -1,6 +1,5 @@
 // Finds the ids of a topic's schemas, adds them to records, and holds back sends until then.
 
-import type { Duration } from "@millrace/client-core";
 import {
   abortedError,
   onAbort,
@@ -100,7 +99,7 @@ export class SchemaIds {
   }
 
   /** Adds the ids to a record that `serialize` made, and returns it. */
-  stamp(record: ProducerRecord<Duration>): ProducerRecord<Duration> {
+  stamp(record: ProducerRecord): ProducerRecord {
     if (this.#stamps === undefined) {
       throw new MillraceError(
         "INVALID_ARGUMENT",

@@ -6,7 +6,6 @@ import type {
   QueueConsumer,
   QueueConsumerOptions,
 } from "@millrace/client-consumer";
-import type { Duration } from "@millrace/client-core";
 import {
   copyOptions,
   optional,
@@ -46,9 +45,9 @@ import { serialize, type TopicSerdes, type TypedProducerRecord } from "./typed-r
 /** The client that creates a typed topic's producers and consumers. */
 export interface TopicClient {
   readonly schemas: SchemaRegistry;
-  producer(options?: ProducerOptions<Duration>): Producer;
-  consumer(options: QueueConsumerOptions<Duration>): QueueConsumer;
-  consumer(options: ConsumerOptions<Duration>): Consumer;
+  producer(options?: ProducerOptions): Producer;
+  consumer(options: QueueConsumerOptions): QueueConsumer;
+  consumer(options: ConsumerOptions): Consumer;
 }
 
 /** How a topic's keys and values are written, read and checked. */
@@ -57,7 +56,7 @@ export interface TopicTypes<KeyIn, KeyOut, ValueIn, ValueOut> extends RegistryOp
   readonly key?: SerdeLike<KeyIn, KeyOut> | undefined;
   readonly value: SerdeLike<ValueIn, ValueOut>;
   /** The options of the producer behind `send`, such as a short `deliveryTimeoutMs`. */
-  readonly producer?: ProducerOptions<Duration> | undefined;
+  readonly producer?: ProducerOptions | undefined;
 }
 
 /**
@@ -76,8 +75,7 @@ export type TopicCodecs = Omit<TopicTypes<never, unknown, never, unknown>, "prod
 const serialized = new WeakSet<object>();
 
 /** Returns whether `Topic.record` made the record, whose value must not be serialized again. */
-export const isSerialized = (record: object): record is ProducerRecord<Duration> =>
-  serialized.has(record);
+export const isSerialized = (record: object): record is ProducerRecord => serialized.has(record);
 
 const typesRule = rule<object>(
   "the types of keys and values, such as { value: json() }",
@@ -86,7 +84,7 @@ const typesRule = rule<object>(
 const topicTypes = {
   key: optional(serdeLike),
   value: serdeLike,
-  producer: optional(copyOptions as Rule<ProducerOptions<Duration>>),
+  producer: optional(copyOptions as Rule<ProducerOptions>),
   ...registryOptions,
 };
 
@@ -95,16 +93,12 @@ const topicTypes = {
 export interface Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
   /** @hidden */
   send(
-    input:
-      | TypedProducerRecord<KeyIn, ValueIn, Duration>
-      | TypedProducerRecord<KeyIn, ValueIn, Duration>[],
+    input: TypedProducerRecord<KeyIn, ValueIn> | TypedProducerRecord<KeyIn, ValueIn>[],
     options?: SendOptions,
   ): Promise<RecordMetadata | SentRecords>;
   /** @hidden */
   send(
-    input:
-      | TypedProducerRecord<KeyIn, ValueIn, Duration>
-      | readonly TypedProducerRecord<KeyIn, ValueIn, Duration>[],
+    input: TypedProducerRecord<KeyIn, ValueIn> | readonly TypedProducerRecord<KeyIn, ValueIn>[],
     options?: SendOptions,
   ): Promise<RecordMetadata | SentRecords>;
 }
@@ -123,7 +117,7 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
   readonly #serdes: TopicSerdes<KeyIn, KeyOut, ValueIn, ValueOut>;
   readonly #ids: SchemaIds;
   readonly #codecs: TopicCodecs;
-  readonly #producerOptions: ProducerOptions<Duration> | undefined;
+  readonly #producerOptions: ProducerOptions | undefined;
   #producer: TypedProducer<KeyIn, ValueIn> | undefined;
 
   /** @internal */
@@ -196,7 +190,7 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
   static consumerOn<KeyIn, Key, ValueIn, Value>(
     client: TopicClient,
     topic: Topic<KeyIn, Key, ValueIn, Value>,
-    options: TypedConsumerOptions<Duration>,
+    options: TypedConsumerOptions,
   ): TypedConsumer<Key, Value> | TypedQueueConsumer<Key, Value> {
     const { keys, onInvalid: given, partitions, rest } = readTypedConsumerOptions(options);
     const onInvalid = watchedOnInvalid(given, topic.#runtime);
@@ -228,19 +222,14 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
    * @throws MillraceError `INVALID_RECORD` when the record does not fit, and what `Producer.send`
    *   throws
    */
-  send(
-    record: TypedProducerRecord<KeyIn, ValueIn, Duration>,
-    options?: SendOptions,
-  ): Promise<RecordMetadata>;
+  send(record: TypedProducerRecord<KeyIn, ValueIn>, options?: SendOptions): Promise<RecordMetadata>;
   /** Sends a list of records. If one of them does not fit, none is sent. */
   send(
-    records: readonly TypedProducerRecord<KeyIn, ValueIn, Duration>[],
+    records: readonly TypedProducerRecord<KeyIn, ValueIn>[],
     options?: SendOptions,
   ): Promise<SentRecords>;
   send(
-    input:
-      | TypedProducerRecord<KeyIn, ValueIn, Duration>
-      | readonly TypedProducerRecord<KeyIn, ValueIn, Duration>[],
+    input: TypedProducerRecord<KeyIn, ValueIn> | readonly TypedProducerRecord<KeyIn, ValueIn>[],
     options?: SendOptions,
   ): Promise<RecordMetadata | SentRecords> {
     this.#producer ??= this.producer(this.#producerOptions);
@@ -252,7 +241,7 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
    * `tx.send(invoices.record({ value }))`.
    * @throws MillraceError `INVALID_RECORD` when it does not fit
    */
-  record(record: TypedProducerRecord<KeyIn, ValueIn, Duration>): ProducerRecord<Duration> {
+  record(record: TypedProducerRecord<KeyIn, ValueIn>): ProducerRecord {
     const made = Topic.recordToSend(this, record);
     serialized.add(made);
     return made;
@@ -261,8 +250,8 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
   /** @internal As `record`, for one that no user gets. It saves the entry that `isSerialized` needs. */
   static recordToSend<KeyIn, KeyOut, ValueIn, ValueOut>(
     topic: Topic<KeyIn, KeyOut, ValueIn, ValueOut>,
-    record: TypedProducerRecord<KeyIn, ValueIn, Duration>,
-  ): ProducerRecord<Duration> {
+    record: TypedProducerRecord<KeyIn, ValueIn>,
+  ): ProducerRecord {
     return topic.#ids.stamp(serialize(topic.name, topic.#serdes, record));
   }
 
@@ -270,16 +259,16 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
    * Creates a producer for this topic, with options of its own.
    * @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED`
    */
-  producer(options: ProducerOptions<Duration> = {}): TypedProducer<KeyIn, ValueIn> {
+  producer(options: ProducerOptions = {}): TypedProducer<KeyIn, ValueIn> {
     return new TypedProducer(this.name, this.#serdes, this.#client.producer(options), this.#ids);
   }
 
   /** Creates a worker of a queue. @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED` */
-  consumer(options: TypedQueueOptions<Duration>): TypedQueueConsumer<KeyOut, ValueOut>;
+  consumer(options: TypedQueueOptions): TypedQueueConsumer<KeyOut, ValueOut>;
   /** @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED` */
-  consumer(options?: TypedConsumerOptions<Duration>): TypedConsumer<KeyOut, ValueOut>;
+  consumer(options?: TypedConsumerOptions): TypedConsumer<KeyOut, ValueOut>;
   consumer(
-    options: TypedConsumerOptions<Duration> = {},
+    options: TypedConsumerOptions = {},
   ): TypedConsumer<KeyOut, ValueOut> | TypedQueueConsumer<KeyOut, ValueOut> {
     return Topic.consumerOn(this.#client, this, options);
   }

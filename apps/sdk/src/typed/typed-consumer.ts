@@ -23,7 +23,6 @@ import type {
   TransactionalRunOptions,
 } from "@millrace/client-consumer";
 import { LoopConsumer } from "@millrace/client-consumer/internal";
-import type { Duration } from "@millrace/client-core";
 import {
   copyOptions,
   integerFrom,
@@ -52,8 +51,8 @@ export type OnInvalid =
   | ((record: ConsumerRecord, issues: readonly Issue[]) => unknown);
 
 /** As a consumer's, for the one topic, and what becomes of records that do not fit. */
-export interface TypedConsumerOptions<Time = number>
-  extends Omit<ConsumerOptions<Time>, "keys" | "topics" | "partitions"> {
+export interface TypedConsumerOptions
+  extends Omit<ConsumerOptions, "keys" | "topics" | "partitions"> {
   /** Reads only the records with this key, or with one of a list. The topic's `key` codec checks them. */
   // biome-ignore lint/suspicious/noExplicitAny: with `unknown`, these options would not fit a plain consumer.
   readonly keys?: any;
@@ -82,14 +81,13 @@ export function watchedOnInvalid(onInvalid: OnInvalid, runtime: ClientRuntime): 
 const partitionsOption = optional(listOf(integerFrom(0, 0x7fffffff)));
 
 /** Takes apart what is for the typed consumer, and the rest, which `Consumer` checks. @internal */
-export function readTypedConsumerOptions(options: TypedConsumerOptions<Duration>): {
+export function readTypedConsumerOptions(options: TypedConsumerOptions): {
   readonly onInvalid: OnInvalid;
   readonly partitions: readonly number[] | undefined;
   readonly keys: unknown;
-  readonly rest: ConsumerOptions<Duration>;
+  readonly rest: ConsumerOptions;
 } {
-  const given: TypedConsumerOptions<Duration> & Pick<ConsumerOptions<Duration>, "topics"> =
-    copyOptions(options);
+  const given: TypedConsumerOptions & Pick<ConsumerOptions, "topics"> = copyOptions(options);
   const { keys, onInvalid, partitions, ...rest } = given;
   if (rest.topics !== undefined) {
     throw refusal("topics: unknown option; a typed topic's consumer reads that topic");
@@ -135,7 +133,7 @@ export class TypedConsumer<Key, Value>
    *   `Consumer`
    */
   async *records(
-    options: ConsumerIterationOptions<Duration> = {},
+    options: ConsumerIterationOptions = {},
   ): AsyncGenerator<TypedRecord<Key, Value>, void, undefined> {
     for await (const record of this.untyped.records(options)) {
       const typed = await readTyped(record, this.#how);
@@ -150,7 +148,7 @@ export class TypedConsumer<Key, Value>
    * many records.
    */
   async *batches(
-    options: ConsumerIterationOptions<Duration> = {},
+    options: ConsumerIterationOptions = {},
   ): AsyncGenerator<TypedBatch<Key, Value>, void, undefined> {
     for await (const batch of this.untyped.batches(options)) {
       yield await typedBatch(batch, (record) => readTyped(record, this.#how));
@@ -163,7 +161,7 @@ export class TypedConsumer<Key, Value>
    * @throws MillraceError `INVALID_RECORD` (with `onInvalid: "fail"`) after the records before that
    *   one, and what `Consumer.poll` throws
    */
-  poll(options: PollOptions<Duration> = {}): Promise<TypedRecord<Key, Value>[]> {
+  poll(options: PollOptions = {}): Promise<TypedRecord<Key, Value>[]> {
     return LoopConsumer.coreOf(this.untyped).poller.poll(options, (record) =>
       readTyped(record, this.#how),
     );
@@ -179,15 +177,15 @@ export class TypedConsumer<Key, Value>
    */
   run(
     handler: (record: TypedRecord<Key, Value>, tx: KeyedRecordTransaction) => unknown,
-    options: TransactionalRunOptions<Duration>,
+    options: TransactionalRunOptions,
   ): Promise<void>;
   run(
     handler: (record: TypedRecord<Key, Value>, context: RecordContext) => unknown,
-    options?: RunOptions<Duration>,
+    options?: RunOptions,
   ): Promise<void>;
   run(
     handler: (record: TypedRecord<Key, Value>, context: KeyedRecordTransaction) => unknown,
-    options?: RunOptions<Duration>,
+    options?: RunOptions,
   ): Promise<void> {
     if (typeof handler !== "function") {
       // Refused there.
@@ -209,7 +207,7 @@ export class TypedConsumer<Key, Value>
    */
   runBatches(
     handler: ListHandler<TypedRecord<Key, Value>>,
-    options?: RunBatchesOptions<Duration>,
+    options?: RunBatchesOptions,
   ): Promise<void> {
     if (typeof handler !== "function") {
       // Refused there.
@@ -288,7 +286,7 @@ export class TypedConsumer<Key, Value>
    * @throws MillraceError `INVALID_ARGUMENT` for a partition that is not read,
    *   `INVALID_CONFIG_VALUE`
    */
-  seek(topic: string, partition: number, to: Offset | StartPosition<Duration>): void {
+  seek(topic: string, partition: number, to: Offset | StartPosition): void {
     this.untyped.seek(topic, partition, to);
   }
 
@@ -365,7 +363,7 @@ export class TypedConsumer<Key, Value>
    * member also waits for a loop's body, up to `loopTimeoutMs`. It then commits and leaves the group,
    * which get two seconds even after the timeout. Calling it again is harmless.
    */
-  close(options: ReaderCloseOptions<Duration> = {}): Promise<void> {
+  close(options: ReaderCloseOptions = {}): Promise<void> {
     return this.untyped.close(options);
   }
 

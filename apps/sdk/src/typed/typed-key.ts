@@ -1,7 +1,7 @@
 // The stored bytes of a typed key, by which a broker finds its records.
 
 import { keyRule } from "@millrace/client-consumer/internal";
-import { type Duration, readArgument, refusal } from "@millrace/client-core";
+import { readArgument, refusal } from "@millrace/client-core";
 import type { SchemaIds } from "./schema-ids.js";
 import { serialize, type TopicSerdes, type TypedProducerRecord } from "./typed-record.js";
 
@@ -32,6 +32,6 @@ export function serializedKey<KeyIn>(
     );
   }
   const withoutValue = { ...serdes, value: { ...serdes.value, serialize: () => null } };
-  const record = { key, value: null } as TypedProducerRecord<KeyIn, unknown, Duration>;
+  const record = { key, value: null } as TypedProducerRecord<KeyIn, unknown>;
   return readArgument(serialize(name, withoutValue, record).key, "key", keyRule);
 }

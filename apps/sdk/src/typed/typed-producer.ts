@@ -1,6 +1,5 @@
 // A producer of one typed topic: checks and encodes, and hands on to a producer.
 
-import type { Duration } from "@millrace/client-core";
 import type {
   CloseOptions,
   Producer,
@@ -39,29 +38,19 @@ export class TypedProducer<Key, Value> implements AsyncDisposable {
    * sent.
    * @throws MillraceError `INVALID_RECORD` with `details.issues`, and the errors of `Producer.send`
    */
+  send(record: TypedProducerRecord<Key, Value>, options?: SendOptions): Promise<RecordMetadata>;
   send(
-    record: TypedProducerRecord<Key, Value, Duration>,
-    options?: SendOptions,
-  ): Promise<RecordMetadata>;
-  send(
-    records: readonly TypedProducerRecord<Key, Value, Duration>[],
+    records: readonly TypedProducerRecord<Key, Value>[],
     options?: SendOptions,
   ): Promise<SentRecords>;
   /** @hidden With a fourth overload, TypeScript reports only the error of the last one. */
+  send(records: TypedProducerRecord<Key, Value>[], options?: SendOptions): Promise<SentRecords>;
   send(
-    records: TypedProducerRecord<Key, Value, Duration>[],
-    options?: SendOptions,
-  ): Promise<SentRecords>;
-  send(
-    input:
-      | TypedProducerRecord<Key, Value, Duration>
-      | readonly TypedProducerRecord<Key, Value, Duration>[],
+    input: TypedProducerRecord<Key, Value> | readonly TypedProducerRecord<Key, Value>[],
     options?: SendOptions,
   ): Promise<RecordMetadata | SentRecords>;
   async send(
-    input:
-      | TypedProducerRecord<Key, Value, Duration>
-      | readonly TypedProducerRecord<Key, Value, Duration>[],
+    input: TypedProducerRecord<Key, Value> | readonly TypedProducerRecord<Key, Value>[],
     options?: SendOptions,
   ): Promise<RecordMetadata | SentRecords> {
     // Records are encoded at once, so a later change of a value does not reach them.
@@ -98,7 +87,7 @@ export class TypedProducer<Key, Value> implements AsyncDisposable {
    * Refuses new records, and sends the buffered ones. Records that are not stored after `timeoutMs`
    * (default 30,000) fail with `CLOSED`. Calling it again is harmless.
    */
-  async close(options: CloseOptions<Duration> = {}): Promise<void> {
+  async close(options: CloseOptions = {}): Promise<void> {
     const { areKnown, lookUps } = this.#ids;
     return this.untyped.close(areKnown ? options : await lookUps.beforeClose(options));
   }

@@ -11,15 +11,13 @@ import type {
   ReaderCloseOptions,
   RecordContext,
 } from "@millrace/client-consumer";
-import type { Duration } from "@millrace/client-core";
 import { type Decoding, type OnInvalid, readTyped } from "./typed-consumer.js";
 import type { TypedRecord } from "./typed-record.js";
 
 /**
  * The options of a queue's worker, for the one topic, and what becomes of records that do not fit.
  */
-export interface TypedQueueOptions<Time = number>
-  extends Omit<QueueConsumerOptions<Time>, "priority" | "topics"> {
+export interface TypedQueueOptions extends Omit<QueueConsumerOptions, "priority" | "topics"> {
   /** Default `"fail"`. */
   readonly onInvalid?: OnInvalid | undefined;
 }
@@ -30,7 +28,7 @@ export interface TypedQueueRecord<Key, Value>
     Pick<QueueRecord, "accept" | "attempt" | "postpone" | "progress" | "reject" | "release"> {}
 
 /** Any `mode` chooses a queue, whose option check then refuses a misspelt one. */
-export const isQueue = (options: object): options is QueueConsumerOptions<Duration> =>
+export const isQueue = (options: object): options is QueueConsumerOptions =>
   "mode" in options && options.mode !== undefined;
 
 /** Takes a queue's records as the topic's types. It has every method of a `QueueConsumer`. */
@@ -71,7 +69,7 @@ export class TypedQueueConsumer<Key, Value>
   /** Calls `handler` for each decoded record, like `QueueConsumer.run`. A record that does not fit fails, or is accepted, by `onInvalid`. */
   run(
     handler: (record: TypedQueueRecord<Key, Value>, context: RecordContext) => unknown,
-    options?: QueueRunOptions<Duration>,
+    options?: QueueRunOptions,
   ): Promise<void> {
     const work = async (record: QueueRecord, context: RecordContext): Promise<void> => {
       const typed = await readQueueRecord(record, this.#how);
@@ -117,7 +115,7 @@ export class TypedQueueConsumer<Key, Value>
   }
 
   /** Waits for running handlers and stores their outcomes, up to `timeoutMs`. */
-  close(options: ReaderCloseOptions<Duration> = {}): Promise<void> {
+  close(options: ReaderCloseOptions = {}): Promise<void> {
     return this.untyped.close(options);
   }
 

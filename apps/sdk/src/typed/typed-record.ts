@@ -1,7 +1,6 @@
 // Records of a typed topic: what is sent, what is read, and the error for what does not fit.
 
 import type { ConsumerRecord } from "@millrace/client-consumer";
-import type { Duration } from "@millrace/client-core";
 import { copyOptions, readArgument } from "@millrace/client-core";
 import { describeCauses } from "@millrace/client-core/internal";
 import type { ProducerRecord } from "@millrace/client-producer";
@@ -34,10 +33,7 @@ export interface TopicSerdes<KeyIn, KeyOut, ValueIn, ValueOut> {
 type WithKey<Key> = null extends Key ? { readonly key?: Key | undefined } : { readonly key: Key };
 
 /** A record to send to a typed topic. The key may be left out where it may be null. */
-export type TypedProducerRecord<Key, Value, Time = number> = Omit<
-  ProducerRecord<Time>,
-  "topic" | "key" | "value"
-> &
+export type TypedProducerRecord<Key, Value> = Omit<ProducerRecord, "topic" | "key" | "value"> &
   WithKey<Key> & { readonly value: Value };
 
 /** A record read from a typed topic. */
@@ -147,8 +143,8 @@ class DecodedRecord<Key, Value> implements TypedRecord<Key, Value> {
 export function serialize<KeyIn, ValueIn>(
   topic: string,
   serdes: TopicSerdes<KeyIn, unknown, ValueIn, unknown>,
-  record: TypedProducerRecord<KeyIn, ValueIn, Duration>,
-): ProducerRecord<Duration> {
+  record: TypedProducerRecord<KeyIn, ValueIn>,
+): ProducerRecord {
   const { key, value, ...rest } = readArgument(record, "record", copyOptions);
   // A literal that begins with a spread would give each record a hidden class of its own in V8.
   return Object.assign(rest, {

@@ -2,7 +2,7 @@
 
 import { type ConfigOf, type OptionHints, readOptions, refusal } from "@millrace/client-core";
 import { type Warn, warnerOf } from "@millrace/client-core/internal";
-import type { AdminContext, CallOptions, StepOptions } from "./call.js";
+import type { AdminContext, StepOptions } from "./call.js";
 
 export const warnIn = ({ client }: AdminContext): Warn => warnerOf(client.runtime.logger);
 
@@ -25,7 +25,7 @@ export function readCallOptions<Table extends CallTable>(
   hints?: OptionHints,
 ): CallConfig<Table> {
   const given: ConfigOf<Table> = readOptions(options, table, hints, warnIn(context));
-  const { timeoutMs } = given as CallOptions;
+  const { timeoutMs } = given as { readonly timeoutMs?: number };
   const { clock } = context.client.runtime;
   return timeoutMs === undefined
     ? given

@@ -14,14 +14,14 @@ import { settlesWithin } from "@millrace/runtime/internal";
 import type { ClusterPort } from "../cluster-port.js";
 
 /** The options of every call. */
-export interface CallOptions<Time = number> {
+export interface CallOptions {
   /** For the call with all its steps and retries. Default: the admin's `timeoutMs` for each step. */
-  readonly timeoutMs?: Time | undefined;
+  readonly timeoutMs?: Duration | undefined;
   readonly signal?: AbortSignalLike | undefined;
 }
 
 /** The options of one step of a call. */
-export interface StepOptions extends CallOptions<Duration> {
+export interface StepOptions extends CallOptions {
   /** The end of the call's `timeoutMs` by the monotonic clock, which all its steps share. */
   readonly deadlineMs?: number | undefined;
 }

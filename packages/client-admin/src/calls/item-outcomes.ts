@@ -2,7 +2,7 @@
 // each alone. Items that failed with a retriable error are asked for again, the others are left in
 // peace.
 
-import { type Duration, errorFromItem, unknownTopicError } from "@millrace/client-core";
+import { errorFromItem, unknownTopicError } from "@millrace/client-core";
 import { isMillraceError, MillraceError, NAMES_MAX } from "@millrace/protocol";
 import { type AdminContext, type Attempt, type CallOptions, call } from "./call.js";
 
@@ -23,7 +23,7 @@ export async function callForEach<Item, Value>(
   context: AdminContext,
   request: {
     readonly items: readonly Item[];
-    readonly options: CallOptions<Duration>;
+    readonly options: CallOptions;
     send(items: readonly Item[], attempt: Attempt): Promise<ReadonlyMap<Item, Outcome<Value>>>;
   },
 ): Promise<ReadonlyMap<Item, Outcome<Value>>> {

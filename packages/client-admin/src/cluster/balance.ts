@@ -1,6 +1,5 @@
 // The balance of a cluster, and the calls that direct its balancer.
 
-import type { Duration } from "@millrace/client-core";
 import type { NodeId } from "@millrace/protocol";
 import { type AdminContext, askController, type CallOptions, call } from "../calls/call.js";
 
@@ -57,7 +56,7 @@ export interface BalanceDescription {
 }
 
 /** The options of `Admin.rebalance`. */
-export interface RebalanceOptions<Time = number> extends CallOptions<Time> {
+export interface RebalanceOptions extends CallOptions {
   /** Returns the plan and changes nothing. */
   readonly dryRun?: boolean | undefined;
   /** Withdraws a requested rebalance. Running moves finish. */
@@ -66,7 +65,7 @@ export interface RebalanceOptions<Time = number> extends CallOptions<Time> {
 
 export function describeBalance(
   context: AdminContext,
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<BalanceDescription> {
   return call(context, options, async (attempt) => {
     const { body } = await context.client.request("controller", "describeBalance", {}, attempt);
@@ -76,7 +75,7 @@ export function describeBalance(
 
 export async function rebalance(
   context: AdminContext,
-  options: RebalanceOptions<Duration>,
+  options: RebalanceOptions,
 ): Promise<BalanceDescription> {
   if (options.dryRun === true) {
     return describeBalance(context, options);
@@ -88,13 +87,13 @@ export async function rebalance(
 export async function spreadTopic(
   context: AdminContext,
   topic: string,
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<readonly number[]> {
   return (await askController(context, "spreadTopic", { topic }, options)).partitions;
 }
 
 /** The options of `Admin.unpinPartitions`. */
-export interface UnpinOptions<Time = number> extends CallOptions<Time> {
+export interface UnpinOptions extends CallOptions {
   /** Default: all partitions of the topic. */
   readonly partitions?: readonly number[] | undefined;
 }
@@ -102,7 +101,7 @@ export interface UnpinOptions<Time = number> extends CallOptions<Time> {
 export async function unpinPartitions(
   context: AdminContext,
   topic: string,
-  options: UnpinOptions<Duration>,
+  options: UnpinOptions,
 ): Promise<readonly number[]> {
   const request = { topic, partitions: options.partitions ?? null };
   return (await askController(context, "unpinPartitions", request, options)).partitions;

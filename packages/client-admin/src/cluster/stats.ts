@@ -1,13 +1,12 @@
 // A node's statistics: current and past traffic, clients, groups and topics.
 
-import type { Duration } from "@millrace/client-core";
 import type { NodeId, ResponseOf } from "@millrace/protocol";
 import { type AdminContext, type CallOptions, call } from "../calls/call.js";
 
 type StatsResponse = ResponseOf<"describeStats">;
 
 /** Selects the statistics to request from a node. */
-export interface NodeStatsOptions<Time = number> extends CallOptions<Time> {
+export interface NodeStatsOptions extends CallOptions {
   /** Which node answers for itself. Default: any. */
   readonly nodeId?: NodeId | undefined;
   /** The newest points of each series, at most this many. Default: none. */
@@ -40,7 +39,7 @@ export interface NodeStats extends Omit<StatsResponse, "series"> {
 
 export function describeStats(
   context: AdminContext,
-  options: NodeStatsOptions<Duration>,
+  options: NodeStatsOptions,
 ): Promise<NodeStats> {
   const { include = [], intervalSeconds = 1, nodeId, points = 0 } = options;
   const request = {

@@ -1,6 +1,5 @@
 // Transactions that are open: readers of committed records wait behind them.
 
-import type { Duration } from "@millrace/client-core";
 import {
   integerFrom,
   listOf,
@@ -41,7 +40,7 @@ export interface TransactionListing extends TransactionName {
 }
 
 /** Options of `transactions.list()`. */
-export interface ListTransactionsOptions<Time = number> extends CallOptions<Time> {
+export interface ListTransactionsOptions extends CallOptions {
   /**
    * Only those of these producers, each by its id (as a string) or its transactional id. Default:
    * of all.
@@ -52,7 +51,7 @@ export interface ListTransactionsOptions<Time = number> extends CallOptions<Time
 const listTransactionsOptions = {
   ...callOptions,
   producers: optional(listOf(textOf("the id of a producer"))),
-} satisfies OptionTable<ListTransactionsOptions<Duration>>;
+} satisfies OptionTable<ListTransactionsOptions>;
 
 const epochMax = 32_767;
 const transactionName = objectOf<TransactionName>({
@@ -69,9 +68,7 @@ export class TransactionAdmin {
   }
 
   /** Lists open transactions, oldest first; at most 1,000 per broker. */
-  async list(
-    options: ListTransactionsOptions<Duration> = {},
-  ): Promise<readonly TransactionListing[]> {
+  async list(options: ListTransactionsOptions = {}): Promise<readonly TransactionListing[]> {
     const context = this.#context();
     const { client } = context;
     const { producers = [], ...rest } = readCallOptions(context, options, listTransactionsOptions);
@@ -96,7 +93,7 @@ export class TransactionAdmin {
    * @throws MillraceError `INVALID_TXN_STATE` when it has ended, `INVALID_PRODUCER_ID_MAPPING` when
    *   there is none, ...
    */
-  async abort(transaction: TransactionName, options: CallOptions<Duration> = {}): Promise<void> {
+  async abort(transaction: TransactionName, options: CallOptions = {}): Promise<void> {
     // An item from `list` is accepted too.
     const { producerEpoch, producerId } = transaction ?? {};
     const request = readArgument({ producerEpoch, producerId }, "transaction", transactionName);

@@ -1,6 +1,5 @@
 // Backups in object storage: their state, and a backup on demand.
 
-import type { Duration } from "@millrace/client-core";
 import { optional, trueOrFalse } from "@millrace/client-core";
 import { MillraceError, type ResponseOf } from "@millrace/protocol";
 import { callOptions } from "../arguments.js";
@@ -18,7 +17,7 @@ export interface BackupStatus {
 }
 
 /** The options of `backups.create`. `timeoutMs` limits each request, and `signal` the wait. */
-export interface CreateBackupOptions<Time = number> extends CallOptions<Time> {
+export interface CreateBackupOptions extends CallOptions {
   /** Uploads all records again, which replaces damaged objects. Default false. */
   readonly full?: boolean | undefined;
 }
@@ -42,7 +41,7 @@ export class BackupAdmin {
   }
 
   /** Returns the state of the backups. */
-  async status(options: CallOptions<Duration> = {}): Promise<BackupStatus> {
+  async status(options: CallOptions = {}): Promise<BackupStatus> {
     const context = this.#context();
     const given = readCallOptions(context, options, callOptions);
     return statusOf(await askAny(context, "describeBackups", {}, given));
@@ -53,7 +52,7 @@ export class BackupAdmin {
    * @throws MillraceError `INVALID_CONFIG` if backups are off, `KAFKA_STORAGE_ERROR` if the backup
    *   failed or is incomplete
    */
-  async create(options: CreateBackupOptions<Duration> = {}): Promise<BackupStatus> {
+  async create(options: CreateBackupOptions = {}): Promise<BackupStatus> {
     const context = this.#context();
     const given = readCallOptions(context, options, createOptions);
     const limits = forEachStep(given);

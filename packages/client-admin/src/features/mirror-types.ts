@@ -3,7 +3,7 @@
 import type { CallOptions } from "../calls/call.js";
 
 /** The settings of a mirror's connection. */
-export interface AlterMirrorOptions<Time = number> extends CallOptions<Time> {
+export interface AlterMirrorOptions extends CallOptions {
   /** The login at the other cluster: a user name and a password, or a Millrace token. */
   readonly auth?:
     | {
@@ -28,7 +28,7 @@ export interface AlterMirrorOptions<Time = number> extends CallOptions<Time> {
 }
 
 /** The changes to a mirror. An omitted option stays as it is. */
-export interface ChangeMirrorOptions<Time = number> extends AlterMirrorOptions<Time> {
+export interface ChangeMirrorOptions extends AlterMirrorOptions {
   /** Copies the state and the settings of groups and queues. Default true. */
   readonly groups?: boolean | undefined;
   /**
@@ -41,15 +41,13 @@ export interface ChangeMirrorOptions<Time = number> extends AlterMirrorOptions<T
 }
 
 /** The options of a call that waits for the brokers. Without `timeoutMs` the wait has no limit. */
-export interface MirrorWaitOptions<Time = number> extends CallOptions<Time> {
+export interface MirrorWaitOptions extends CallOptions {
   /** Receives the mirror's state several times a second while the call waits. */
   readonly onProgress?: ((mirror: MirrorDescription) => void) | undefined;
 }
 
 /** The options of a new mirror. It needs either `from` or `to`. */
-export interface CreateMirrorOptions<Time = number>
-  extends ChangeMirrorOptions<Time>,
-    MirrorWaitOptions<Time> {
+export interface CreateMirrorOptions extends ChangeMirrorOptions, MirrorWaitOptions {
   /** The source: `wss://HOST`, `ws://HOST:PORT`, `kafka://HOST:PORT` or `kafka+tls://HOST:PORT`. */
   readonly from?: string | undefined;
   /** An Apache Kafka cluster that receives this cluster's topics. */
@@ -68,9 +66,7 @@ export interface CreateMirrorOptions<Time = number>
 }
 
 /** The options of a reversal. */
-export interface ReverseMirrorOptions<Time = number>
-  extends AlterMirrorOptions<Time>,
-    MirrorWaitOptions<Time> {
+export interface ReverseMirrorOptions extends AlterMirrorOptions, MirrorWaitOptions {
   /** The cluster whose mirror was promoted. */
   readonly from: string;
   /**

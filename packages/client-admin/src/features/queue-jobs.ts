@@ -1,6 +1,5 @@
 // Lists the jobs of a queue. The leaders of their partitions know their states.
 
-import type { Duration } from "@millrace/client-core";
 import { parseJson } from "@millrace/client-core/internal";
 import {
   isMillraceError,
@@ -112,7 +111,7 @@ export async function leaderOfJobs(
 export async function partitionsOfQueue(
   context: AdminContext,
   groupId: string,
-  { topic: onlyTopic, ...options }: RetryAllOptions<Duration>,
+  { topic: onlyTopic, ...options }: RetryAllOptions,
 ): Promise<QueuePartition[]> {
   const all = await describeQueue(context, groupId, options);
   const chosen = all.filter(({ topic }) => topic === (onlyTopic ?? topic));
@@ -126,7 +125,7 @@ export async function partitionsOfQueue(
 export function askLeader(
   context: AdminContext,
   query: Query,
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<Omit<ResponseOf<"listQueueJobs">, "jobs"> & { readonly jobs: readonly QueueJob[] }> {
   const { client } = context;
   const { topic: _topic, ...request } = query;
@@ -164,7 +163,7 @@ export interface UnfinishedJob {
 async function partitionsOfTopic(
   context: AdminContext,
   topic: string,
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<PartitionName[]> {
   const { partitions } = await call(context, options, (attempt) =>
     currentTopic(context, topic, attempt),
@@ -175,7 +174,7 @@ async function partitionsOfTopic(
 export async function listUnfinished(
   context: AdminContext,
   groupId: string,
-  given: ListJobsOptions<Duration> & { readonly limit: number },
+  given: ListJobsOptions & { readonly limit: number },
   details: Pick<Query, "withContent" | "withCopies"> = {},
 ): Promise<UnfinishedJob[]> {
   const { after, limit, state, topic: onlyTopic, ...options } = given;

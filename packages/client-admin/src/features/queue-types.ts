@@ -1,19 +1,20 @@
 // The arguments and results of `admin.queues`.
 
+import type { Duration } from "@millrace/client-core";
 import type { Offset, TimestampMs } from "@millrace/protocol";
 import type { CallOptions } from "../calls/call.js";
 
 /** The most jobs that all workers of a queue together start in any period. */
-export interface RateLimit<Time = number> {
+export interface RateLimit {
   readonly max: number;
   /** The length of the period, from 100 ms to 24 days. */
-  readonly perMs: Time;
+  readonly perMs: Duration;
 }
 
 /** The pause and the limits of a queue. */
 export interface QueueSettings {
   readonly paused: boolean;
-  readonly rateLimit: RateLimit | null;
+  readonly rateLimit: { readonly max: number; readonly perMs: number } | null;
   /** The most jobs that all workers together run at once. It is absent without that limit. */
   readonly maxRunning?: number;
   /** The most jobs with one key that run at once. It is absent without that limit. */
@@ -55,13 +56,13 @@ export interface ChosenDelayedJob {
 }
 
 /** Options of `queues.retryAll()`. */
-export interface RetryAllOptions<Time = number> extends CallOptions<Time> {
+export interface RetryAllOptions extends CallOptions {
   /** Default: all topics of the queue. */
   readonly topic?: string | undefined;
 }
 
 /** Options of `queues.clear()`. */
-export interface ClearQueueOptions<Time = number> extends RetryAllOptions<Time> {
+export interface ClearQueueOptions extends RetryAllOptions {
   /**
    * The jobs to remove. Default: waiting and retrying. A delayed job is cancelled, so no other group
    * of its topic gets it either.
@@ -165,7 +166,7 @@ export interface UnknownJob {
 export type JobStatus = QueueJob | DelayedJob | UnknownJob;
 
 /** Options of `queues.jobs()`. */
-export interface ListJobsOptions<Time = number> extends CallOptions<Time> {
+export interface ListJobsOptions extends CallOptions {
   /** The list has only jobs in this state. */
   readonly state: "waiting" | "running" | "retrying";
   /** Default: all topics of the queue. */

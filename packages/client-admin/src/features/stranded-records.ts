@@ -1,14 +1,13 @@
 // Delayed records that missed a forced promotion. A reversal cannot move them to the topic of lost
 // records, because they are in no topic yet.
 
-import type { Duration } from "@millrace/client-core";
 import { reasonOf } from "@millrace/protocol";
 import { type AdminContext, type CallOptions, call } from "../calls/call.js";
 import { leading, scheduleLeaders } from "./schedule-leaders.js";
 
 async function countStranded(
   context: AdminContext,
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<Map<string, number>> {
   const pages = await call(context, options, async (attempt) => {
     const asked = (await scheduleLeaders(context, attempt)).map(async (nodeId, partition) => {
@@ -29,7 +28,7 @@ async function countStranded(
 export async function strandedWarnings(
   context: AdminContext,
   topics: readonly string[],
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<string[]> {
   try {
     const counts = await countStranded(context, options);

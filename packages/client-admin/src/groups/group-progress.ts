@@ -1,7 +1,6 @@
 // How far a group is, and where it would be moved to: committed offsets beside the ends of the
 // partitions.
 
-import type { Duration } from "@millrace/client-core";
 import type { Offset } from "@millrace/protocol";
 import { countMove } from "@millrace/protocol/internal";
 import {
@@ -38,7 +37,7 @@ export interface GroupLag {
 }
 
 /** Options of `Admin.groupLag`. */
-export interface GroupLagOptions<Time = number> extends CallOptions<Time> {
+export interface GroupLagOptions extends CallOptions {
   /**
    * Marks partitions without a leader as `isOffline`. By default the call waits for their leaders.
    */
@@ -46,13 +45,10 @@ export interface GroupLagOptions<Time = number> extends CallOptions<Time> {
 }
 
 /** Where to move a group. `{ by }`: this many records back (negative) or on from where it is. */
-export type GroupTarget<Time = number> =
-  | OffsetSpec<Time>
-  | { readonly offset: Offset }
-  | { readonly by: number };
+export type GroupTarget = OffsetSpec | { readonly offset: Offset } | { readonly by: number };
 
 /** Which part of a group to move. */
-export interface GroupMoveOptions<Time = number> extends CallOptions<Time> {
+export interface GroupMoveOptions extends CallOptions {
   /** Default: all that the group has read. */
   readonly topic?: string | undefined;
   /** Default: all. */
@@ -77,7 +73,7 @@ export interface GroupMove {
 export async function groupLag(
   context: AdminContext,
   groupId: string,
-  options: GroupLagOptions<Duration>,
+  options: GroupLagOptions,
 ): Promise<readonly GroupLag[]> {
   const group = await describeGroup(context, groupId, options);
   const offsets = await listCommits(context, { groupId, withoutLostRecords: true }, options);
@@ -141,7 +137,7 @@ function lagIn(
 export async function planGroupMove(
   context: AdminContext,
   { groupId, to }: { readonly groupId: string; readonly to: GroupTarget },
-  options: GroupMoveOptions<Duration>,
+  options: GroupMoveOptions,
 ): Promise<readonly GroupMove[]> {
   const { partitions, topic: onlyTopic } = options;
   const offsets = await listCommits(context, { groupId, withoutLostRecords: true }, options);
@@ -220,7 +216,7 @@ function rangesWithOffline(
 async function rangesOf(
   context: AdminContext,
   { offsets, partitions, topic }: RangeQuery,
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<readonly PartitionRange[]> {
   const starts = await listOffsets(context, { topic, partitions, at: "earliest" }, options);
   const ends = await listOffsets(context, { topic, partitions, at: "latest" }, options);

@@ -1,7 +1,6 @@
 // Consumer groups: who is in them, how far they are, and moving them elsewhere. Each group is asked
 // at its coordinator.
 
-import type { Duration } from "@millrace/client-core";
 import { errorFromItem } from "@millrace/client-core";
 import {
   isMillraceError,
@@ -85,7 +84,7 @@ export type GroupMemberName =
 /** Asks every broker for those that it coordinates. */
 export async function listGroups(
   context: AdminContext,
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<readonly GroupListing[]> {
   const { client } = context;
   const lists = await call(context, options, (attempt) =>
@@ -102,7 +101,7 @@ export async function listGroups(
 export function describeGroup(
   context: AdminContext,
   groupId: string,
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<GroupDescription> {
   return atCoordinator(context, { groupId, options }, async (nodeId, attempt) => {
     const request = { groupIds: [groupId] };
@@ -139,7 +138,7 @@ export function describeGroup(
 export async function deleteGroup(
   context: AdminContext,
   groupId: string,
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<void> {
   await atCoordinator(context, { groupId, options }, async (nodeId, attempt) => {
     const request = { groupIds: [groupId] };
@@ -151,7 +150,7 @@ export async function deleteGroup(
 export function listGroupOffsets(
   context: AdminContext,
   groupId: string,
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<readonly GroupOffset[]> {
   return listCommits(context, { groupId }, options);
 }
@@ -177,14 +176,14 @@ interface CommitQuery {
 export const listCommits = async (
   context: AdminContext,
   query: CommitQuery,
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<readonly Commit[]> => (await fetchCommits(context, query, options)).commits;
 
 /** Also returns the members' reports, and the names of their topics by id. */
 export function fetchCommits(
   context: AdminContext,
   query: CommitQuery,
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<{
   readonly commits: readonly Commit[];
   readonly reports: NonNullable<ResponseOf<"offsetFetch">["reports"]>;
@@ -223,7 +222,7 @@ export function fetchCommits(
 export async function alterGroupOffsets(
   context: AdminContext,
   request: { readonly groupId: string; readonly offsets: readonly GroupOffsetChange[] },
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<void> {
   const { groupId, offsets } = request;
   await atCoordinator(context, { groupId, options }, async (nodeId, attempt) => {
@@ -265,7 +264,7 @@ export async function alterGroupOffsets(
 export async function removeGroupMembers(
   context: AdminContext,
   request: { readonly groupId: string; readonly members: readonly GroupMemberName[] },
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<void> {
   const { groupId } = request;
   const members = request.members.map(({ instanceId = null, memberId = null }) => ({
@@ -290,7 +289,7 @@ interface WireError {
 /** Looks the coordinator up for each attempt: it may have moved. */
 export function atCoordinator<T>(
   context: AdminContext,
-  { groupId, options }: { readonly groupId: string; readonly options: CallOptions<Duration> },
+  { groupId, options }: { readonly groupId: string; readonly options: CallOptions },
   ask: (nodeId: NodeId, attempt: Attempt) => Promise<T>,
 ): Promise<T> {
   return call(context, options, async (attempt) => {

@@ -1,6 +1,5 @@
 // The state of a queue (share group), partition by partition.
 
-import type { Duration } from "@millrace/client-core";
 import { errorFromItem } from "@millrace/client-core";
 import type { Offset, TimestampMs } from "@millrace/protocol";
 import type { AdminContext, CallOptions } from "../calls/call.js";
@@ -30,7 +29,7 @@ export interface QueuePartition {
 export function describeQueue(
   context: AdminContext,
   groupId: string,
-  options: CallOptions<Duration> & { readonly allowOffline?: boolean | undefined },
+  options: CallOptions & { readonly allowOffline?: boolean | undefined },
 ): Promise<readonly QueuePartition[]> {
   return atCoordinator(context, { groupId, options }, async (nodeId, attempt) => {
     const request = { groupId, partitions: null };

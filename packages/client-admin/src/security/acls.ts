@@ -1,6 +1,5 @@
 // Access control lists (ACLs). Users without a rule may do nothing, once rules are enforced.
 
-import type { Duration } from "@millrace/client-core";
 import {
   listOf,
   objectOf,
@@ -63,7 +62,7 @@ export class AclAdmin {
   }
 
   /** Lists all ACLs, sorted by user. */
-  async list(options: CallOptions<Duration> = {}): Promise<AclListing> {
+  async list(options: CallOptions = {}): Promise<AclListing> {
     const context = this.#context();
     return askAny(context, "describeAcls", {}, readCallOptions(context, options, callOptions));
   }
@@ -72,7 +71,7 @@ export class AclAdmin {
    * Adds ACLs atomically. Existing ones are kept.
    * @throws MillraceError `INVALID_REQUEST`, `POLICY_VIOLATION`
    */
-  add(added: readonly AclRule[], options: CallOptions<Duration> = {}): Promise<void> {
+  add(added: readonly AclRule[], options: CallOptions = {}): Promise<void> {
     const create = readArgument(added, "rules", rules);
     return this.#alter({ create, delete: [], isEnforced: null }, options);
   }
@@ -81,7 +80,7 @@ export class AclAdmin {
    * Removes ACLs atomically. Missing ones are ignored.
    * @throws MillraceError `POLICY_VIOLATION`
    */
-  remove(removed: readonly AclRule[], options: CallOptions<Duration> = {}): Promise<void> {
+  remove(removed: readonly AclRule[], options: CallOptions = {}): Promise<void> {
     const gone = readArgument(removed, "rules", rules);
     return this.#alter({ create: [], delete: gone, isEnforced: null }, options);
   }
@@ -91,19 +90,19 @@ export class AclAdmin {
    * @throws MillraceError `POLICY_VIOLATION` while no user may do everything: the rules could not
    *   be changed any more; `UNSUPPORTED_VERSION` for `false` until all brokers are upgraded
    */
-  enforce(isEnforced = true, options: CallOptions<Duration> = {}): Promise<void> {
+  enforce(isEnforced = true, options: CallOptions = {}): Promise<void> {
     const checked = readArgument(isEnforced, "isEnforced", trueOrFalse);
     return this.#alter({ create: [], delete: [], isEnforced: checked }, options);
   }
 
   /** Returns whether a user may perform an operation, and the reason. */
-  async check(asked: AccessQuestion, options: CallOptions<Duration> = {}): Promise<AccessVerdict> {
+  async check(asked: AccessQuestion, options: CallOptions = {}): Promise<AccessVerdict> {
     const context = this.#context();
     const request = readArgument(asked, "question", question);
     return askAny(context, "checkAccess", request, readCallOptions(context, options, callOptions));
   }
 
-  async #alter(request: RequestOf<"alterAcls">, options: CallOptions<Duration>): Promise<void> {
+  async #alter(request: RequestOf<"alterAcls">, options: CallOptions): Promise<void> {
     const context = this.#context();
     await askAny(context, "alterAcls", request, readCallOptions(context, options, callOptions));
   }

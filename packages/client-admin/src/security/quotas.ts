@@ -1,6 +1,5 @@
 // How much a user, or a client of some name, may ask of each broker.
 
-import type { Duration } from "@millrace/client-core";
 import {
   integerFrom,
   type OptionTable,
@@ -69,7 +68,7 @@ export class QuotaAdmin {
   }
 
   /** Lists all quotas. */
-  async list(options: CallOptions<Duration> = {}): Promise<readonly QuotaDescription[]> {
+  async list(options: CallOptions = {}): Promise<readonly QuotaDescription[]> {
     const context = this.#context();
     const given = readCallOptions(context, options, callOptions);
     const { quotas } = await askAny(context, "describeClientQuotas", {}, given);
@@ -83,11 +82,7 @@ export class QuotaAdmin {
    * Sets the named quotas on all brokers, and removes those that are null.
    * @throws MillraceError `INVALID_REQUEST`, `POLICY_VIOLATION` with too many quotas
    */
-  async alter(
-    whom: QuotaTarget,
-    limits: QuotaChanges,
-    options: CallOptions<Duration> = {},
-  ): Promise<void> {
+  async alter(whom: QuotaTarget, limits: QuotaChanges, options: CallOptions = {}): Promise<void> {
     // An empty target means all clients, so an unknown name must not pass for a narrower one.
     const warn = (whom?.user ?? whom?.clientId) === undefined ? refuseUnknown : () => undefined;
     const { clientId = null, user = null } = readArgument(whom, "target", target, warn);

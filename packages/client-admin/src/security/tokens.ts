@@ -44,13 +44,13 @@ const LIFETIME_MS_DEFAULT = 3_600_000;
 const LIFETIME_MS_MAX = 366 * 86_400_000;
 
 /** The options of a new token. */
-export interface TokenOptions<Time = number> extends CallOptions<Time> {
+export interface TokenOptions extends CallOptions {
   /** The user that the token acts for. Default: the user that this client has logged in as. */
   readonly owner?: string | undefined;
   /** A new password of the owner revokes the token, as suits a person's login. Default false. */
   readonly endsWithPassword?: boolean | undefined;
   /** From a second to a year. Default an hour. */
-  readonly lifetimeMs?: Time | undefined;
+  readonly lifetimeMs?: Duration | undefined;
   /**
    * The most that it may do. It never may do what its owner may not. Default: all that; an empty
    * list: nothing.
@@ -85,16 +85,16 @@ const tokenOptions = {
   lifetimeMs: withDefault(duration(numberFrom(1_000, LIFETIME_MS_MAX)), LIFETIME_MS_DEFAULT),
   endsWithPassword: withDefault(trueOrFalse, false),
   rights: optional(listOf(objectOf<TokenRight>(tokenRight))),
-} satisfies OptionTable<TokenOptions<Duration>>;
+} satisfies OptionTable<TokenOptions>;
 
 /** The options of a new signed link. */
-export interface LinkOptions<Time = number> extends CallOptions<Time> {
+export interface LinkOptions extends CallOptions {
   /** The topic that has the keys. */
   readonly topic: string;
   /** The exact keys that the link may read: one, or up to 100 with 2,048 bytes together. */
   readonly keys: string | Uint8Array | readonly (string | Uint8Array)[];
   /** From a second to a week. Default an hour. */
-  readonly lifetimeMs?: Time | undefined;
+  readonly lifetimeMs?: Duration | undefined;
 }
 
 /** A signed link, which is a secret. */
@@ -129,7 +129,7 @@ const linkOptions = {
     duration(numberFrom(1_000, LINK_LIFETIME_MS_MAX)),
     LINK_LIFETIME_MS_DEFAULT,
   ),
-} satisfies OptionTable<LinkOptions<Duration>>;
+} satisfies OptionTable<LinkOptions>;
 
 /** Creates, lists and revokes tokens, and signs links with them. */
 export class TokenAdmin {
@@ -145,7 +145,7 @@ export class TokenAdmin {
    *   the user has as many tokens as the cluster has room for (5,000 when no other user has any),
    *   ...
    */
-  async create(options: TokenOptions<Duration> = {}): Promise<CreatedToken> {
+  async create(options: TokenOptions = {}): Promise<CreatedToken> {
     const context = this.#context();
     // A token without `rights` may do everything, so an unknown name must not pass for them.
     const warn = options?.rights === undefined ? refuseUnknown : warnIn(context);
@@ -177,7 +177,7 @@ export class TokenAdmin {
    * @throws MillraceError `INVALID_REQUEST` without a token, `TOPIC_AUTHORIZATION_FAILED` when the
    *   token may not read one of the keys, ...
    */
-  async createLink(options: LinkOptions<Duration>): Promise<CreatedLink> {
+  async createLink(options: LinkOptions): Promise<CreatedLink> {
     const given = readOptions(options, linkOptions, {}, refuseUnknown);
     const { keys, lifetimeMs, topic } = given;
     const request = { topic, keys: bytesOfKeys(keys), lifetimeMs: Math.round(lifetimeMs) };
@@ -185,7 +185,7 @@ export class TokenAdmin {
   }
 
   /** Lists the unexpired tokens, oldest first. */
-  async list(options: CallOptions<Duration> = {}): Promise<readonly TokenListing[]> {
+  async list(options: CallOptions = {}): Promise<readonly TokenListing[]> {
     const context = this.#context();
     const given = readCallOptions(context, options, callOptions);
     return (await askAny(context, "describeTokens", { knowsReadKeys: true }, given)).tokens;
@@ -195,7 +195,7 @@ export class TokenAdmin {
    * Revokes a token, and closes its connections.
    * @throws MillraceError `RESOURCE_NOT_FOUND`
    */
-  async revoke(tokenId: string, options: CallOptions<Duration> = {}): Promise<void> {
+  async revoke(tokenId: string, options: CallOptions = {}): Promise<void> {
     const context = this.#context();
     const request = { tokenId: readArgument(tokenId, "tokenId", textOf("a token's id")) };
     const given = readCallOptions(context, options, callOptions);

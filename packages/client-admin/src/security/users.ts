@@ -1,7 +1,6 @@
 // The cluster's users. A password never leaves this process: the broker gets what it checks one by
 // (RFC 5802).
 
-import type { Duration } from "@millrace/client-core";
 import {
   errorFromItem,
   passwordProblem,
@@ -57,7 +56,7 @@ export class UserAdmin {
   }
 
   /** Lists the users, sorted by name. */
-  async list(options: CallOptions<Duration> = {}): Promise<readonly UserListing[]> {
+  async list(options: CallOptions = {}): Promise<readonly UserListing[]> {
     const context = this.#context();
     const given = readCallOptions(this.#context(), options, callOptions);
     return (await askAny(context, "describeUsers", {}, given)).users;
@@ -69,7 +68,7 @@ export class UserAdmin {
    * @throws MillraceError `DUPLICATE_RESOURCE`, `INVALID_CONFIG_VALUE` for a password that is too
    *   short, `INVALID_REQUEST` for a name that cannot be one
    */
-  create(name: string, password: string, options: CallOptions<Duration> = {}): Promise<void> {
+  create(name: string, password: string, options: CallOptions = {}): Promise<void> {
     return this.#alter({ name, change: "create", password }, options);
   }
 
@@ -79,7 +78,7 @@ export class UserAdmin {
    * @throws MillraceError `RESOURCE_NOT_FOUND`, `INVALID_CONFIG_VALUE` for a password that is too
    *   short
    */
-  setPassword(name: string, password: string, options: CallOptions<Duration> = {}): Promise<void> {
+  setPassword(name: string, password: string, options: CallOptions = {}): Promise<void> {
     return this.#alter({ name, change: "setPassword", password }, options);
   }
 
@@ -87,13 +86,13 @@ export class UserAdmin {
    * Deletes a user, and closes its connections.
    * @throws MillraceError `RESOURCE_NOT_FOUND`
    */
-  delete(name: string, options: CallOptions<Duration> = {}): Promise<void> {
+  delete(name: string, options: CallOptions = {}): Promise<void> {
     return this.#alter({ name, change: "delete" }, options);
   }
 
   async #alter(
     user: { name: string; change: Change["change"]; password?: string },
-    options: CallOptions<Duration>,
+    options: CallOptions,
   ): Promise<void> {
     const context = this.#context();
     const name = readArgument(user.name, "name", userName);

@@ -1,6 +1,5 @@
 // `createTopic({ ifNotExists })` for a topic that exists: its result, and a warning about differences.
 
-import type { Duration } from "@millrace/client-core";
 import type { TopicId } from "@millrace/protocol";
 import { type AdminContext, type CallOptions, call, knownTopic } from "../calls/call.js";
 import { type ConfigValue, describeConfigs } from "./configs.js";
@@ -15,7 +14,7 @@ interface WantedTopic {
 export async function existingTopic(
   context: AdminContext,
   wanted: WantedTopic,
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<{ name: string; topicId: TopicId; partitions: number; replicationFactor: number }> {
   const { name } = wanted;
   const found = await call(context, options, (attempt) => knownTopic(context, name, attempt));
@@ -44,7 +43,7 @@ const difference = (what: string, wanted: number | undefined, actual: number): s
 async function configDifferences(
   context: AdminContext,
   { config = {}, name }: WantedTopic,
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<string[]> {
   const keys = Object.keys(config);
   if (keys.length === 0) {

@@ -1,6 +1,5 @@
 // Finds a record by its id. A key may have placed the record anywhere, so every partition is asked.
 
-import type { Duration } from "@millrace/client-core";
 import { MillraceError, type Offset, type TimestampMs } from "@millrace/protocol";
 import { recordIdProblem } from "@millrace/protocol/internal";
 import { type AdminContext, type CallOptions, call, currentTopic } from "../calls/call.js";
@@ -15,7 +14,7 @@ export interface FoundRecord {
 export async function findRecord(
   context: AdminContext,
   { recordId, topic }: { readonly topic: string; readonly recordId: string },
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<FoundRecord | undefined> {
   const { client } = context;
   const problem = recordIdProblem(recordId);

@@ -1,7 +1,7 @@
 // Offsets of partitions: finding them by time, and deleting what lies before them. Each partition
 // is asked at its leader; leaders that moved are found again.
 
-import type { Duration, TopicMetadata } from "@millrace/client-core";
+import type { TopicMetadata } from "@millrace/client-core";
 import type { Moment } from "@millrace/client-core/internal";
 import {
   EARLIEST_TIMESTAMP,
@@ -35,11 +35,7 @@ import {
  * `"earliest"`: the log start; `"latest"`: the end as consumers see it; `"maxTimestamp"`: the
  * record with the largest timestamp; `{ timestamp }`: the first record not older than that.
  */
-export type OffsetSpec<Time = number> =
-  | "earliest"
-  | "latest"
-  | "maxTimestamp"
-  | { readonly timestamp: Moment<Time> };
+export type OffsetSpec = "earliest" | "latest" | "maxTimestamp" | { readonly timestamp: Moment };
 
 /** The result of `listOffsets` for one partition. */
 export interface PartitionOffset {
@@ -86,7 +82,7 @@ export async function listOffsets(
     readonly isUncommitted?: boolean;
     readonly partitions?: readonly number[] | undefined;
   },
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<readonly PartitionOffset[]> {
   const { at } = request;
   const timestamp = wireTimestamp(at);
@@ -136,7 +132,7 @@ function offsetOf(found: ResponseOf<"listOffsets">["partitions"][number]): Parti
 export async function deleteRecords(
   context: AdminContext,
   request: { readonly topic: string; readonly deletions: readonly RecordDeletion[] },
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<readonly DeletedRecords[]> {
   return atLeaders<RecordDeletion, DeletedRecords>(context, {
     topic: request.topic,
@@ -168,7 +164,7 @@ export async function deleteRecords(
 
 function wireTimestamp(at: OffsetSpec | ByOffset): number {
   if (typeof at === "object") {
-    return "timestamp" in at ? at.timestamp : BY_OFFSET_TIMESTAMP;
+    return "timestamp" in at ? Number(at.timestamp) : BY_OFFSET_TIMESTAMP;
   }
   switch (at) {
     case "earliest":
@@ -183,7 +179,7 @@ function wireTimestamp(at: OffsetSpec | ByOffset): number {
 interface LeaderRequest<Item, Value> {
   readonly topic: string;
   readonly items: readonly Item[];
-  readonly options: CallOptions<Duration>;
+  readonly options: CallOptions;
   partitionOf(item: Item): number;
   /** One request to one leader; outcomes by partition number. */
   send(
@@ -229,7 +225,7 @@ async function atLeaders<Item, Value>(
 async function allPartitions(
   context: AdminContext,
   name: string,
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<readonly number[]> {
   const topic = await call(context, options, (attempt) => currentTopic(context, name, attempt));
   return topic.partitions.map(({ partition }) => partition);

@@ -1,6 +1,5 @@
 // Where replicas are, and who leads: what operators change, and how the responses read.
 
-import type { Duration } from "@millrace/client-core";
 import type { NodeId } from "@millrace/protocol";
 import { isMillraceError } from "@millrace/protocol";
 import { type AdminContext, askController, type CallOptions, call } from "../calls/call.js";
@@ -18,7 +17,7 @@ export interface ElectedLeader extends PartitionName {
   readonly leaderId: NodeId;
 }
 
-export interface ElectLeadersOptions<Time = number> extends CallOptions<Time> {
+export interface ElectLeadersOptions extends CallOptions {
   /** Default: all topics. */
   readonly topics?: readonly string[] | undefined;
   /** Default: all partitions of `topics`; takes one topic. */
@@ -36,7 +35,7 @@ export interface PartitionReassignment {
 export async function electLeaders(
   context: AdminContext,
   electionType: "preferred" | "unclean",
-  options: ElectLeadersOptions<Duration>,
+  options: ElectLeadersOptions,
 ): Promise<readonly ItemResult<ElectedLeader>[]> {
   const { topics = null, partitions = null } = options;
   const request = { electionType, topics: topics?.map((name) => ({ name, partitions })) ?? null };
@@ -56,7 +55,7 @@ export async function electLeaders(
 export async function alterReplicationFactor(
   context: AdminContext,
   request: { readonly topic: string; readonly replicationFactor: number },
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<void> {
   const { topic: name, replicationFactor } = request;
   const [result] = await reassign(context, { name, replicationFactor, partitions: [] }, options);
@@ -69,7 +68,7 @@ export async function alterReplicationFactor(
 export function alterPartitionReassignments(
   context: AdminContext,
   request: { readonly topic: string; readonly partitions: readonly PartitionReassignment[] },
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<readonly ItemResult<PartitionName>[]> {
   const { topic: name, partitions } = request;
   return reassign(context, { name, replicationFactor: -1, partitions }, options);
@@ -82,7 +81,7 @@ async function reassign(
     readonly replicationFactor: number;
     readonly partitions: readonly PartitionReassignment[];
   },
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<readonly ItemResult<PartitionName>[]> {
   const request = { topics: [topic] };
   const response = await askController(context, "alterPartitionReassignments", request, options);
@@ -100,7 +99,7 @@ async function reassign(
 export async function drainBroker(
   context: AdminContext,
   request: { readonly nodeId: NodeId; readonly isDraining: boolean },
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<number> {
   return (await askController(context, "drainBroker", request, options)).partitionCount;
 }
@@ -108,7 +107,7 @@ export async function drainBroker(
 export function unregisterBroker(
   context: AdminContext,
   nodeId: NodeId,
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<void> {
   return call(context, options, async (attempt) => {
     const body = { nodeId, timeoutMs: Math.ceil(attempt.timeoutMs) };

@@ -1,6 +1,5 @@
 // Topics in full. Only a partition's leader knows its offsets and sizes, so all leaders are asked.
 
-import type { Duration } from "@millrace/client-core";
 import type { NodeId, ResponseOf } from "@millrace/protocol";
 import { type AdminContext, type Attempt, type CallOptions, call } from "../calls/call.js";
 import { type Outcome, outcomeOf, unanswered } from "../calls/item-outcomes.js";
@@ -12,7 +11,7 @@ type Topic = ResponseOf<"describeTopics">["topics"][number];
 export function describeTopics(
   context: AdminContext,
   names: readonly string[] | null,
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<ReadonlyMap<string, Outcome<TopicDescription>>> {
   return call(context, options, async (attempt) => {
     const { body } = await context.client.request(

@@ -1,7 +1,6 @@
 // Creating, deleting, listing, describing and extending topics: what is asked and how the responses
 // read.
 
-import type { Duration } from "@millrace/client-core";
 import type {
   NodeId,
   Offset,
@@ -44,7 +43,7 @@ export interface NewTopic extends TopicSettings {
   readonly name: string;
 }
 
-export interface CreateTopicsOptions<Time = number> extends CallOptions<Time> {
+export interface CreateTopicsOptions extends CallOptions {
   /**
    * A topic of that name is fine, and stays as it is: `partitions`, `replicationFactor` and
    * `config` are for a new one. The result then has `created: false`, and how many partitions the
@@ -155,7 +154,7 @@ export interface TopicDescription {
 export async function createTopics(
   context: AdminContext,
   topics: readonly NewTopic[],
-  options: CreateTopicsOptions<Duration>,
+  options: CreateTopicsOptions,
 ): Promise<ReadonlyMap<NewTopic, Outcome<CreatedTopic>>> {
   for (const { name } of topics) {
     checkTopicName(name);
@@ -181,7 +180,7 @@ export async function createTopics(
 async function sendCreateTopics(
   context: AdminContext,
   topics: readonly NewTopic[],
-  options: CreateTopicsOptions<Duration> & { readonly attempt: Attempt },
+  options: CreateTopicsOptions & { readonly attempt: Attempt },
 ): Promise<ReadonlyMap<NewTopic, Outcome<CreatedTopic>>> {
   const { attempt, validateOnly = false } = options;
   const body: RequestOf<"createTopics"> = {
@@ -250,7 +249,7 @@ function admittingDoubt(outcome: Outcome<CreatedTopic>): Outcome<CreatedTopic> {
 export async function deleteTopics(
   context: AdminContext,
   names: readonly string[],
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<ReadonlyMap<string, Outcome<DeletedTopic>>> {
   // A full disk fails an attempt that has deleted the topic, and not yet its files.
   const found = new Set<string | null>();
@@ -290,7 +289,7 @@ function goneIsDeleted(
 export async function createPartitions(
   context: AdminContext,
   request: { readonly name: string; readonly totalCount: number; readonly validateOnly: boolean },
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<ReadonlyMap<string, Outcome<{ readonly name: string }>>> {
   const { name, totalCount, validateOnly } = request;
   const outcomes = await callForEach<string, { readonly name: string }>(context, {
@@ -346,7 +345,7 @@ function topicOutcomes<Value>(
 
 export async function listTopics(
   context: AdminContext,
-  options: CallOptions<Duration> & { readonly includeInternal?: boolean | undefined },
+  options: CallOptions & { readonly includeInternal?: boolean | undefined },
 ): Promise<readonly TopicListing[]> {
   const { topics } = await askAny(context, "metadata", { topics: null, topicIds: [] }, options);
   const listings: TopicListing[] = [];

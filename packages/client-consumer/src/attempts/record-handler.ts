@@ -1,11 +1,6 @@
 // The handler that `run` calls for each record, and its context.
 
-import type {
-  AppendedRecord,
-  AppendTarget,
-  Duration,
-  TransactionAppendOptions,
-} from "@millrace/client-core";
+import type { AppendedRecord, AppendTarget, TransactionAppendOptions } from "@millrace/client-core";
 import { type ProducerRecord, rule } from "@millrace/client-core";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { ConsumerRecord } from "../consumer-record.js";
@@ -65,7 +60,7 @@ export type Append = <Value, Given extends Value>(
   options: TransactionAppendOptions,
 ) => void;
 export type Cancel = (record: { readonly topic: string; readonly recordId: string }) => void;
-export type Send = (record: ProducerRecord<Duration>) => void;
+export type Send = (record: ProducerRecord) => void;
 
 /** Called for each record of a transactional run; what it returns is awaited. */
 export type TransactionHandler<Scope = RecordTransaction> = (

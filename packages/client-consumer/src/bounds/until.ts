@@ -18,14 +18,14 @@ import type { EndOffset, PartitionOffset } from "../partitions/offset-query.js";
 import type { IterationOptions } from "../reading/delivery.js";
 
 /** Where a loop ends; see `ConsumerIterationOptions.until`. */
-export type EndPosition<Time = number> =
+export type EndPosition =
   | "end"
   | { readonly offset: Offset }
-  | { readonly timestamp: Moment<Time> }
+  | { readonly timestamp: Moment }
   | readonly PartitionOffset[];
 
 /** Options of a consumer's loop over records or batches. */
-export interface ConsumerIterationOptions<Time = number> extends IterationOptions {
+export interface ConsumerIterationOptions extends IterationOptions {
   /**
    * Ends the loop when every partition has reached its bound. `"end"`: the partitions' ends when the
    * loop starts. `{ timestamp }`: before the first record at or after that time (a `Date`, or
@@ -33,7 +33,7 @@ export interface ConsumerIterationOptions<Time = number> extends IterationOption
    * `{ offset }`: before that offset, for which the loop waits. A list, as from `endOffsets()`, gives
    * partitions their own offsets and leaves out the others. Default: the loop has no end.
    */
-  readonly until?: EndPosition<Time> | undefined;
+  readonly until?: EndPosition | undefined;
 }
 
 /** An entry of a list of offsets, which may come from `endOffsets()`. */
@@ -44,7 +44,7 @@ export const isOffsetList = (until: unknown): until is readonly PartitionOffset[
 
 /** Returns whether the bound lies before every record that is still to be sent. */
 export const isInPast = (until: EndPosition, nowMs: number): boolean =>
-  until === "end" || ("timestamp" in until && until.timestamp <= nowMs);
+  until === "end" || ("timestamp" in until && Number(until.timestamp) <= nowMs);
 
 const count = integerFrom(0, Number.MAX_SAFE_INTEGER);
 

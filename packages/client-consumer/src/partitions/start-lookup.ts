@@ -18,7 +18,7 @@ export interface LogRange {
 }
 
 /** Where to begin in a partition; see `ConsumerOptions.from`. */
-export type StartPosition<Time = number> =
+export type StartPosition =
   | "earliest"
   | "latest"
   /**
@@ -30,7 +30,7 @@ export type StartPosition<Time = number> =
       readonly topicId?: TopicId | undefined;
       readonly leaderEpoch?: LeaderEpoch | undefined;
     }
-  | { readonly timestamp: Moment<Time> }
+  | { readonly timestamp: Moment }
   | { readonly last: number };
 
 /** The position is known, but its leader does not have it. */
@@ -99,6 +99,6 @@ function questionsOf(start: LookupStart): readonly number[] {
     return [LATEST_TIMESTAMP];
   }
   return "timestamp" in start
-    ? [LATEST_TIMESTAMP, start.timestamp]
+    ? [LATEST_TIMESTAMP, Number(start.timestamp)]
     : [LATEST_TIMESTAMP, EARLIEST_TIMESTAMP];
 }

@@ -25,23 +25,20 @@ import { workerHints } from "./run-hints.js";
  * The retry policy of `run`, and of a queue's workers. In a queue, other jobs run while a failed one
  * waits for its retry. In a group, the records that are ordered after the failed one wait for it.
  */
-export interface RetryOptions<Time = number> {
+export interface RetryOptions {
   /** Total attempts for a record, across processes. At least 1. */
   readonly attempts: number;
   /**
    * The time before the second attempt, in milliseconds. It doubles with each further attempt, up
    * to `backoffMaxMs`. Default 1,000. A function gets the number of the failed attempt and its
-   * error, and returns the exact time. Like a time with a unit, it needs `RetryOptions<Duration>`.
+   * error, and returns the exact time.
    */
-  readonly backoffMs?:
-    | Time
-    | (Time extends string ? (attempt: number, error: unknown) => Duration : never)
-    | undefined;
+  readonly backoffMs?: Duration | ((attempt: number, error: unknown) => Duration) | undefined;
   /**
    * The longest time between two attempts, in milliseconds. Stay far below the topic's retention.
    * Default 60,000; a `backoffMs` that could not double below that needs this option. If `backoffMs` is a function, the default is the longest possible wait, 24.8 days.
    */
-  readonly backoffMaxMs?: Time | undefined;
+  readonly backoffMaxMs?: Duration | undefined;
   /**
    * Decides whether an error is worth another attempt. Default: all errors are, unless the record's
    * own data cannot be decoded or misses its schema. A group never retries bytes that cannot be decoded.
@@ -50,7 +47,7 @@ export interface RetryOptions<Time = number> {
 }
 
 /** Options of `run`: concurrency, ordering and failure handling. */
-export interface RunOptions<Time = number> {
+export interface RunOptions {
   /** Handlers running at a time; 1 to 1,000. Default 1. */
   readonly concurrency?: number | undefined;
   /**
@@ -63,7 +60,7 @@ export interface RunOptions<Time = number> {
    * crashing the process also fails: after two crashes in a row, the next process first runs the
    * suspects one at a time.
    */
-  readonly retry?: RetryOptions<Time> | undefined;
+  readonly retry?: RetryOptions | undefined;
   /**
    * The topic for records that failed for the last time. It is created if it does not exist.
    * Default: none, and such a record ends the run. A pattern in `topics` does not hand the records
@@ -76,7 +73,7 @@ export interface RunOptions<Time = number> {
    * Time limit of an attempt, in milliseconds. At the limit the handler's `signal` aborts, and the
    * attempt fails as soon as the handler has returned. Default: none.
    */
-  readonly timeoutMs?: Time | undefined;
+  readonly timeoutMs?: Duration | undefined;
   /**
    * How long a handler keeps its place after `timeoutMs`. By default that is until it returns, for at
    * most five minutes; then a job's attempt fails, and a group's run rejects. `true` sets no bound.
@@ -98,7 +95,7 @@ export interface RunOptions<Time = number> {
 }
 
 /** Handlers get a `tx` to send with. */
-export interface TransactionalRunOptions<Time = number> extends RunOptions<Time> {
+export interface TransactionalRunOptions extends RunOptions {
   readonly transactional: true;
 }
 
@@ -128,17 +125,15 @@ const retryFields = objectOf<object>(retryTable, {
   delay: "write backoffMs",
 });
 
-/** Returns the rule for the option `retry`. */
-export const retryOption =
-  <Time>(): Rule<RetryOptions<Time>> =>
-  (value, name, warn) => {
-    const retry = retryFields(value, name, warn);
-    const problem = backoffProblem(retry as RetryConfig);
-    if (problem !== undefined) {
-      throw refusal(problem);
-    }
-    return retry as RetryOptions<Time>;
-  };
+/** The rule for the option `retry`. */
+export const retryOption: Rule<RetryOptions> = (value, name, warn) => {
+  const retry = retryFields(value, name, warn);
+  const problem = backoffProblem(retry as RetryConfig);
+  if (problem !== undefined) {
+    throw refusal(problem);
+  }
+  return retry as RetryOptions;
+};
 
 /** Returns a message if `backoffMaxMs` cancels the doubling of `backoffMs`, against all intent. */
 export function backoffProblem({
@@ -162,7 +157,7 @@ export function backoffProblem({
 export const runOptions = {
   concurrency: withDefault(integerFrom(1, 1_000), 1),
   orderBy: withDefault(oneOf("key", "partition"), "partition"),
-  retry: optional(retryOption<Duration>()),
+  retry: optional(retryOption),
   deadLetter: optional(
     rule<string>("a topic's name", (value) => typeof value === "string" && value !== ""),
   ),
@@ -172,7 +167,7 @@ export const runOptions = {
   transactional: withDefault(trueOrFalse, false),
   compression: later(optional(rule<CompressionCodec>("a codec", () => true))),
   signal: signalOption,
-} satisfies OptionTable<RunOptions<Duration>>;
+} satisfies OptionTable<RunOptions>;
 
 export const runHints: OptionHints = {
   ...workerHints,
@@ -199,7 +194,7 @@ export type RunConfig = Omit<ConfigOf<typeof runOptions>, "retry"> & {
 };
 
 /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-export function readRunOptions(options: RunOptions<Duration>, warn?: Warn): RunConfig {
+export function readRunOptions(options: RunOptions, warn?: Warn): RunConfig {
   const config = readOptions(options, runOptions, runHints, warn);
   if (config.deadLetterExpired && config.deadLetter === undefined) {
     throw refusal('deadLetterExpired: needs a topic; add deadLetter: "..."');

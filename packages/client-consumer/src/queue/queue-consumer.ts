@@ -1,7 +1,6 @@
 // A consumer in queue mode. It connects the membership, the fetcher and the locks with a run or a
 // loop, and closes them in order.
 
-import type { Duration } from "@millrace/client-core";
 import { readOptions, refusal } from "@millrace/client-core";
 import { warnerOf } from "@millrace/client-core/internal";
 import { MillraceError } from "@millrace/protocol";
@@ -65,7 +64,7 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
   #closing: Promise<void> | undefined;
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-  constructor(options: QueueConsumerConstructorOptions<Duration>) {
+  constructor(options: QueueConsumerConstructorOptions) {
     const config = readQueueOptions(options);
     const link = new QueueLink(options.client, config);
     const { runtime } = link.client;
@@ -161,7 +160,7 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
    * @throws MillraceError `INVALID_CONFIG_VALUE`, `INVALID_ARGUMENT` while a loop is under way,
    *   `UNKNOWN_TOPIC_OR_PARTITION` and other fatal errors
    */
-  async run(handler: QueueHandler, options: QueueRunOptions<Duration> = {}): Promise<void> {
+  async run(handler: QueueHandler, options: QueueRunOptions = {}): Promise<void> {
     const run = new QueueRun(this.#context, handler, options);
     if (this.#begin(run)) {
       this.#running = run.execute().finally(() => this.#end());
@@ -280,7 +279,7 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
    * or for a loop's body, up to `loopTimeoutMs`. It then releases what is left.
    * A silent broker can add two seconds. Idempotent.
    */
-  close(options: ReaderCloseOptions<Duration> = {}): Promise<void> {
+  close(options: ReaderCloseOptions = {}): Promise<void> {
     this.#context.supervisor.closing.begin(options);
     this.#closing ??= this.#close();
     return this.#closing;

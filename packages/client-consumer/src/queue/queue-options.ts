@@ -1,6 +1,5 @@
 // The options of a consumer in queue mode: what they mean, and their check.
 
-import type { Duration } from "@millrace/client-core";
 import {
   type ClusterClient,
   type ConfigOf,
@@ -25,9 +24,9 @@ import { runOptionHints } from "../processing/run-hints.js";
 import type { RunOptions } from "../processing/run-options.js";
 
 /** Options of a consumer in queue mode. */
-export interface QueueConsumerOptions<Time = number>
+export interface QueueConsumerOptions
   extends Pick<
-    ConsumerOptions<Time>,
+    ConsumerOptions,
     | "isolation"
     | "maxBytes"
     | "maxDecompressedBytes"
@@ -48,11 +47,11 @@ export interface QueueConsumerOptions<Time = number>
   /**
    * Where a new queue starts. The first worker decides this and `isolation`. Default `"earliest"`.
    */
-  readonly from?: "earliest" | "latest" | { readonly timestamp: Moment<Time> } | undefined;
+  readonly from?: "earliest" | "latest" | { readonly timestamp: Moment } | undefined;
 }
 
 /** Options of `run` in queue mode. */
-export type QueueRunOptions<Time = number> = Omit<RunOptions<Time>, "orderBy" | "transactional">;
+export type QueueRunOptions = Omit<RunOptions, "orderBy" | "transactional">;
 
 export type QueueClient = Pick<
   ClusterClient,
@@ -60,7 +59,7 @@ export type QueueClient = Pick<
 >;
 
 /** The options of `new QueueConsumer`: those of the queue, and the client to use. */
-export type QueueConsumerConstructorOptions<Time = number> = QueueConsumerOptions<Time> &
+export type QueueConsumerConstructorOptions = QueueConsumerOptions &
   ConsumerSurroundings & { readonly client: QueueClient };
 
 const { aroundAttempt, group, isolation, maxBytes, maxDecompressedBytes, onExpired, outlet } =
@@ -86,9 +85,7 @@ const queueOptions = {
   aroundAttempt,
   onSlowClose: consumerOptions.onSlowClose,
 } satisfies OptionTable<
-  Partial<Omit<QueueConsumerOptions<Duration>, "from">> &
-    Pick<ConsumerOptions, "from"> &
-    ConsumerSurroundings
+  Partial<Omit<QueueConsumerOptions, "from">> & Pick<ConsumerOptions, "from"> & ConsumerSurroundings
 >;
 
 const queueHints: OptionHints = {
@@ -113,7 +110,7 @@ export interface QueueConfig extends Omit<ConfigOf<typeof queueOptions>, "group"
 }
 
 /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-export function readQueueOptions(options: QueueConsumerConstructorOptions<Duration>): QueueConfig {
+export function readQueueOptions(options: QueueConsumerConstructorOptions): QueueConfig {
   if (options?.client === undefined) {
     throw refusal(
       'client: expected a ClusterClient; or call consumer({ mode: "queue" }) on a Millrace',
@@ -146,6 +143,6 @@ export function readQueueOptions(options: QueueConsumerConstructorOptions<Durati
     ranking: names,
     isIdleTimeout: options.requestTimeoutMs === undefined,
     pattern: patterns[0] ?? null,
-    startTimestamp: typeof from === "string" ? ends[from] : from.timestamp,
+    startTimestamp: typeof from === "string" ? ends[from] : Number(from.timestamp),
   };
 }

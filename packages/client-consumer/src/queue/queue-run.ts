@@ -2,7 +2,6 @@
 // it. A job that is retried goes back to the broker with its delay, so any worker makes the next
 // attempt. A dead job is rejected only after its dead letter is durable.
 
-import type { Duration } from "@millrace/client-core";
 import { AbortSource, onAbort, refusal, underSignal } from "@millrace/client-core";
 import { describeError, warnerOf } from "@millrace/client-core/internal";
 import { MillraceError } from "@millrace/protocol";
@@ -111,7 +110,7 @@ export class QueueRun implements JobSink {
   #onIdle: (() => void) | undefined;
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-  constructor(context: QueueContext, handler: QueueHandler, options: RunOptions<Duration>) {
+  constructor(context: QueueContext, handler: QueueHandler, options: RunOptions) {
     const { client, config } = context.link;
     const { runtime } = client;
     this.#context = context;

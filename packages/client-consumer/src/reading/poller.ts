@@ -18,9 +18,9 @@ import type { OpenBatch } from "./batch-reader.js";
 import type { CurrentWork, Delivery, LoopOwner } from "./delivery.js";
 
 /** The options of `poll`. */
-export interface PollOptions<Time = number> {
+export interface PollOptions {
   /** How long to wait for the first record. With 0, the call takes only what is prefetched. Default 1,000. */
-  readonly timeoutMs?: Time | undefined;
+  readonly timeoutMs?: Duration | undefined;
   /** The most records in one list. Default 500. */
   readonly maxRecords?: number | undefined;
 }
@@ -56,7 +56,7 @@ interface Cursor {
 const pollOptions = {
   timeoutMs: withDefault(duration(numberFrom(0, 0x7fffffff)), 1_000),
   maxRecords: withDefault(integerFrom(1, 0x7fffffff), 500),
-} satisfies OptionTable<PollOptions<Duration>>;
+} satisfies OptionTable<PollOptions>;
 
 const BESIDE_LISTENER =
   "commit() leaves out the list of the last poll, because a listener such as onRevoked runs and may be its caller; the list counts as processed at the next poll, or is delivered again";
@@ -125,10 +125,7 @@ export class Poller implements LoopOwner {
     }
   }
 
-  async poll<Item = ConsumerRecord>(
-    options: PollOptions<Duration>,
-    decode?: Decode<Item>,
-  ): Promise<Item[]> {
+  async poll<Item = ConsumerRecord>(options: PollOptions, decode?: Decode<Item>): Promise<Item[]> {
     const { delivery, runtime } = this.#options;
     const { maxRecords, timeoutMs } = readOptions(
       options,

@@ -23,11 +23,14 @@ export const GRACE_MS = 3_000;
 const CLOSE_TIMEOUT_MS = 30_000;
 const NEVER = Number.POSITIVE_INFINITY;
 
-export interface CloseLimits<Time = number> {
-  readonly timeoutMs?: Time | undefined;
-  readonly abortAfterMs?: Time | undefined;
-  readonly loopTimeoutMs?: Time | undefined;
+export interface CloseLimits {
+  readonly timeoutMs?: Duration | undefined;
+  readonly abortAfterMs?: Duration | undefined;
+  readonly loopTimeoutMs?: Duration | undefined;
 }
+
+/** The limits in milliseconds. */
+type ReadLimits = { readonly [Name in keyof CloseLimits]: number | undefined };
 
 /** A reader is a consumer, a worker or a table. It has no default timeout. */
 type Kind = "client" | "reader" | "transactions" | "writer";
@@ -37,11 +40,7 @@ const writerOptions = { timeoutMs: closeLimit };
 const clientOptions = { ...writerOptions, abortAfterMs: closeLimit, loopTimeoutMs: closeLimit };
 
 /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-export function readCloseOptions(
-  options: CloseLimits<Duration>,
-  kind: Kind,
-  warn?: Warn,
-): CloseLimits {
+export function readCloseOptions(options: CloseLimits, kind: Kind, warn?: Warn): ReadLimits {
   if (kind === "client" || kind === "writer") {
     return readOptions(options, kind === "client" ? clientOptions : writerOptions, {}, warn);
   }
@@ -60,17 +59,20 @@ export function readCloseOptions(
   };
 }
 
-const defaultTimeoutMs = ({ abortAfterMs = 0 }: CloseLimits): number =>
+const defaultTimeoutMs = ({ abortAfterMs = 0 }: ReadLimits): number =>
   Math.max(CLOSE_TIMEOUT_MS, abortAfterMs);
 
 /** Returns the options with which a reader closes as it would with its client. */
-export const withClientDefaults = (limits: CloseLimits): CloseLimits =>
-  limits.timeoutMs === undefined
-    ? {
-        abortAfterMs: limits.abortAfterMs ?? CLOSE_TIMEOUT_MS,
-        timeoutMs: defaultTimeoutMs(limits) + GRACE_MS,
-      }
-    : limits;
+export function withClientDefaults(limits: CloseLimits): CloseLimits {
+  if (limits.timeoutMs !== undefined) {
+    return limits;
+  }
+  const abortAfterMs = closeLimit(limits.abortAfterMs, "abortAfterMs");
+  return {
+    abortAfterMs: abortAfterMs ?? CLOSE_TIMEOUT_MS,
+    timeoutMs: defaultTimeoutMs({ abortAfterMs }) + GRACE_MS,
+  };
+}
 
 /** Pass it as the options of a part's `close`, and that part follows its deadlines. */
 export class Closing implements CloseLimits {
@@ -114,9 +116,9 @@ export class Closing implements CloseLimits {
    * Call it for each call of `close`.
    * @throws MillraceError `INVALID_CONFIG_VALUE`
    */
-  begin(options: CloseLimits<Duration>): this {
+  begin(options: CloseLimits): this {
     const isFirst = !this.#hasBegun;
-    const limits: CloseLimits =
+    const limits: ReadLimits =
       options instanceof Closing ? options : readCloseOptions(options, this.#kind, this.#warn);
     const { abortAfterMs = NEVER, loopTimeoutMs, timeoutMs = NEVER } = limits;
     const nowMs = this.#clock.monotonicMs();

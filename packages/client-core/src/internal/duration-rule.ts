@@ -4,10 +4,7 @@ import { type Rule, refusal } from "../options/option-rules.js";
 import { parseDuration } from "./duration.js";
 import { InputError } from "./input-error.js";
 
-/**
- * A number of milliseconds, or a text with units: `"500ms"`, `"30s"`, `"1h30m"`, `"7d"`. Methods accept
- * both. The fields of an option type are numbers, unless it is written as `ProducerOptions<Duration>`.
- */
+/** A number of milliseconds, or a text with units: `"500ms"`, `"30s"`, `"1h30m"`, `"7d"`. */
 export type Duration = number | string;
 
 /**

@@ -3,11 +3,8 @@
 import { type Rule, refusal } from "../options/option-rules.js";
 import { mismatch } from "../options/wording.js";
 
-/**
- * The `timestamp` of a position: milliseconds since 1970. Methods also accept a `Date`, and so does a
- * type that is written as `StartPosition<Duration>`.
- */
-export type Moment<Time> = number | (Time extends string ? Date : never);
+/** The `timestamp` of a position: milliseconds since 1970, or a `Date`. */
+export type Moment = number | Date;
 
 /** In milliseconds this is in 1973, and in seconds it is beyond the year 5000. */
 const DELIVERY_MS_MIN = 1e11;

@@ -1,6 +1,5 @@
 // A call that gives its caller nothing to wait for copies the bytes, because the caller may reuse them.
 
-import type { Duration } from "@millrace/client-core";
 import type { RecordInput } from "@millrace/protocol";
 import type { ProducerRecord } from "../producer-record.js";
 import { optionalFields } from "./record-fields.js";
@@ -24,7 +23,7 @@ export function withCopiedBytes<Given extends Contents>(record: Given, copy = co
 }
 
 /** Returns a copy of a valid record as its sender wrote it, for code that reads it later. */
-export function snapshotOf(input: ProducerRecord<Duration>): ProducerRecord<Duration> {
+export function snapshotOf(input: ProducerRecord): ProducerRecord {
   // The fields of a record that was read are getters, which a spread leaves out.
   const names = (["topic", "value", ...optionalFields] as const).filter(
     (name) => input[name] !== undefined,

@@ -1,7 +1,6 @@
 // The rule for names that a record does not have. A near miss of a field throws, and any other name
 // is ignored with one warning.
 
-import type { Duration } from "@millrace/client-core";
 import {
   droppedGuarantee,
   type Guarantees,
@@ -52,7 +51,7 @@ export const jobHints: Readonly<Record<string, string>> = {
 };
 
 /** @throws Misfit for a near miss of a field that is not given, and for a guarantee beyond `kept` */
-export function checkFields(input: ProducerRecord<Duration>, warn: Warn, kept?: Guarantees): void {
+export function checkFields(input: ProducerRecord, warn: Warn, kept?: Guarantees): void {
   for (const name in input) {
     switch (name) {
       case "topic":

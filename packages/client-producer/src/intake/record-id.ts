@@ -1,7 +1,7 @@
 // A record's `recordId`: its check, and its header. An id that arrives among the headers belongs to
 // a record that was read, so the new record is marked as a copy and is never dropped for that id.
 
-import { type Duration, kindOf } from "@millrace/client-core";
+import { kindOf } from "@millrace/client-core";
 import { ownRecordId, type Warn } from "@millrace/client-core/internal";
 import type { RecordInput } from "@millrace/protocol";
 import {
@@ -23,7 +23,7 @@ type Headers = NonNullable<RecordInput["headers"]>;
  * unrelated field of that name, so a value that is no string is ignored.
  * @throws Misfit
  */
-export function chosenIdOf(input: ProducerRecord<Duration>, warn: Warn): string | undefined {
+export function chosenIdOf(input: ProducerRecord, warn: Warn): string | undefined {
   const recordId: unknown = ownRecordId(input);
   if (recordId === undefined) {
     return undefined;

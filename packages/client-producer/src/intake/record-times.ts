@@ -1,6 +1,5 @@
 // A record's `deliverAt`, `delayMs` and `ttlMs`: their checks, and what they become.
 
-import type { Duration } from "@millrace/client-core";
 import { kindOf } from "@millrace/client-core";
 import { deliveryMs, isBareNumber, parseDuration } from "@millrace/client-core/internal";
 import { DELAY_MS_MAX, type Envelope } from "@millrace/protocol/internal";
@@ -38,7 +37,7 @@ function checkLimit(name: string, delayMs: number, since = ""): void {
 }
 
 /** Returns undefined for a record that is not delayed. @throws Misfit */
-function scheduleOf(record: ProducerRecord<Duration>, nowMs: number): Schedule | undefined {
+function scheduleOf(record: ProducerRecord, nowMs: number): Schedule | undefined {
   const { delayMs, deliverAt } = record;
   if (deliverAt === undefined && delayMs === undefined) {
     return undefined;
@@ -78,7 +77,7 @@ function parsed(name: string, text: string): number {
 
 /** Returns a record's schedule and its expiry. The broker moves that if it delivers late. @throws Misfit */
 export function timesOf(
-  record: ProducerRecord<Duration>,
+  record: ProducerRecord,
   nowMs: number,
 ): { readonly schedule: Schedule | undefined; readonly expiresAtMs: number | undefined } {
   const schedule = scheduleOf(record, nowMs);

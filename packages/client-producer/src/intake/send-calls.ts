@@ -2,7 +2,6 @@
 // names several topics makes one call for each: order counts within a topic only, and topics do not
 // wait for each other.
 
-import type { Duration } from "@millrace/client-core";
 import type { Warn } from "@millrace/client-core/internal";
 import type { MillraceError } from "@millrace/protocol";
 import type { ProducerBatch } from "../batches/producer-batch.js";
@@ -143,7 +142,7 @@ class ListCall implements SendCall {
  * Takes the records as they are now. One that does not fit is refused, and the others go their way.
  */
 export function listCalls(
-  records: readonly ProducerRecord<Duration>[],
+  records: readonly ProducerRecord[],
   nowMs: number,
   bulk: BulkSend,
   warn: Warn,
@@ -153,7 +152,7 @@ export function listCalls(
   let part: ListPart | undefined;
   for (let index = 0; index < records.length; index++) {
     try {
-      const record = takeRecord(records[index] as ProducerRecord<Duration>, nowMs, warn, index);
+      const record = takeRecord(records[index] as ProducerRecord, nowMs, warn, index);
       if (record.schedule !== undefined) {
         const resolve = (metadata: RecordMetadata): void => bulk.acknowledge(index, metadata);
         delayed.push(new DelayedCall(record, resolve, (error) => bulk.refuse(1, error)));

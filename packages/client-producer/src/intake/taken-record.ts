@@ -1,7 +1,6 @@
 // A record as `send` takes it: checked, also when plain JavaScript calls, and out of the caller's
 // reach. Everything behind this file relies on the types.
 
-import type { Duration } from "@millrace/client-core";
 import { isBytes, kindOf } from "@millrace/client-core";
 import { type Guarantees, type Warn, warnerOf } from "@millrace/client-core/internal";
 import { type MillraceError, NO_TIMESTAMP, type RecordInput, reasonOf } from "@millrace/protocol";
@@ -44,7 +43,7 @@ export const UNIQUE: unique symbol = Symbol("unique");
 /** A record with this property is a job. Retention must not take it for old because its sender's clock is behind. */
 export const JOB: unique symbol = Symbol("job");
 
-type Header = NonNullable<ProducerRecord<Duration>["headers"]>[number];
+type Header = NonNullable<ProducerRecord["headers"]>[number];
 
 const warnOnConsole = warnerOf();
 
@@ -56,7 +55,7 @@ const CONTENT = "a string, bytes or null";
  * @throws MillraceError `INVALID_ARGUMENT` when something does not fit, or cannot be read
  */
 export function takeRecord(
-  input: ProducerRecord<Duration>,
+  input: ProducerRecord,
   nowMs: number,
   warn: Warn = warnOnConsole,
   index?: number,
@@ -76,7 +75,7 @@ export interface GuardedWrite extends Guarantees {
 
 /** As `takeRecord`. With `expect` the record belongs to an append, and inherits no header that steers. */
 export function takeGuarded(
-  input: ProducerRecord<Duration>,
+  input: ProducerRecord,
   write: GuardedWrite,
   index?: number,
 ): TakenRecord {
@@ -91,7 +90,7 @@ export function takeGuarded(
 }
 
 function take(
-  input: ProducerRecord<Duration>,
+  input: ProducerRecord,
   nowMs: number,
   warn: Warn,
   kept: Guarantees | undefined,
@@ -142,11 +141,7 @@ function checkTimestamp(timestamp: number): void {
   }
 }
 
-function withTimes(
-  record: TakenRecord,
-  input: ProducerRecord<Duration>,
-  nowMs: number,
-): TakenRecord {
+function withTimes(record: TakenRecord, input: ProducerRecord, nowMs: number): TakenRecord {
   const { expiresAtMs, schedule } = timesOf(input, nowMs);
   const expiry = expiresAtMs === undefined ? [] : [{ key: EXPIRY_HEADER, value: `${expiresAtMs}` }];
   // The expiry of a record that was read, which is bytes, says nothing about a later delivery.
@@ -188,9 +183,7 @@ function isContent(value: unknown): value is Uint8Array | string | null {
   return typeof value === "string" || value === null || isBytes(value);
 }
 
-function takeHeaders(
-  headers: NonNullable<ProducerRecord<Duration>["headers"]>,
-): RecordInput["headers"] {
+function takeHeaders(headers: NonNullable<ProducerRecord["headers"]>): RecordInput["headers"] {
   if (!Array.isArray(headers)) {
     throw mismatch("headers", "a list of { key, value }", headers);
   }

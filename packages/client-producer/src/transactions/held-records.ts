@@ -1,6 +1,5 @@
 // Buffers the records that a transaction's callback or a handler sends, until it returns.
 
-import type { Duration } from "@millrace/client-core";
 import {
   demandGuarantees,
   TRANSACTION_SEND,
@@ -38,11 +37,11 @@ const asBytes = (taken: TakenRecord): TakenRecord =>
 
 const nameOf = ({ recordId = "", topic }: TakenRecord): string => `${topic} ${recordId}`;
 
-type Records = ProducerRecord<Duration> | readonly ProducerRecord<Duration>[];
+type Records = ProducerRecord | readonly ProducerRecord[];
 
 /** Wraps each `send`, as tracing does. It passes the final records on, now or later. */
 export type AroundSend = (
-  record: ProducerRecord<Duration>,
+  record: ProducerRecord,
   send: (records: Records) => Promise<object>,
   isDeadLetter?: boolean,
 ) => Promise<unknown>;
@@ -85,7 +84,7 @@ export class HeldRecords {
   }
 
   /** A function of its own, so that users may take it out of its object. */
-  readonly send = (input: ProducerRecord<Duration>, options?: unknown): void => {
+  readonly send = (input: ProducerRecord, options?: unknown): void => {
     this.#demandOpen("send");
     const write = { send: this.send, nowMs: this.#clock.nowMs(), warn: this.#warn };
     // `records.forEach(send)` passes an index here.
@@ -140,7 +139,7 @@ export class HeldRecords {
   }
 
   #add(
-    input: ProducerRecord<Duration>,
+    input: ProducerRecord,
     taken: TakenRecord,
     write: GuardedWrite,
     stamp?: PreparedAppend["stamp"],
@@ -162,7 +161,7 @@ export class HeldRecords {
       this.#wrapped.set(held, finals);
       return {};
     };
-    const wrap = (record: ProducerRecord<Duration>): Promise<unknown> =>
+    const wrap = (record: ProducerRecord): Promise<unknown> =>
       this.#aroundSend?.(record, replace) ?? replace(record);
     const wrapping = stamp?.(snapshotOf(input)).then(wrap) ?? wrap(snapshotOf(input));
     // `whenWrapped` reports the failure, unless the callback throws first.

@@ -1,7 +1,7 @@
 // The conditional appends of a transaction. The first record of each carries the expected version to
 // its leader, which checks it before it stores that record's batch.
 
-import type { Duration, TransactionAppendOptions } from "@millrace/client-core";
+import type { TransactionAppendOptions } from "@millrace/client-core";
 import { warnerOf } from "@millrace/client-core/internal";
 import type { RequestOf, ResponseOf } from "@millrace/protocol";
 import {
@@ -17,11 +17,9 @@ import type { TakenRecord } from "../intake/taken-record.js";
 import type { ProducerRecord } from "../producer-record.js";
 
 export interface PreparedAppend extends TransactionAppendOptions {
-  readonly records: readonly ProducerRecord<Duration>[];
+  readonly records: readonly ProducerRecord[];
   /** Present if the records still lack their schema ids. It adds them to one record. */
-  readonly stamp?:
-    | ((record: ProducerRecord<Duration>) => Promise<ProducerRecord<Duration>>)
-    | undefined;
+  readonly stamp?: ((record: ProducerRecord) => Promise<ProducerRecord>) | undefined;
 }
 
 /** Lets the key check and serialize the records. */

@@ -1,4 +1,3 @@
-import type { Duration } from "@millrace/client-core";
 import type { ClusterPort } from "../cluster-port.js";
 import type { AroundSend } from "./held-records.js";
 import { type KeyedTransaction, type TransactionOptions, Transactions } from "./transactions.js";
@@ -13,7 +12,7 @@ export class LateTransactions {
 
   async run<T>(
     callback: (transaction: KeyedTransaction) => T | Promise<T>,
-    options?: TransactionOptions<Duration>,
+    options?: TransactionOptions,
   ): Promise<T> {
     return await (await this.#loaded).run(callback, options);
   }

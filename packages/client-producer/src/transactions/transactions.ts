@@ -51,7 +51,7 @@ export interface Transaction {
    * @throws MillraceError `INVALID_ARGUMENT` when something does not fit, or the callback has
    *   returned; `BUFFER_FULL` beyond 16 MiB
    */
-  send(record: ProducerRecord<Duration>): void;
+  send(record: ProducerRecord): void;
 }
 
 /** The argument of a transaction's callback. */
@@ -88,13 +88,13 @@ export interface KeyedTransaction extends ReportingTransaction {
 }
 
 /** Options of `transaction()`. Times are in milliseconds. */
-export interface TransactionOptions<Time = number> {
+export interface TransactionOptions {
   /**
    * Time limit from the first stored record to the commit, after which the broker aborts the
    * transaction. Default: 10,000 without progress. While no broker responds, the client retries as
    * long as `send` does.
    */
-  readonly timeoutMs?: Time | undefined;
+  readonly timeoutMs?: Duration | undefined;
   /** Aborts the transaction, unless its commit has been requested. */
   readonly signal?: AbortSignalLike | undefined;
   /** The compression codec, as for a producer. A topic's limit applies after compression. Default `"none"`. */
@@ -110,7 +110,7 @@ const transactionOptions = {
   timeoutMs: withDefault(duration(integerFrom(1, 900_000)), 10_000),
   signal: optional(abortSignal),
   compression: later(optional(rule<CompressionCodec>("a codec", () => true))),
-} satisfies OptionTable<TransactionOptions<Duration>>;
+} satisfies OptionTable<TransactionOptions>;
 
 const mayRepeat = (error: unknown): boolean =>
   isMillraceError(error) && error.retriable && error.details["definite"] === true;
@@ -142,7 +142,7 @@ export class Transactions {
    */
   async run<T>(
     callback: (transaction: KeyedTransaction) => T | Promise<T>,
-    options: TransactionOptions<Duration> = {},
+    options: TransactionOptions = {},
   ): Promise<T> {
     const running = this.#run(callback, options);
     this.#running.add(running);
@@ -155,7 +155,7 @@ export class Transactions {
 
   async #run<T>(
     callback: (transaction: KeyedTransaction) => T | Promise<T>,
-    options: TransactionOptions<Duration>,
+    options: TransactionOptions,
   ): Promise<T> {
     if (typeof callback !== "function") {
       throw argumentError("transaction: expected a function that gets the transaction, and sends");

@@ -1,7 +1,6 @@
 // The broker validates JSON for the dashboard, whose content security policy forbids the code that
 // the validator generates.
 
-import type { Duration } from "@millrace/client-core";
 import type { SchemaVersion } from "../schema.js";
 import {
   internalsOf,
@@ -15,7 +14,7 @@ export async function jsonProblem(
   registry: SchemaRegistry,
   { subject, version }: Pick<SchemaVersion, "subject" | "version">,
   json: string,
-  options: RegistryCallOptions<Duration> = {},
+  options: RegistryCallOptions = {},
 ): Promise<string | undefined> {
   const path = `/subjects/${encodeURIComponent(subject)}/versions/${version}/validate`;
   try {

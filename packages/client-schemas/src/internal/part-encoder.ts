@@ -1,6 +1,5 @@
 // Encodes JSON text with a subject's latest schema, for the CLI, the dashboard and HTTP.
 
-import type { Duration } from "@millrace/client-core";
 import { isMillraceError } from "@millrace/protocol";
 import type { SchemaVersion } from "../schema.js";
 import { type RecordPart, SchemaStamp } from "../schema-id.js";
@@ -26,7 +25,7 @@ const meansNoSchema = (error: unknown): boolean =>
 export function latestVersion(
   registry: SchemaRegistry,
   subject: string,
-  options: RegistryCallOptions<Duration>,
+  options: RegistryCallOptions,
 ): Promise<SchemaVersion | undefined> {
   return registry
     .get(subject, "latest", options)

@@ -1,6 +1,5 @@
 // Decodes the registered keys and values of any topic to JSON, for the CLI and the dashboard.
 
-import type { Duration } from "@millrace/client-core";
 import { isMillraceError, type RecordHeader, reasonOf } from "@millrace/protocol";
 import { deadLetterHeaders } from "@millrace/protocol/internal";
 import { type Clock, createTextDecoder } from "@millrace/runtime";
@@ -50,14 +49,14 @@ export function subjectOf({ headers, topic }: StoredRecord, part: RecordPart): s
 export class RecordDecoder {
   readonly #registry: SchemaRegistry;
   readonly #clock: Clock;
-  readonly #options: RegistryCallOptions<Duration>;
+  readonly #options: RegistryCallOptions;
   readonly #subjects = new Set<string>();
   readonly #schemas = new Map<number | string, Loaded>();
   /** The reasons of recent failures, by subject or id. */
   readonly #failures = new Map<number | string, string>();
   #failuresSinceMs = 0;
 
-  constructor(registry: SchemaRegistry, clock: Clock, options: RegistryCallOptions<Duration>) {
+  constructor(registry: SchemaRegistry, clock: Clock, options: RegistryCallOptions) {
     this.#registry = registry;
     this.#clock = clock;
     this.#options = options;

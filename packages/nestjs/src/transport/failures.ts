@@ -5,7 +5,7 @@ import {
   KafkaRetriableException,
   RpcException,
 } from "@nestjs/microservices";
-import type { Duration, RetryOptions, RunOptions } from "millrace";
+import type { RetryOptions, RunOptions } from "millrace";
 import { wrapMethod } from "../wrap-method.js";
 import { MillraceContext } from "./context.js";
 
@@ -17,11 +17,11 @@ const ATTEMPTS = 6;
 const isAskedFor = (error: unknown): boolean => error instanceof KafkaRetriableException;
 
 /** Returns whether a failing record holds its partition until it succeeds. */
-export const retriesEndlessly = (run: RunOptions<Duration>): boolean =>
+export const retriesEndlessly = (run: RunOptions): boolean =>
   run.retry === undefined && run.deadLetter === undefined;
 
 /** Returns the run's retry policy, under which a `KafkaRetriableException` is always retriable. */
-export function retryOf(run: RunOptions<Duration>): RetryOptions<Duration> {
+export function retryOf(run: RunOptions): RetryOptions {
   const { retry } = run;
   if (retry === undefined) {
     return retriesEndlessly(run)

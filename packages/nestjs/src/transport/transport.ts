@@ -8,7 +8,6 @@ import {
 import type {
   Consumer,
   ConsumerRecord,
-  Duration,
   Millrace,
   ReaderCloseOptions,
   RecordContext,
@@ -40,7 +39,7 @@ export interface MillraceTransportOptions extends ShutdownOptions {
   readonly client?: ClientOptions;
   readonly consumer: Omit<GroupHandlerOptions, "topics">;
   /** Without `retry` and `deadLetter`, a failing record is retried until it succeeds. */
-  readonly run?: RunOptions<Duration>;
+  readonly run?: RunOptions;
   /** Turns a message into `{ pattern, data }`, as in NestJS' Kafka transport. */
   readonly deserializer?: Deserializer;
   /** With `keepBinary`, a payload is a `Buffer`. */

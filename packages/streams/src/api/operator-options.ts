@@ -1,6 +1,6 @@
 // The options of a stream's operators.
 
-import type { RegistryOptions, SerdeLike } from "millrace";
+import type { Duration, RegistryOptions, SerdeLike } from "millrace";
 import type { Processor, TimerEvent } from "../operators/process.js";
 import type { GraceOptions } from "../operators/windows.js";
 import type { StreamRecord } from "../topology/graph.js";
@@ -50,9 +50,9 @@ export interface ProcessOptions<Key, State, Out> extends StateOptions<State> {
 }
 
 /** Options of a join of two streams. */
-export interface JoinOptions<Left, Right, Time = number> extends GraceOptions<Time> {
+export interface JoinOptions<Left, Right> extends GraceOptions {
   /** Two records match when their event times differ by at most this. */
-  readonly withinMs: Time;
+  readonly withinMs: Duration;
   /** The topic for the late records of both streams. Default: they are only counted. */
   readonly late?: string | undefined;
   /** Registers the schema of Avro or Protobuf keys for the topic `late`. */

@@ -1,7 +1,6 @@
 // The typed operators of streams, tables and windows, whose types refer to each other. Each method
 // adds a node to the application's graph.
 
-import type { Duration } from "@millrace/client-core";
 import {
   integerFrom,
   objectWith,
@@ -195,7 +194,7 @@ export class Stream<Key, Value> {
   joinWithin<OtherKey extends Key | null, Other, Out>(
     name: string,
     other: Stream<OtherKey, Other>,
-    options: JoinOptions<Value, Other, Duration>,
+    options: JoinOptions<Value, Other>,
     joiner: (
       left: StreamRecord<NonNullable<Key>, Value>,
       right: StreamRecord<NonNullable<Key>, Other>,
@@ -212,7 +211,7 @@ export class Stream<Key, Value> {
   leftJoinWithin<OtherKey extends Key | null, Other, Out>(
     name: string,
     other: Stream<OtherKey, Other>,
-    options: JoinOptions<Value, Other, Duration>,
+    options: JoinOptions<Value, Other>,
     joiner: (
       left: StreamRecord<NonNullable<Key>, Value>,
       right: StreamRecord<NonNullable<Key>, Other> | undefined,
@@ -304,7 +303,7 @@ export class Stream<Key, Value> {
   #joinStream<Out>(join: {
     readonly name: string;
     readonly other: Stream<Untyped, Untyped>;
-    readonly options: JoinOptions<Untyped, Untyped, Duration>;
+    readonly options: JoinOptions<Untyped, Untyped>;
     readonly joiner: (left: Untyped, right: Untyped) => Out;
     readonly isLeftJoin: boolean;
   }): Stream<NonNullable<Key>, Out> {

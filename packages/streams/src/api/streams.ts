@@ -1,7 +1,6 @@
 // An application: its topology, and the process that runs it.
 
 import { EventListeners, isTopicGone } from "@millrace/client-consumer/internal";
-import type { Duration } from "@millrace/client-core";
 import {
   AbortSource,
   abortSignal,
@@ -95,7 +94,7 @@ export class Streams implements AsyncDisposable {
   #failure: { readonly message: string; readonly atMs: number } | undefined;
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-  constructor(options: StreamsOptions<Duration>) {
+  constructor(options: StreamsOptions) {
     this.#config = readStreamsOptions(options);
     this.#graph = new Graph(this.#config.name);
   }
@@ -249,7 +248,7 @@ export class Streams implements AsyncDisposable {
    * Ends the run and waits for its last commit, up to `timeoutMs` (default: no limit). A later `run`
    * resolves at once. The client stays open. Idempotent.
    */
-  async close(options: CloseOptions<Duration> = {}): Promise<void> {
+  async close(options: CloseOptions = {}): Promise<void> {
     const { timeoutMs } = readCloseOptions(options, "writer");
     this.#closed.abort("the application is closed");
     this.#events?.close();

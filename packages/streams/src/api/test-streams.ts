@@ -31,7 +31,7 @@ import type { SourceTypes } from "./streams.js";
 import { Streams } from "./streams.js";
 
 /** A record for `StreamsTester.write`. Bytes skip the topic's serdes, so they can be invalid. */
-export interface TestRecord<Time = number> extends Pick<ProducerRecord<Time>, "headers"> {
+export interface TestRecord extends Pick<ProducerRecord, "headers"> {
   readonly key?: unknown;
   readonly value: unknown;
   /** Default: the virtual clock, which starts at 0. */
@@ -98,7 +98,7 @@ export class StreamsTester {
    */
   write(
     target: string | { readonly name: string },
-    { key = null, value, ...rest }: TestRecord<Duration>,
+    { key = null, value, ...rest }: TestRecord,
   ): void {
     const topic = resolveTopic(target, {}).name;
     const input = this.#graph.inputs.find((each) => each.topic === topic);

@@ -42,7 +42,7 @@ export interface KeyTimer {
 }
 
 /** A record for `send`. Its timestamp defaults to the current record's event time. */
-export interface OutputRecord<Value, Time = number> extends Omit<ProducerRecord<Time>, "value"> {
+export interface OutputRecord<Value> extends Omit<ProducerRecord, "value"> {
   readonly value: Value;
 }
 
@@ -54,10 +54,7 @@ export interface ProcessContext<State> {
    * Writes a record to a topic, in the same transaction. The value is serialized as in `to`, unless
    * the record comes from a typed topic's `record()`.
    */
-  readonly send: <Value>(
-    record: OutputRecord<Value, Duration>,
-    serde?: SerdeLike<Value, unknown>,
-  ) => void;
+  readonly send: <Value>(record: OutputRecord<Value>, serde?: SerdeLike<Value, unknown>) => void;
 }
 
 /** A timer that is due. */
@@ -91,7 +88,7 @@ function senderOf(task: TaskContext, register: boolean) {
     return serde;
   };
   return (
-    record: OutputRecord<unknown, Duration>,
+    record: OutputRecord<unknown>,
     like: SerdeLike<Untyped, unknown> | undefined,
     timestamp: number,
   ): void => {

@@ -28,9 +28,9 @@ export interface SessionWindows {
 }
 
 /** The tolerance for records that arrive out of order. */
-export interface GraceOptions<Time = number> {
+export interface GraceOptions {
   /** A record may be this far behind the event time without being late. Default 0. */
-  readonly graceMs?: Time | undefined;
+  readonly graceMs?: Duration | undefined;
 }
 
 /** The result of one key in one window. */
@@ -50,16 +50,14 @@ export const durationOrZero = duration(integerFrom(0, CENTURY_MS));
 export const graceOption = withDefault(durationOrZero, 0);
 
 /** Describes adjacent windows, so that each record is in one. */
-export function tumbling(
-  options: GraceOptions<Duration> & { readonly sizeMs: Duration },
-): TimeWindows {
+export function tumbling(options: GraceOptions & { readonly sizeMs: Duration }): TimeWindows {
   const { sizeMs, graceMs } = readOptions(options, { sizeMs: length, graceMs: graceOption });
   return { kind: "time", sizeMs, advanceMs: sizeMs, graceMs };
 }
 
 /** Describes overlapping windows: one starts every `advanceMs`. */
 export function hopping(
-  options: GraceOptions<Duration> & { readonly sizeMs: Duration; readonly advanceMs: Duration },
+  options: GraceOptions & { readonly sizeMs: Duration; readonly advanceMs: Duration },
 ): TimeWindows {
   const given = readOptions(options, {
     sizeMs: length,
@@ -75,9 +73,7 @@ export function hopping(
 }
 
 /** Describes sessions, which end when a key has no record for more than `gapMs`. */
-export function session(
-  options: GraceOptions<Duration> & { readonly gapMs: Duration },
-): SessionWindows {
+export function session(options: GraceOptions & { readonly gapMs: Duration }): SessionWindows {
   return { kind: "session", ...readOptions(options, { gapMs: length, graceMs: graceOption }) };
 }
 

@@ -5,7 +5,6 @@ import {
   AbortSource,
   abortedError,
   type ClusterClient,
-  type Duration,
   errorFromItem,
   throwIfAborted,
 } from "@millrace/client-core";
@@ -87,7 +86,7 @@ export class KeyAppends {
 
   append(
     named: NamedKey,
-    records: readonly ProducerRecord<Duration>[],
+    records: readonly ProducerRecord[],
     call: AppendCall,
   ): Promise<KeyAppended> {
     return (
@@ -98,7 +97,7 @@ export class KeyAppends {
 
   async #append(
     named: NamedKey,
-    given: readonly ProducerRecord<Duration>[],
+    given: readonly ProducerRecord[],
     call: AppendCall,
   ): Promise<KeyAppended> {
     const cluster = this.#cluster;

@@ -8,7 +8,7 @@ import { asArgument } from "../../parse.js";
 
 const units = Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000 });
 
-export function parseRateLimit(text: string): RateLimit | "none" {
+export function parseRateLimit(text: string): Record<keyof RateLimit, number> | "none" {
   if (text.trim().toLowerCase() === "none") {
     return "none";
   }
@@ -19,7 +19,7 @@ export function parseRateLimit(text: string): RateLimit | "none" {
   return { max, perMs };
 }
 
-export function formatRateLimit({ max, perMs }: RateLimit): string {
+export function formatRateLimit({ max, perMs }: Record<keyof RateLimit, number>): string {
   const [unit, unitMs] = units.find(([, ms]) => perMs % ms === 0) ?? ["ms", 1];
   return `${max}/${perMs === unitMs ? "" : perMs / unitMs}${unit}`;
 }

@@ -1,7 +1,6 @@
 // Retries and removes listed jobs of a queue, at the leaders of their partitions. A long list takes many
 // requests, and each of them has the call's whole timeout.
 
-import type { Duration } from "@millrace/client-core";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import {
   changeResults,
@@ -53,7 +52,7 @@ export async function countChanges(
 export async function changeJobs(
   jobChange: JobChange,
   jobs: readonly (ChosenJob | ChosenDelayedJob)[],
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<void> {
   const stored = jobs.filter((job) => "offset" in job);
   const delayed = jobs.filter((job): job is ChosenDelayedJob => !("offset" in job));
@@ -78,7 +77,7 @@ export async function changeJobs(
 async function checkPartitions(
   newContext: JobChange["newContext"],
   jobs: readonly ChosenJob[],
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<void> {
   const highest = new Map<string, number>();
   for (const { partition, topic } of jobs) {
@@ -96,7 +95,7 @@ async function checkPartitions(
 export async function changeStored(
   { change, groupId, newContext, tally }: JobChange,
   jobs: readonly ChosenJob[],
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<void> {
   const byPartition = new Map<string, Map<number, ChosenJob>>();
   for (const job of jobs) {
@@ -140,7 +139,7 @@ export async function changeStored(
 export async function changeDelayed(
   { change, newContext, tally }: JobChange,
   { id, topic }: ChosenDelayedJob,
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<boolean> {
   const record = parseScheduleId(id);
   const effect =
@@ -155,7 +154,7 @@ export async function changeDelayed(
 export async function changeAllDelayed(
   jobChange: JobChange,
   jobs: readonly ChosenDelayedJob[],
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<void> {
   for (let at = 0; at < jobs.length; at += CANCELLED_MAX) {
     const part = jobs.slice(at, at + CANCELLED_MAX);
@@ -170,7 +169,7 @@ export async function changeAllDelayed(
 export async function demandChangeable(
   { change, groupId, newContext }: JobChange,
   position: Pick<ChosenJob, "partition" | "topic">,
-  options: CallOptions<Duration>,
+  options: CallOptions,
 ): Promise<void> {
   const context = newContext();
   const request = { groupId, partition: position.partition, change: jobChanges[change], jobs: [] };
