@@ -2,7 +2,6 @@
 
 import { apis as kafkaApis } from "@millrace/kafka-protocol";
 import { afterEach, expect, it, vi } from "vitest";
-import { BrokerListener } from "../network/listener.js";
 import { KafkaClient } from "../testing/kafka-client.js";
 import {
   batchOf,
@@ -114,4 +113,3 @@ it("a topic that enforces schemas refuses records without the registry", () => {
     });
   });
 });
-

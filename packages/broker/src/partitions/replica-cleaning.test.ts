@@ -197,4 +197,3 @@ it("copies a new log again that was given back while its broker was cut off", ()
     expect(state()).toMatchObject({ isr: ALL, replicasWithLog: expect.arrayContaining([2]) });
     expect(await stored(2)).toEqual(["bob=x"]);
   }));
-

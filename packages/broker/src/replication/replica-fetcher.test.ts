@@ -30,4 +30,3 @@ it("says once, and in words, that the leader is gone", async () => {
   });
   expect(warnings).toEqual([{ leaderId: 2, channel: "replica", reason: "it was killed" }]);
 });
-

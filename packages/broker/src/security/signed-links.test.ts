@@ -59,4 +59,3 @@ it("keeps a correctly signed link within its token's rights and lifetime", () =>
     const { expiresAtMs } = await create(5_000);
     expect(await logIn(link)).toMatchObject({ expiresAtMs });
   }));
-

@@ -1,7 +1,7 @@
 // The copies of removed records, and their reports to the controller.
 
 import { losses, lossKey } from "@millrace/controller/internal";
-import { MillraceError, RecordBatchBuilder } from "@millrace/protocol";
+import { RecordBatchBuilder } from "@millrace/protocol";
 import { crc32c } from "@millrace/runtime";
 import { Simulation } from "@millrace/simulation";
 import { afterEach, expect, it, vi } from "vitest";
