@@ -147,7 +147,7 @@ describe("the guides", () => {
     const closeClients = () => Promise.all(clients.map((client) => client.close()));
     // A service has no end of its own, so it is shut down after three records.
     let handled = 0;
-    const rejectsIfStopped = /runBatches.*until/.test(code);
+    const rejectsIfStopped = /until: "end"/.test(code);
     const handle = (rows?: unknown) => {
       handled += Array.isArray(rows) ? rows.length : 1;
       if (handled >= 3 && !rejectsIfStopped) {

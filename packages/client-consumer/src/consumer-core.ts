@@ -52,9 +52,6 @@ const loopOptions = {
   until: optional(endPosition),
 } satisfies OptionTable<ConsumerIterationOptions>;
 
-const CUT_SHORT =
-  "close() has ended a loop before it reached until, so it has not had all its records; check client.isClosed after the loop, or use runBatches, which rejects";
-
 export class ConsumerCore {
   /**
    * The public object. A client closes its consumers through weak references to these, and a running
@@ -176,7 +173,6 @@ export class ConsumerCore {
       signal,
       createBound: until === undefined ? until : () => this.createBound(until),
       onFirstRequest: group?.autoCommit === true ? refuseStream : undefined,
-      onCutShort: () => this.client.runtime.logger.warn({ topics: this.config.topics }, CUT_SHORT),
     };
   }
 
@@ -230,9 +226,7 @@ export class ConsumerCore {
     const { isAborted, unfinishedError } = run;
     if (unfinishedError !== undefined) {
       if (!isAborted) {
-        await work.confirmEnd({ isBounded: true });
-        // The error may end the process, so it waits for the client's other readers and producers.
-        await work.cutOff?.whenOver();
+        await work.beforeUnfinishedEnd();
       }
       throw unfinishedError;
     }

@@ -52,7 +52,7 @@ export class LoopConsumer implements AsyncIterable<ConsumerRecord>, AsyncDisposa
    * when the loop asks for the next one.
    *
    * The loop waits for new records until the consumer closes. With `until` it ends by itself, and
-   * the next loop continues where it ended.
+   * the next loop continues where it ended. It throws `CLOSED` if the consumer closes before that.
    * @example
    * ```ts
    * for await (const record of consumer.records({ until: "end" })) {

@@ -141,6 +141,15 @@ export class RunningWork {
     }
   }
 
+  /**
+   * Await it before a loop or run throws because a `close` has kept it from its bound. The error may
+   * end the process, so it waits for the client's other readers and producers.
+   */
+  async beforeUnfinishedEnd(): Promise<void> {
+    await this.confirmEnd({ isBounded: true });
+    await this.cutOff?.whenOver();
+  }
+
   /** The reader's `close` waits no longer. */
   close(): void {
     this.#isClosed = true;

@@ -41,8 +41,8 @@ export const stopReasons = {
     reason("close", "INVALID_RECORD_STATE", "the worker is closing, and the job's time is over"),
   cutOff: (): MillraceError =>
     reason("close", "CLOSED", "the client closed before this reader had come to its end"),
-  unfinishedRun: (): MillraceError =>
-    reason("close", "CLOSED", "the consumer closed before runBatches had reached until"),
+  unfinished: (): MillraceError =>
+    reason("close", "CLOSED", "the consumer closed before it had read up to until"),
   /** Ends a handler's wait for a job that this client will not run any more. */
   awaitedWorkerClosed: (queue: string): MillraceError =>
     reason("close", "CLOSED", `the worker of queue ${queue} closed before the job had ended`),

@@ -47,6 +47,6 @@ export class RunEnding {
     if (this.#isComplete) {
       return undefined;
     }
-    return signal?.aborted === true ? abortedError(signal) : stopReasons.unfinishedRun();
+    return signal?.aborted === true ? abortedError(signal) : stopReasons.unfinished();
   }
 }

@@ -3,6 +3,7 @@
 // a batch is at hand, a record costs a resolved promise and no more.
 
 import type { AbortSignalLike } from "@millrace/runtime";
+import { stopReasons } from "../attempts/stop-reasons.js";
 import type { ConsumerBatch } from "../consumer-batch.js";
 import type { ConsumerRecord } from "../consumer-record.js";
 import type { PartitionState } from "../partitions/partition-state.js";
@@ -14,8 +15,6 @@ export interface LoopOptions extends IterationOptions {
   readonly createBound: (() => LoopBound) | undefined;
   /** Called within the first request for a record, which fails if it throws. */
   readonly onFirstRequest: (() => void) | undefined;
-  /** Called when a `close` ends the loop before its bound. */
-  readonly onCutShort: () => void;
 }
 
 /**
@@ -26,7 +25,6 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
   protected readonly delivery: Delivery;
   readonly #signal: AbortSignalLike | undefined;
   readonly #createBound: LoopOptions["createBound"];
-  readonly #onCutShort: () => void;
   #onFirstRequest: (() => void) | undefined;
   /** Calls of `next` that are not answered, and the last of them. */
   #waitingCount = 0;
@@ -38,7 +36,6 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
     this.#signal = options.signal;
     this.#createBound = options.createBound;
     this.#onFirstRequest = options.onFirstRequest;
-    this.#onCutShort = options.onCutShort;
   }
 
   [Symbol.asyncIterator](): this {
@@ -142,10 +139,12 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
     }
     const wasLeft = this.#isDone || this.#signal?.aborted === true;
     const isBounded = this.#createBound !== undefined;
-    if (isBounded && !wasLeft && !this.delivery.isBoundReached) {
-      this.#onCutShort();
-    }
+    const isCutShort = isBounded && !wasLeft && !this.delivery.isBoundReached;
     const end = await this.return();
+    if (isCutShort) {
+      await this.delivery.work.beforeUnfinishedEnd();
+      throw stopReasons.unfinished();
+    }
     if (!wasLeft) {
       await this.delivery.work.confirmEnd({ isBounded });
     }

@@ -123,22 +123,22 @@ it("keeps an earlier watch going for a running job", () =>
 
 describe("a loop with until", () => {
   it.each([
-    ["warns if a close cuts it short", 0, (client) => void client.close(), 1],
-    ["does not warn if a close meets its last record", 2, (client) => void client.close(), 0],
-    ["does not warn if its own signal ends it", 0, (_, stop) => stop.abort(), 0],
-  ])("%s", (_, lastOffset, end, warningCount) =>
+    ["throws if a close cuts it short", 0, (client) => void client.close(), "CLOSED"],
+    ["ends if a close meets its last record", 2, (client) => void client.close(), undefined],
+    ["ends if its own signal aborts", 0, (_, stop) => stop.abort(), undefined],
+  ])("%s", (_, lastOffset, end, code) =>
     Shop.run({ records: 3 }, async (shop) => {
-      const app = shop.app();
-      const client = new Millrace(app.options);
+      const client = new Millrace(shop.app().options);
       const stop = new AbortController();
       const records = client.consumer(alone).records({ until: "end", signal: stop.signal });
-      for await (const { offset } of records) {
-        if (offset === lastOffset) {
-          end(client, stop);
+      const loop = async () => {
+        for await (const { offset } of records) {
+          if (offset === lastOffset) {
+            end(client, stop);
+          }
         }
-      }
-      const warnings = app.process.warnings.filter((text) => text.includes("until"));
-      expect(warnings).toHaveLength(warningCount);
+      };
+      expect(await loop().catch((error) => error.code)).toBe(code);
     }),
   );
 });

@@ -135,7 +135,7 @@ async function run(code: string, bootstrap: string, auth?: object): Promise<numb
   const close = () => Promise.all(clients.map((client) => client.close()));
   onTestFinished(close);
   // A service has no end of its own, so it is shut down after three records.
-  const rejectsIfStopped = /runBatches.*until/.test(code);
+  const rejectsIfStopped = /until: "end"/.test(code);
   const handle = vi.fn(() => {
     if (handle.mock.calls.length === 3 && !rejectsIfStopped) {
       void close();

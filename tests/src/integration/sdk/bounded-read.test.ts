@@ -242,6 +242,19 @@ describe("a loop with until", () => {
       await expect(read(beyond)).rejects.toMatchObject({ code: "OFFSET_OUT_OF_RANGE" });
     }));
 
+  it.each(["consumer", "client"])("throws if its %s closes before the end", (closed) =>
+    simulated(async ({ client, connect }) => {
+      await create(client, "a");
+      await client.producer().send({ topic, value: "b" });
+      const own = connect();
+      const consumer = own.consumer({ topics: topic });
+      const records = consumer.records({ until: "end" });
+      await records.next();
+      void (closed === "client" ? own : consumer).close();
+      await expect(records.next()).rejects.toMatchObject({ code: "CLOSED" });
+    }),
+  );
+
   it("begins at the earliest record, unless the consumer has a start already", () =>
     simulated(async ({ client, sleep }) => {
       await create(client, "a");

@@ -218,9 +218,9 @@ export class ServiceReader {
     }
   }
 
-  /** Copies its topic again and again. A copy that is cut short must throw or warn. */
+  /** Copies its topic again and again. A copy that is cut short must throw. */
   async #copy(): Promise<void> {
-    const { client, warnings } = this.#process;
+    const { client } = this.#process;
     while (this.#process.isServing) {
       const consumer = client.consumer({
         topics: this.#plan.name,
@@ -233,7 +233,7 @@ export class ServiceReader {
         await this.#process.body([Number(record.text())], this.#plan.name);
         missing -= 1;
       }
-      if (missing > 0 && !warnings.some((text) => text.includes("before it reached until"))) {
+      if (missing > 0) {
         this.#report("a loop ended before its bound in silence");
       }
       await consumer.close();
