@@ -29,7 +29,7 @@ import {
   rule,
   textOf,
 } from "@millrace/client-core";
-import { warnerOf, warnOfUnknown } from "@millrace/client-core/internal";
+import { checkNames, warnerOf } from "@millrace/client-core/internal";
 import {
   type KeyedTransaction,
   LateTransactions,
@@ -437,7 +437,7 @@ export abstract class Client implements AsyncDisposable {
     topic: string,
     options: { readonly signal?: AbortSignalLike | undefined } = {},
   ): Promise<DeadLetterTopic> {
-    warnOfUnknown(options, ["signal"], warnerOf(this.#cluster.runtime.logger));
+    checkNames(options, ["signal"], warnerOf(this.#cluster.runtime.logger));
     return readDeadLetters(this.#shutdown.demandOpen(), topic, options.signal);
   }
 
@@ -450,7 +450,7 @@ export abstract class Client implements AsyncDisposable {
     places: readonly RecordPlace[],
     options: { readonly signal: AbortSignalLike },
   ): Promise<ReadonlyMap<string, number>> {
-    warnOfUnknown(options, ["signal"], warnerOf(this.#cluster.runtime.logger));
+    checkNames(options, ["signal"], warnerOf(this.#cluster.runtime.logger));
     return recordTimes(this.#shutdown.demandOpen(), places, options.signal);
   }
 

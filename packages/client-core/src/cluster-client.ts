@@ -72,7 +72,7 @@ export class ClusterClient {
     this.runtime = runtime;
     this.#channel = runtime.diagnostics.channel("millrace:request");
     this.#bootstrapUrls = parseBootstrap(bootstrap);
-    this.#addresses = new DialAddresses(this.#bootstrapUrls, runtime.logger);
+    this.#addresses = new DialAddresses(this.#bootstrapUrls);
     this.#backoff = new Backoff({
       initialMs: this.#config.retryBackoffMs,
       maxMs: this.#config.retryBackoffMaxMs,

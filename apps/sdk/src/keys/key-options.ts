@@ -9,7 +9,7 @@ import {
   rule,
   withDefault,
 } from "@millrace/client-core";
-import { duration, later, type Warn, writeHints } from "@millrace/client-core/internal";
+import { duration, type Warn, writeHints } from "@millrace/client-core/internal";
 import type {
   Expectation,
   ProducerRecord,
@@ -127,15 +127,13 @@ const refusedFields = {
 const text = rule<string>("a string", (value) => typeof value === "string");
 const checkedLater = optional(rule<unknown>("anything", () => true));
 const signal = optional(abortSignal);
-// A rule of its own, because consumers and tables have always had the option.
-const onInvalid = later((value: unknown, name: string) => onInvalidOption(value, name));
 
 const callOptions = {
   signal,
   timeoutMs: withDefault(duration(integerFrom(1, 0x7fffffff)), CALL_TIMEOUT_MS_DEFAULT),
 };
-export const latestOptions = { ...callOptions, onInvalid };
-export const watchOptions = { signal, onInvalid, after: checkedLater };
+export const latestOptions = { ...callOptions, onInvalid: onInvalidOption };
+export const watchOptions = { signal, onInvalid: onInvalidOption, after: checkedLater };
 export const readKeyOptions = {
   ...latestOptions,
   after: checkedLater,
@@ -200,7 +198,7 @@ export function checkedExpect(expect: unknown, key: Uint8Array): string {
   return expect as string;
 }
 
-const transactionAppendOptions = { expect: checkedLater, appendId: later(optional(text)) };
+const transactionAppendOptions = { expect: checkedLater, appendId: optional(text) };
 
 /** Options of neighbouring calls, each with what to do instead. */
 export const appendHints = { ...writeHints, ...refusedFields };

@@ -16,7 +16,7 @@ import {
   trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
-import { duration, later, type Warn } from "@millrace/client-core/internal";
+import { duration, type Warn } from "@millrace/client-core/internal";
 import type { AbortSignalLike, CompressionCodec } from "@millrace/runtime";
 import { type LoopBound, signalOption } from "../reading/delivery.js";
 import { workerHints } from "./run-hints.js";
@@ -165,7 +165,7 @@ export const runOptions = {
   timeoutMs: optional(duration(integerFrom(1, TIME_MAX))),
   holdAfterTimeout: optional(trueOrFalse),
   transactional: withDefault(trueOrFalse, false),
-  compression: later(optional(rule<CompressionCodec>("a codec", () => true))),
+  compression: optional(rule<CompressionCodec>("a codec", () => true)),
   signal: signalOption,
 } satisfies OptionTable<RunOptions>;
 

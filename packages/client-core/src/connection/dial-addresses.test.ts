@@ -3,11 +3,7 @@ import { inWorld } from "../test-support/world.js";
 import { parseBootstrap } from "./bootstrap.js";
 import { DialAddresses } from "./dial-addresses.js";
 
-function addressesOf(bootstrap) {
-  const warnings = [];
-  const logger = { warn: ({ url }) => warnings.push(url) };
-  return { addresses: new DialAddresses(parseBootstrap(bootstrap), logger), warnings };
-}
+const addressesOf = (bootstrap) => new DialAddresses(parseBootstrap(bootstrap));
 
 describe("the URL for an advertised address", () => {
   it.each([
@@ -21,12 +17,11 @@ describe("the URL for an advertised address", () => {
     ["wss://log/any", "ws://log/node/1", "wss://log/node/1"],
     ["ws://other,wss://log", "ws://log", "wss://log"],
     ["wss://log", "wss://other", "wss://other"],
+    ["wss://log,ws://one", "ws://other", "ws://other"],
     ["ws://log", "ws://other", "ws://other"],
     ["wss://log:9092,ws://log:9092", "ws://log:9092", "ws://log:9092"],
   ])("given %s, %s is dialed as %s", (bootstrap, advertised, dialed) => {
-    const { addresses, warnings } = addressesOf(bootstrap);
-    expect(addresses.urlFor(advertised)).toBe(dialed);
-    expect(warnings).toEqual([]);
+    expect(addressesOf(bootstrap).urlFor(advertised)).toBe(dialed);
   });
 
   it.each([
@@ -34,15 +29,12 @@ describe("the URL for an advertised address", () => {
     ["wss://log", "ws://log:9092"],
     ["wss://log:8443", "ws://log"],
     ["wss://log", "ws://other"],
-  ])("given %s, %s is followed with one warning", (bootstrap, advertised) => {
-    const { addresses, warnings } = addressesOf(bootstrap);
-    expect(addresses.urlFor(advertised)).toBe(advertised);
-    addresses.urlFor(advertised);
-    expect(warnings).toEqual([advertised]);
+  ])("given %s, %s is refused", (bootstrap, advertised) => {
+    expect(() => addressesOf(bootstrap).urlFor(advertised)).toThrow("--advertise wss://");
   });
 
   it("keeps TLS for an address that a broker advertised with it before", () => {
-    const { addresses } = addressesOf("wss://log");
+    const addresses = addressesOf("wss://log");
     addresses.urlFor("wss://two:9092");
     expect(addresses.urlFor("ws://two:9092")).toBe("wss://two:9092");
   });

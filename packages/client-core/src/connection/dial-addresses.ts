@@ -1,7 +1,7 @@
 // Chooses the URL to dial for an address that a broker advertises. Behind a proxy that ends TLS, a
 // broker sees no TLS, and advertises the client's own address with `ws://`.
 
-import type { Logger } from "@millrace/runtime";
+import { MillraceError } from "@millrace/protocol";
 import { parseBrokerUrl } from "./bootstrap.js";
 
 interface Address {
@@ -27,22 +27,19 @@ function isSamePort(plain: Address, secure: Address): boolean {
 
 export class DialAddresses {
   readonly #given: readonly string[];
-  readonly #logger: Pick<Logger, "warn"> | undefined;
   /** Empty for a client that was given no `wss://` address. */
   readonly #secure: Set<string>;
-  readonly #reported = new Set<string>();
 
   /** @param given the client's bootstrap addresses, as `parseBootstrap` returns them */
-  constructor(given: readonly string[], logger?: Pick<Logger, "warn">) {
+  constructor(given: readonly string[]) {
     this.#given = given;
-    this.#logger = logger;
     this.#secure = new Set(given.filter((url) => split(url).isSecure));
   }
 
   /**
    * Returns the URL to dial. A host and port that the client reaches with TLS keep it, unless the
    * user has also named the plain address.
-   * @throws MillraceError `INVALID_ARGUMENT`
+   * @throws MillraceError `INVALID_ARGUMENT`, also for an address without TLS if the client was given only `wss://`
    */
   urlFor(advertised: string): string {
     const url = parseBrokerUrl(advertised);
@@ -54,12 +51,7 @@ export class DialAddresses {
       this.#secure.add(url);
       return url;
     }
-    return this.#secured(address) ?? this.#reportPlain(url);
-  }
-
-  /** Whether the client was given only `wss://`, and `url` is without TLS. */
-  isDowngrade(url: string): boolean {
-    return !split(url).isSecure && this.#given.every((given) => split(given).isSecure);
+    return this.#secured(address) ?? this.#plain(url);
   }
 
   #secured(plain: Address): string | undefined {
@@ -74,12 +66,11 @@ export class DialAddresses {
     return undefined;
   }
 
-  #reportPlain(url: string): string {
-    if (this.isDowngrade(url) && !this.#reported.has(url)) {
-      this.#reported.add(url);
-      this.#logger?.warn(
-        { url, bootstrap: this.#given.join() },
-        "a broker advertises an address without TLS, so records travel unencrypted; start it with --advertise wss://HOST",
+  #plain(url: string): string {
+    if (this.#given.every((given) => split(given).isSecure)) {
+      throw new MillraceError(
+        "INVALID_ARGUMENT",
+        `${url} has no TLS, and this client was given only wss://. Start that broker with --advertise wss://HOST, or add ${url} to bootstrap to allow unencrypted connections`,
       );
     }
     return url;

@@ -12,7 +12,7 @@
 import type { Clock, Timer, TimerOptions } from "@millrace/runtime";
 import { numberFrom, optional } from "../options/option-rules.js";
 import { readOptions } from "../options/options.js";
-import { type Warn, warnOfUnknown } from "../options/unknown-options.js";
+import { checkNames, type Warn } from "../options/unknown-options.js";
 import { type Duration, duration, millisecondsOf } from "./duration-rule.js";
 
 /**
@@ -48,7 +48,7 @@ export function readCloseOptions(options: CloseLimits, kind: Kind, warn?: Warn):
     return {};
   }
   if (warn !== undefined) {
-    warnOfUnknown(options, Object.keys(clientOptions), warn);
+    checkNames(options, Object.keys(clientOptions), warn);
   }
   // The other kinds take any number, such as `Infinity`, or the negative rest of a deadline.
   const timeoutMs = millisecondsOf(options.timeoutMs, "timeoutMs");

@@ -18,14 +18,13 @@ export {
 } from "../keys/key-poll.js";
 export { throwForKeys } from "../keys/missing-topic.js";
 export { type KeyAttempts, PendingKeys } from "../keys/pending-keys.js";
-export { later } from "../options/options.js";
 export {
+  checkNames,
   checkUnknown,
   nearMissOf,
   refuseUndefinedKeys,
   type Warn,
   warnerOf,
-  warnOfUnknown,
 } from "../options/unknown-options.js";
 export { printableName } from "../options/wording.js";
 export {
@@ -33,6 +32,7 @@ export {
   droppedGuarantee,
   type Guarantees,
   guaranteeProblem,
+  mayBeUsersOwn,
   TRANSACTION_SEND,
   writeHints,
 } from "../options/write-guarantees.js";

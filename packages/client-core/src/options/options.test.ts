@@ -34,7 +34,7 @@ const table = {
 } satisfies OptionTable<Options>;
 
 const read = (options: unknown) =>
-  readOptions(options as object, table, { transactionalId: "write later" });
+  readOptions(options as object, table, { transaction: "write later" });
 
 describe("readOptions", () => {
   it("fills in the defaults", () => {
@@ -76,15 +76,20 @@ describe("readOptions", () => {
   });
 
   it.each([
-    [{ transactionalId: "x" }, "transactionalId: unknown option; write later"],
+    [{ transaction: {} }, "transaction: unknown option; write later"],
     [{ toString: 1 }, "toString: unknown option; there are acks, lingerMs, maxInFlight, "],
     [{ linger: 1, lingerMs: 5 }, "linger: unknown option"],
     [{ signalName: "SIGTERM" }, "signalName: unknown option"],
   ])("ignores %o with a warning", (options, message) => {
     const warnings: string[] = [];
-    const hints = { transactionalId: "write later" };
+    const hints = { transaction: "write later" };
     expect(readOptions(options, table, hints, (text) => warnings.push(text))).toEqual(read({}));
     expect(warnings).toEqual([expect.stringContaining(message)]);
+  });
+
+  it("refuses an option of another library, with its hint", () => {
+    const hints = { ssl: "write wss://" };
+    expect(() => readOptions({ ssl: true }, table, hints)).toThrow("write wss://");
   });
 
   it("survives getters that throw", () => {

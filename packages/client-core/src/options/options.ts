@@ -32,7 +32,7 @@ export type OptionHints = Readonly<Record<string, string>>;
  * Reads each option once and checks it. An option that is `undefined` counts as not given. An
  * unknown option is ignored, and `warn` (default: the console, once) is told.
  * @throws MillraceError `INVALID_CONFIG_VALUE` for a value that does not fit, and for a near miss
- *   of a known option
+ *   of a known option or a name in `hints`
  */
 export function readOptions<Table extends AnyTable>(
   options: object,
@@ -59,14 +59,6 @@ export function objectOf<T extends object>(
   };
 }
 
-const laterRules = new WeakSet<object>();
-
-/** Marks an option that only this table has gained since a release. It then counts among `laterNames`. */
-export function later<Given extends AnyTable[string]>(rule: Given): Given {
-  laterRules.add(rule);
-  return rule;
-}
-
 interface Shape<Table> {
   readonly table: Table;
   readonly hints: OptionHints;
@@ -87,8 +79,7 @@ function readMembers<Table extends AnyTable>(
   let warnings: readonly string[] = [];
   let name = "options";
   try {
-    const isLater = (known: string): boolean => laterRules.has(table[known] as object);
-    warnings = checkUnknown(given, { names, hints, path, isLater, isItem: path.endsWith("].") });
+    warnings = checkUnknown(given, { names, hints, path, isItem: path.endsWith("].") });
     for (name of names) {
       config[name] = table[name]?.(given[name], path + name, warn);
     }

@@ -1,9 +1,11 @@
-// The rule for names that an option table lacks. A near miss of a known option is a mistake and
-// throws. Any other name is ignored with one warning, so that objects may carry further fields.
+// The rule for names that an option table lacks. A near miss of a known option is a mistake and throws,
+// as does an option of another call or library. Any other name is ignored with one warning, so that
+// objects may carry further fields.
 
 import type { Logger } from "@millrace/runtime";
 import { refusal } from "./option-rules.js";
 import { editDistance, printableName } from "./wording.js";
+import { mayBeUsersOwn } from "./write-guarantees.js";
 
 /** Receives the warning about an option. The default `outcome` is "ignored". */
 export type Warn = (message: string, outcome?: string) => void;
@@ -45,22 +47,11 @@ export function refuseUndefinedKeys(options: { readonly keys?: unknown }): void 
   }
 }
 
-/** Released programs may pass a near miss of these options, such as `key`, so that stays a warning. */
-const laterNames: ReadonlySet<string> = new Set([
-  "abortAfterMs",
-  "rebalanceGraceMs",
-  "keys",
-  "before",
-  "last",
-]);
-
 /** The names that an object may have. */
 export interface KnownNames {
   readonly names: readonly string[];
   /** Other clients' names, each with the advice what to write instead. */
   readonly hints?: Readonly<Record<string, string>> | undefined;
-  /** Whether the name is new here, although another call has had it before. */
-  readonly isLater?: (name: string) => boolean;
   /** The object's place in the caller's argument, such as `topics[1].`. */
   readonly path?: string | undefined;
   /**
@@ -71,7 +62,8 @@ export interface KnownNames {
 
 /**
  * Returns one warning for each unknown name of `given`.
- * @throws MillraceError `INVALID_CONFIG_VALUE` for a near miss of a known name that is not given
+ * @throws MillraceError `INVALID_CONFIG_VALUE` for a near miss of a known name that is not given, and
+ *   for a name with a hint
  */
 export function checkUnknown(given: object, known: KnownNames): string[] {
   const { names, hints = {}, path = "", isItem = false } = known;
@@ -84,14 +76,8 @@ export function checkUnknown(given: object, known: KnownNames): string[] {
     const hint = Object.hasOwn(hints, name) ? hints[name] : undefined;
     const missing = names.filter((each) => values[each] === undefined);
     const meant = nearMissOf(name, missing);
-    // Other clients have longer names for some options: `groupId`, `fromBeginning`.
-    const isLongerName = hint !== undefined && missing.some((each) => name.startsWith(each));
     const problem = `${path}${printableName(name)}: unknown option`;
-    if (meant !== undefined && (laterNames.has(meant) || known.isLater?.(meant))) {
-      warnings.push(`${problem}; did you mean ${meant}?`);
-      continue;
-    }
-    if (meant !== undefined || isLongerName) {
+    if (meant !== undefined || (hint !== undefined && !mayBeUsersOwn(name))) {
       throw refusal(`${problem}; ${hint ?? `did you mean ${meant}?`}`);
     }
     if (hint !== undefined || !isItem) {
@@ -101,15 +87,10 @@ export function checkUnknown(given: object, known: KnownNames): string[] {
   return warnings;
 }
 
-/** As `checkUnknown`, for a call that takes any object: a near miss is a warning too. */
-export function warnOfUnknown(given: object, names: readonly string[], warn: Warn): void {
-  for (const [name, value] of Object.entries(given ?? {})) {
-    if (!names.includes(name) && value !== undefined) {
-      const meant = nearMissOf(name, names);
-      const advice =
-        meant === undefined ? `there are ${names.join(", ")}` : `did you mean ${meant}?`;
-      warn(`${printableName(name)}: unknown option; ${advice}`);
-    }
+/** As `checkUnknown`, for a call without an option table. */
+export function checkNames(given: object, names: readonly string[], warn: Warn): void {
+  for (const warning of checkUnknown(given ?? {}, { names })) {
+    warn(warning);
   }
 }
 

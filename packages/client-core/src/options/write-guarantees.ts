@@ -23,6 +23,9 @@ export const writeHints = {
   id: "a record's id is its field recordId, and an append's is the option appendId",
 } as const;
 
+/** These names are wrong only if their values are Millrace's, which `droppedGuarantee` decides. */
+export const mayBeUsersOwn = (name: string): boolean => name === "transaction" || name === "expect";
+
 /** Returns the option or field of `given` whose guarantee the write would drop. */
 export function droppedGuarantee(
   given: unknown,

@@ -1,10 +1,11 @@
-// The rule for names that a record does not have. A near miss of a field throws, and any other name
-// is ignored with one warning.
+// The rule for names that a record does not have. A near miss of a field throws, as does an option of
+// another call or library. Any other name is ignored with one warning.
 
 import {
   droppedGuarantee,
   type Guarantees,
   guaranteeProblem,
+  mayBeUsersOwn,
   nearMissOf,
   printableName,
   type Warn,
@@ -13,10 +14,7 @@ import {
 import type { ProducerRecord } from "../producer-record.js";
 import { Misfit } from "./misfit.js";
 
-/**
- * A misspelling of these optional fields would otherwise go unnoticed.
- * `recordId` is not among them, because released programs may pass a field such as `record_id`.
- */
+/** The optional fields that a record passes on when it is sent again. */
 export const optionalFields = [
   "key",
   "partition",
@@ -26,6 +24,9 @@ export const optionalFields = [
   "delayMs",
   "ttlMs",
 ] as const;
+
+/** A misspelling of these would otherwise go unnoticed. */
+const spelledFields = [...optionalFields, "recordId", "replace"] as const;
 
 /** A record that was read can be sent as it is. */
 const fieldsOfReadRecords: ReadonlySet<string> = new Set(["attempt", "offset", "untyped"]);
@@ -50,7 +51,7 @@ export const jobHints: Readonly<Record<string, string>> = {
   repeat: "a schedule repeats a record: admin.schedules.upsert({ id, topic, cron, value })",
 };
 
-/** @throws Misfit for a near miss of a field that is not given, and for a guarantee beyond `kept` */
+/** @throws Misfit for a near miss of a field that is not given, for a name with a hint, and for a guarantee beyond `kept` */
 export function checkFields(input: ProducerRecord, warn: Warn, kept?: Guarantees): void {
   for (const name in input) {
     switch (name) {
@@ -71,17 +72,21 @@ export function checkFields(input: ProducerRecord, warn: Warn, kept?: Guarantees
     if (dropped !== undefined) {
       throw new Misfit(dropped, guaranteeProblem(dropped));
     }
-    const missing = optionalFields.filter((field) => input[field] === undefined);
+    const missing = spelledFields.filter((field) => input[field] === undefined);
     const meant = nearMissOf(name, missing);
     if (meant !== undefined) {
       throw new Misfit(name, `unknown field; did you mean ${meant}?`);
     }
     const isData = !["undefined", "function"].includes(typeof input[name as "key"]);
-    if (isData && !fieldsOfReadRecords.has(name)) {
-      const advice = Object.hasOwn(jobHints, name)
-        ? jobHints[name]
-        : `put data into value or headers; there are topic, value, recordId, replace, ${optionalFields.join(", ")}`;
-      warn(`${printableName(name)}: unknown field of a record; ${advice}`);
+    if (!isData || fieldsOfReadRecords.has(name)) {
+      continue;
     }
+    const hint = Object.hasOwn(jobHints, name) ? jobHints[name] : undefined;
+    if (hint !== undefined && !mayBeUsersOwn(name) && !("offset" in input)) {
+      throw new Misfit(name, `unknown field; ${hint}`);
+    }
+    const advice =
+      hint ?? `put data into value or headers; there are topic, value, ${spelledFields.join(", ")}`;
+    warn(`${printableName(name)}: unknown field of a record; ${advice}`);
   }
 }

@@ -18,21 +18,15 @@ import { Misfit } from "./misfit.js";
 
 type Headers = NonNullable<RecordInput["headers"]>;
 
-/**
- * Returns the id that the sender has chosen. A row of a program from before record ids may have an
- * unrelated field of that name, so a value that is no string is ignored.
- * @throws Misfit
- */
-export function chosenIdOf(input: ProducerRecord, warn: Warn): string | undefined {
+/** Returns the id that the sender has chosen. @throws Misfit */
+export function chosenIdOf(input: ProducerRecord): string | undefined {
   const recordId: unknown = ownRecordId(input);
   if (recordId === undefined) {
     return undefined;
   }
   if (typeof recordId !== "string") {
-    warn(
-      `recordId: expected a string, got ${kindOf(recordId)}; the record is stored without an id`,
-    );
-    return undefined;
+    const remedy = recordId === null ? "leave it out" : "convert it with String()";
+    throw new Misfit("recordId", `expected a string, got ${kindOf(recordId)}; ${remedy}`);
   }
   const problem = recordIdProblem(recordId);
   if (problem !== undefined) {

@@ -115,7 +115,7 @@ function take(
   checkFields(input, warn, kept);
   const given = headers === undefined ? undefined : takeHeaders(headers);
   const taken = given === undefined || IMPORTED in input ? given : withCopiedAppendId(given);
-  const recordId = chosenIdOf(input, warn);
+  const recordId = chosenIdOf(input);
   const all =
     recordId === undefined
       ? taken && withInheritedId(taken, warn)
@@ -131,7 +131,7 @@ function take(
   if (input.replace === undefined) {
     return timed;
   }
-  return UNIQUE in input ? asReplacement(timed, "unique") : withReplace(timed, input.replace, warn);
+  return UNIQUE in input ? asReplacement(timed, "unique") : withReplace(timed, input.replace);
 }
 
 function checkTimestamp(timestamp: number): void {
@@ -157,15 +157,14 @@ function withTimes(record: TakenRecord, input: ProducerRecord, nowMs: number): T
   };
 }
 
-/** Earlier releases ignored the field, so it has no effect where it makes no sense. */
-function withReplace(record: TakenRecord, replace: unknown, warn: Warn): TakenRecord {
-  if (replace === true && record.recordId !== undefined && record.schedule !== undefined) {
-    return asReplacement(record, "replace");
+function withReplace(record: TakenRecord, replace: unknown): TakenRecord {
+  if (typeof replace !== "boolean") {
+    throw mismatch("replace", "true or false", replace);
   }
-  if (replace !== false) {
-    warn("replace: expected true, on a record with a recordId and with delayMs or deliverAt");
+  if (replace && (record.recordId === undefined || record.schedule === undefined)) {
+    throw new Misfit("replace", "a debounce needs a recordId, and delayMs or deliverAt");
   }
-  return record;
+  return replace ? asReplacement(record, "replace") : record;
 }
 
 /** @param record a delayed record with an id */

@@ -1,7 +1,6 @@
 // The output of a consumer group's members, which is committed together with their offsets.
 
 import { refusal } from "@millrace/client-core";
-import { warnerOf } from "@millrace/client-core/internal";
 import type { MillraceError } from "@millrace/protocol";
 import type { CompressionCodec } from "@millrace/runtime";
 import type { ClusterPort } from "../cluster-port.js";
@@ -57,11 +56,7 @@ export class GroupResults {
       throw refusal(`transactional: ${problem}`);
     }
     this.#client = client;
-    this.#compression = codecOf(
-      compression,
-      client.runtime.compute,
-      warnerOf(client.runtime.logger),
-    );
+    this.#compression = codecOf(compression, client.runtime.compute);
     this.#aroundSend = aroundSend;
     this.#store = new TransactionStore(client, groupId);
   }

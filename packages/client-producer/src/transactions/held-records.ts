@@ -2,6 +2,7 @@
 
 import {
   demandGuarantees,
+  mayBeUsersOwn,
   TRANSACTION_SEND,
   type Warn,
   warnerOf,
@@ -88,14 +89,23 @@ export class HeldRecords {
     this.#demandOpen("send");
     const write = { send: this.send, nowMs: this.#clock.nowMs(), warn: this.#warn };
     // `records.forEach(send)` passes an index here.
-    for (const name of typeof options === "object" ? Object.keys(options ?? {}) : []) {
+    if (typeof options === "object" && options !== null) {
       demandGuarantees(options, write);
-      this.#warn(
-        `${name}: a transaction's send has no options; write a record's fields in the record, as in send({ topic, value, delayMs })`,
-      );
+      this.#refuseOptions(options);
     }
     this.#add(input, asBytes(takeGuarded(input, write)), write);
   };
+
+  #refuseOptions(options: object): void {
+    for (const [name] of Object.entries(options).filter(([, value]) => value !== undefined)) {
+      const problem = `${name}: a transaction's send has no options; write a record's fields in the record, as in send({ topic, value, delayMs })`;
+      // Code that also serves a producer may pass these, and loses nothing without them.
+      if (name !== "signal" && !mayBeUsersOwn(name)) {
+        throw argumentError(problem);
+      }
+      this.#warn(problem);
+    }
+  }
 
   readonly append = (key: unknown, given: unknown, options: unknown): void => {
     this.#demandOpen("append");

@@ -20,7 +20,6 @@ import {
   demandGuarantees,
   duration,
   IdleTimer,
-  later,
   warnerOf,
   watchCallback,
 } from "@millrace/client-core/internal";
@@ -109,7 +108,7 @@ const CALLBACK = { name: "the callback of transaction()", consequence: "its reco
 const transactionOptions = {
   timeoutMs: withDefault(duration(integerFrom(1, 900_000)), 10_000),
   signal: optional(abortSignal),
-  compression: later(optional(rule<CompressionCodec>("a codec", () => true))),
+  compression: optional(rule<CompressionCodec>("a codec", () => true)),
 } satisfies OptionTable<TransactionOptions>;
 
 const mayRepeat = (error: unknown): boolean =>
@@ -167,7 +166,7 @@ export class Transactions {
       signal,
       timeoutMs,
     } = readOptions(options, transactionOptions, {}, warn);
-    const compression = codecOf(codec, this.#client.runtime.compute, warn);
+    const compression = codecOf(codec, this.#client.runtime.compute);
     if (signal?.aborted) {
       throw nothingCommitted(abortedError(signal));
     }

@@ -27,7 +27,27 @@ async function warningsOf(use: (client) => unknown): Promise<string[]> {
 }
 
 it.each([
-  [/^jobId: .*recordId/, (client) => client.producer().send({ ...record, jobId: "a" })],
+  [/jobId: .*recordId/, (client) => client.producer().send({ ...record, jobId: "a" })],
+  [/priority: /, (client) => client.transaction((tx) => tx.send({ ...record, priority: 1 }))],
+  [
+    /attempts: .*run\(/,
+    (client) => client.topic(topic, { value: json() }).send({ value: 1, attempts: 3 }),
+  ],
+  [/delayMs: .*field of the record/, (client) => client.producer().send(record, { delayMs: 1 })],
+  [/delay: .*delayMs/, (client) => client.producer().send(record, { delay: 1 })],
+  [
+    /limiter: .*setRateLimit/,
+    (client) => client.consumer(queue).run(() => 0, { limiter: {}, signal: ended }),
+  ],
+  [/deadLetter: .*run\(/, (client) => client.consumer({ ...queue, deadLetter: "dead" })],
+  [/retry: .*run\(/, (client) => client.consumer({ topics: topic, retry: { attempts: 2 } })],
+  [/timeout: .*timeoutMs/, (client) => client.consumer({ topics: topic }).close({ timeout: 1 })],
+  [/worker .*run\(/, (client) => client.queue(defineQueue(topic)).worker({ concurrency: 5 })],
+])("refuses a known mistake with %s", async (expected, use) => {
+  await expect(warningsOf(use)).rejects.toThrow(expected);
+});
+
+it.each([
   [
     /^colour: .*headers/,
     (client) =>
@@ -36,22 +56,7 @@ it.each([
         { ...record, colour: 2 },
       ]),
   ],
-  [/^priority: /, (client) => client.transaction((tx) => tx.send({ ...record, priority: 1 }))],
-  [
-    /^attempts: .*run\(/,
-    (client) => client.topic(topic, { value: json() }).send({ value: 1, attempts: 3 }),
-  ],
-  [/^delayMs: .*field of the record/, (client) => client.producer().send(record, { delayMs: 1 })],
-  [/^delay: .*delayMs/, (client) => client.producer().send(record, { delay: 1 })],
-  [
-    /^limiter: .*setRateLimit/,
-    (client) => client.consumer(queue).run(() => 0, { limiter: {}, signal: ended }),
-  ],
-  [/^deadLetter: .*run\(/, (client) => client.consumer({ ...queue, deadLetter: "dead" })],
-  [/^retry: .*run\(/, (client) => client.consumer({ topics: topic, retry: { attempts: 2 } })],
-  [/^timeout: .*timeoutMs/, (client) => client.consumer({ topics: topic }).close({ timeout: 1 })],
   [/^force: .*timeoutMs/, (client) => client.consumer(queue).close({ force: true })],
-  [/^worker .*run\(/, (client) => client.queue(defineQueue(topic)).worker({ concurrency: 5 })],
   [/^limit: .*signal/, (client) => client.deadLetters(topic, { limit: 1 })],
 ])("warns once with %s", async (expected, use) => {
   expect(await warningsOf(use)).toEqual([expect.stringMatching(expected)]);

@@ -282,7 +282,7 @@ describe("settings", () => {
     await using broker = await createTestBroker();
     await using client = new Millrace({ bootstrap: broker.url, logger });
     await client.admin().createTopic("t");
-    client.consumer({ topics: "t", readUncommitted: true } as never);
-    expect(lines).toEqual([expect.stringContaining('write isolation: "uncommitted"')]);
+    client.consumer({ topics: "t", colour: "red" } as never);
+    expect(lines).toEqual([expect.stringContaining("colour: unknown option")]);
   });
 });

@@ -4,6 +4,7 @@
 import type { BrokerDescription, ClusterDescription } from "@millrace/client-admin";
 import { ClusterClient, parseBootstrap } from "@millrace/client-core";
 import { DialAddresses } from "@millrace/client-core/internal";
+import { reasonOf } from "@millrace/protocol";
 import { counted } from "@millrace/runtime/internal";
 import { clientAccess } from "../../client-access.js";
 import type { ClientOptions, Definition } from "../../command.js";
@@ -167,7 +168,7 @@ async function examineAdvertised(
       try {
         // `parseAddresses` explains an address that cannot be used.
         parseAddresses(url, trust);
-        url = addresses.urlFor(url);
+        url = dialedUrl(addresses, url);
         const [address] = parseAddresses(url, trust);
         if (address !== undefined) {
           await resolveHost(address);
@@ -184,13 +185,16 @@ async function examineAdvertised(
         }
         throw error;
       }
-      const warning = `Records travel to that address without TLS: start node ${broker.nodeId} with --advertise wss://HOST.`;
-      return {
-        found: true,
-        message: `node ${broker.nodeId} is at ${url}, reachable from here`,
-        ...(addresses.isDowngrade(url) ? { warning } : {}),
-      };
+      return { found: true, message: `node ${broker.nodeId} is at ${url}, reachable from here` };
     });
+  }
+}
+
+function dialedUrl(addresses: DialAddresses, advertised: string): string {
+  try {
+    return addresses.urlFor(advertised);
+  } catch (cause) {
+    throw new Unhealthy(reasonOf(cause), "Advertise an address with TLS.", { cause });
   }
 }
 

@@ -182,7 +182,7 @@ export const rules = {
   "takes a program's own fields": {
     expected: ["stored", ["a"]],
     async run(scene, write) {
-      const options = { id: 17, transaction: { send() {}, commit() {} } };
+      const options = { requestId: 17, transaction: { send() {}, commit() {} } };
       return [await outcomeOf(write(keyed("a"), { options })), await textsOf(scene)];
     },
   },
