@@ -49,3 +49,25 @@ it.each([
 ])("reports a fault as '%s'", (text, change) => {
   expect(problemsWith(change)[0]).toContain(text);
 });
+
+it.each([
+  ["before", 4, 0],
+  ["beside", 8, 1],
+  ["after", 9, 1],
+])("judges the retry of a job %s its replacement", (_, seconds, faults) => {
+  const history = new History();
+  const add = { id: "page", caller: "app", kind: "add", duplicate: false };
+  history.calls.push(
+    { ...add, ...at(1), name: "draft" },
+    { ...add, ...at(3), name: "final", delayMs: 100, replaces: true },
+  );
+  history.runs.push(
+    { ...at(2), name: "draft", jobId: "page", outcome: "retrying" },
+    { ...at(seconds), name: "draft", jobId: "page", outcome: "done" },
+    { fromMs: 6_000, toMs: 8_900, name: "final", jobId: "page", outcome: "done" },
+  );
+  const offsets = new Map(Object.entries({ draft: [0], final: [1] }));
+  const ending = { atMs: 60_000, deadLetters: new Set(), keepsIds: true, offsets };
+  const problems = judge(history, { ...ending, partitionOf: () => 0 });
+  expect(problems).toHaveLength(faults);
+});

@@ -75,8 +75,36 @@ export const storeUnique = (jobs: Jobs, job: Job, topic: Topic): Jobs =>
 export const addUnique = (jobs: Jobs, job: Job, topic: Topic): Outcome =>
   isHeld(jobs, topic) ? [true, jobs] : [false, storeUnique(jobs, job, topic)];
 
-/** The brokers' own steps: a due job reaches its topic, unless a later plain job has superseded it. */
+/** Returns the older jobs in its partition that a job replaces. */
+const replacedBy = (jobs: Jobs, job: Job): Jobs =>
+  job.replaces && isQueued(job)
+    ? jobs
+        .slice(0, jobs.indexOf(job))
+        .filter((it) => it.partition === job.partition && isQueued(it))
+    : [];
+
+/**
+ * A replacement starts only when no older job runs, and removes those that wait.
+ * @param mayLoseLocks the broker may not know that an older job still runs
+ */
+export function start(jobs: Jobs, isChosen: (job: Job) => boolean, mayLoseLocks: boolean): Jobs[] {
+  const replaced = jobs.filter(isChosen).flatMap((job) => replacedBy(jobs, job));
+  const [, others] = move(jobs, (job) => replaced.includes(job), "removed");
+  const [hasStarted, after] = move(others, isChosen, "running");
+  return hasStarted && (mayLoseLocks || !replaced.some(is("running"))) ? [after] : [];
+}
+
+/** The brokers' own steps. A replacement removes older jobs at its turn, which precedes its start. */
 export function advance(jobs: Jobs, topic: Topic): Jobs[] {
+  const replaced = jobs.flatMap((job) => replacedBy(jobs, job)).filter(is("retrying", "waiting"));
+  const removals = [...new Set(replaced)].map(
+    (job) => move(jobs, (it) => it === job, "removed")[1],
+  );
+  return [...arrivals(jobs, topic), ...removals];
+}
+
+/** A due job reaches its topic, unless a later plain job has superseded it. */
+function arrivals(jobs: Jobs, topic: Topic): Jobs[] {
   return jobs.filter(isScheduled).flatMap((job) => {
     if (isTaken(jobs, topic) && !job.replaces) {
       return [move(jobs, (it) => it === job, "dropped")[1]];
@@ -114,7 +142,7 @@ export const isRetriable = (jobs: Jobs, job: Job): boolean =>
 export const retry = (jobs: Jobs, topic: Topic): Jobs[] =>
   jobs
     .filter((job) => isRetriable(jobs, job))
-    .map((job) => append(jobs, { ...job, waits: [] }, topic));
+    .map((job) => append(jobs, { ...job, replaces: false, waits: [] }, topic));
 
 /** Returns the jobs that `result` may belong to. No log orders the jobs of two partitions. */
 export function newest(jobs: Jobs): Jobs {

@@ -64,7 +64,7 @@ export class Steps {
       text: `${name} starts`,
       fromMs: fromMs - HAND_OUT_MS,
       toMs: fromMs,
-      apply: answering(true, (jobs) => move(jobs, named(name, isReady), "running")),
+      apply: (jobs: Jobs) => model.start(jobs, named(name, isReady), mayLoseLock),
     };
     const laterRuns = this.#history.runs.filter((run) => run.name === name && run.fromMs > fromMs);
     const states =

@@ -12,6 +12,7 @@ import { changeJobs, completeRemoval } from "../jobs/transitions.js";
 import { type JobOrder, plainOrder, type RecordAt } from "../next-job/job-order.js";
 import type { KeyLimit } from "../next-job/key-limit.js";
 import type { QueueParking } from "../next-job/queue-parking.js";
+import { Replacements } from "../next-job/replacements.js";
 import type { OpenQueue } from "../open-queue.js";
 import { LEASE_MS } from "../storage/queue-store.js";
 import type { QueueLocks } from "./queue-locks.js";
@@ -61,6 +62,7 @@ export class QueueDelivery {
   readonly #parts: Parts;
   readonly #keyLimit: KeyLimit;
   readonly #plain: JobOrder;
+  readonly #replacements: Replacements;
   /** Reads the records that were never delivered. */
   readonly #ahead: BatchCursor;
   /** Reads the records that are delivered again. */
@@ -76,6 +78,7 @@ export class QueueDelivery {
     this.#parts = parts;
     this.#keyLimit = parts.keyLimit;
     this.#plain = plainOrder(window, parts.keyLimit);
+    this.#replacements = new Replacements(queue);
     this.#ahead = new BatchCursor(partition, runtime.compute, READ_AHEAD_BYTES.limit);
     this.#behind = new BatchCursor(partition, runtime.compute, READ_BEHIND_BYTES.limit);
   }
@@ -95,7 +98,8 @@ export class QueueDelivery {
       return "blocked";
     }
     const { isFull, lockedCount } = this.#window;
-    const isLimited = isFull || lockedCount >= this.#locksMax || this.#keyLimit.isSet;
+    const awaitsJobs = this.#keyLimit.isSet || this.#replacements.areWaiting;
+    const isLimited = isFull || lockedCount >= this.#locksMax || awaitsJobs;
     // Otherwise the order is being prepared, which takes a moment.
     return isLimited ? "limited" : "awaiting-worker";
   }
@@ -153,7 +157,7 @@ export class QueueDelivery {
       }
       try {
         // The limit per key must know the keys of all locks before the next one is taken.
-        const batch = this.readLockedKeys() ?? this.#batchAt(offer.first);
+        const batch = this.readLockedKeys() ?? this.#preparedBatchAt(offer.first);
         if (batch instanceof Promise) {
           await batch;
           continue;
@@ -174,7 +178,13 @@ export class QueueDelivery {
     }
     this.#freeBatches();
     counts.delivered += taken.recordCount;
-    return taken;
+    return this.#whenSendable(taken);
+  }
+
+  /** A worker gets a replacement only when the end of the jobs that it replaces is durable. */
+  #whenSendable(taken: TakenRecords): Promise<TakenRecords> | TakenRecords {
+    const replacements = this.#replacements;
+    return replacements.needWrite(taken.acquired) ? replacements.store().then(() => taken) : taken;
   }
 
   #freeBatches(): void {
@@ -218,6 +228,7 @@ export class QueueDelivery {
       return undefined;
     }
     const nowMs = this.#queue.nowMs();
+    this.#replacements.resume();
     this.#parts.parking.moveJobs(nowMs);
     const end = this.#partition.readableEnd(this.#queue.isolation());
     const offer = this.#order.offer(nowMs, end, this.#locksMax, holder?.skipsSuspects);
@@ -268,6 +279,11 @@ export class QueueDelivery {
     return cursor.at(offset, this.#queue.isolation());
   }
 
+  #preparedBatchAt(offset: Offset): OpenBatch | Promise<void> {
+    const batch = this.#batchAt(offset);
+    return batch instanceof Promise ? batch : (this.#replacements.prepare(batch, offset) ?? batch);
+  }
+
   #serve(batch: OpenBatch, offer: Offer, taking: Taking): boolean {
     const recordAt: RecordAt = (offset) =>
       offset === offer.first || this.#behind.has(offset)
@@ -277,24 +293,31 @@ export class QueueDelivery {
   }
 
   /**
-   * Locks the first records of the offer, or passes over them: a gap, a removed job, or jobs whose key
-   * is at its limit. Returns false if the response cannot take these records.
+   * Locks the first records of the offer, or passes over them: a gap, a removed or replaced job, or
+   * jobs that wait for others. Returns false if the response cannot take these records.
    */
   #lock(batch: OpenBatch, offer: Offer, taking: Taking): boolean {
-    const { holder, limits, startedAt, taken, untilMs } = taking;
-    const { attempts, first, interruptions, last, room } = offer;
+    const { first, last } = offer;
     const { header, offsets } = batch;
-    const from = batch.indexOf(first);
-    const present: Offset = offsets[from] ?? header.lastOffset + 1;
+    const present: Offset = offsets[batch.indexOf(first)] ?? header.lastOffset + 1;
     if (present > first) {
       const gap = { first, last: Math.min(present - 1, last) };
       changeJobs(this.#window, gap, { event: "skip" });
       this.#passedGap(lengthOf(gap));
       return true;
     }
-    if (this.#passRemoved(batch, first)) {
-      return true;
-    }
+    return (
+      this.#passRemoved(batch, first) ||
+      this.#replacements.passOver(first) ||
+      this.#lockJobs(batch, offer, taking)
+    );
+  }
+
+  /** Goes on with `#lock`, for an offer that begins with a job. */
+  #lockJobs(batch: OpenBatch, offer: Offer, taking: Taking): boolean {
+    const { holder, limits, startedAt, taken, untilMs } = taking;
+    const { attempts, first, interruptions, last, room } = offer;
+    const from = batch.indexOf(first);
     const wanted = limits.isExact ? limits.maxRecords - taken.recordCount : room;
     const isFirst = limits.isFirst && taken.recordCount === 0;
     const isSuspect = this.#isSuspect(offer, holder);
@@ -314,6 +337,9 @@ export class QueueDelivery {
     const part = { from, to: from + count };
     if (!isFirst && taken.responseBytesWith(batch, part) > limits.maxBytes) {
       return false;
+    }
+    if (!this.#replacements.start(first)) {
+      return true;
     }
     this.#keyLimit.deliveredNew(first === this.#window.next ? count : 0);
     const span = { first, last: first + count - 1 };
@@ -337,12 +363,18 @@ export class QueueDelivery {
     this.#passedGap(this.#keyLimit.holdBack(offer, (offset) => this.#loadedBatchAt(offset, batch)));
   }
 
-  /** Counts up to `most` records from index `from` on, until a gap or a removed job. */
-  #countNeighbours({ offsets }: OpenBatch, from: number, most: number): number {
+  /** Counts up to `most` records from index `from` on, until a gap, a removed job or a replacement. */
+  #countNeighbours(batch: OpenBatch, from: number, most: number): number {
     const { pending } = this.#window.removed;
+    const { offsets } = batch;
     const first = offsets[from] as Offset;
     let count = 1;
-    while (count < most && offsets[from + count] === first + count && !pending.has(first + count)) {
+    while (
+      count < most &&
+      offsets[from + count] === first + count &&
+      !pending.has(first + count) &&
+      this.#replacements.isPlain(batch, first + count)
+    ) {
       count += 1;
     }
     return count;

@@ -1,7 +1,7 @@
 // The states of jobs as users see them. The counts, the lists and a single job's answer all read them here.
 
 import type { DecodedRecord, Offset } from "@millrace/protocol";
-import { lengthOf, type QueueWindow, type RangeState } from "./queue-window.js";
+import { AFTER_ANOTHER_JOB, lengthOf, type QueueWindow, type RangeState } from "./queue-window.js";
 
 type Unfinished = "waiting" | "running" | "retrying";
 type Window = QueueWindow<unknown>;
@@ -13,7 +13,8 @@ export function stateOf(job: RangeState<unknown> | undefined, nowMs: number): Un
   if (job?.holder !== undefined) {
     return "running";
   }
-  return job !== undefined && job.untilMs > nowMs ? "retrying" : "waiting";
+  const hasDelay = job !== undefined && job.untilMs > nowMs && job.untilMs !== AFTER_ANOTHER_JOB;
+  return hasDelay ? "retrying" : "waiting";
 }
 
 /** Whether the job will not run again. A pending removal counts, although its job is unfinished. */

@@ -43,6 +43,9 @@ import { RemovedJobs } from "./removed-jobs.js";
  */
 export const UNFINISHED_MAX = 3_500;
 
+/** The `untilMs` of a job that waits for the end of another one (next-job/replacements.ts). It is stored as due. */
+export const AFTER_ANOTHER_JOB: number = Number.POSITIVE_INFINITY;
+
 /** A job with a shorter delay stays in the window. */
 const PARKED_DELAY_MS_MIN = 500;
 /** The most due jobs that return to the window at once. */
@@ -106,6 +109,7 @@ export function culpritDelayMs(interruptions: number): number {
 const mayBeParked = (range: QueueRange<unknown>, nowMs: number): boolean =>
   range.holder === undefined &&
   range.untilMs >= nowMs + PARKED_DELAY_MS_MIN &&
+  range.untilMs !== AFTER_ANOTHER_JOB &&
   range.interruptions <= SUSPECT_INTERRUPTIONS &&
   range.attempts <= PARKED_ATTEMPTS_MAX;
 

@@ -12,6 +12,7 @@ import { isFailurePage, type QueuePage, queueProgress } from "@millrace/protocol
 import type { Clock } from "@millrace/runtime";
 import { inSlices, jobClock, timeSlices } from "@millrace/runtime/internal";
 import { type FailedRun, FailurePages } from "../jobs/failure-pages.js";
+import { stateOf } from "../jobs/job-states.js";
 import { ParkedJobs } from "../jobs/parked-jobs.js";
 import { QueueOutcomes } from "../jobs/queue-outcomes.js";
 import { interrupted, lengthOf, type QueueRange, QueueWindow } from "../jobs/queue-window.js";
@@ -95,7 +96,8 @@ function positionOfRanges(
   let open = 0;
   for (const [index, range] of ranges.entries()) {
     const { attempts, holder, last, untilMs } = range;
-    const delayMs = holder === undefined ? Math.max(0, Math.ceil(untilMs - monotonicMs)) : 0;
+    const isDelayed = stateOf(range, monotonicMs) === "retrying";
+    const delayMs = isDelayed ? Math.ceil(untilMs - monotonicMs) : 0;
     const interruptions = holder === undefined ? range.interruptions : interrupted(range);
     tried.push({ length: lengthOf(range), attempts, delayMs, interruptions });
     open += lengthOf(range);
