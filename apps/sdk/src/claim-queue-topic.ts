@@ -10,13 +10,14 @@ export async function claimQueueTopic(
   cluster: ClusterClient,
   queue: string,
   { name, topicId }: { readonly name: string; readonly topicId: string | null },
+  retentionMs?: number,
 ): Promise<void> {
   try {
     if (topicId !== null) {
       await cluster.request(
         "controller",
         "claimQueueTopic",
-        { queue, topicId },
+        { queue, topicId, retentionMs },
         { timeoutMs: CLAIM_TIMEOUT_MS },
       );
     }

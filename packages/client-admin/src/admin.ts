@@ -326,11 +326,11 @@ export class Admin implements AsyncDisposable {
 
   /**
    * Deletes a group and its committed offsets.
-   * @throws MillraceError `NON_EMPTY_GROUP` while it has members, ...
+   * @throws MillraceError `NON_EMPTY_GROUP` while it has members, `POLICY_VIOLATION` for a queue whose topic exists, ...
    */
-  async deleteGroup(groupId: string, options: CallOptions = {}): Promise<void> {
+  async deleteGroup(groupId: string, options: groups.DeleteGroupOptions = {}): Promise<void> {
     const id = readArgument(groupId, "groupId", takes.groupId);
-    await groups.deleteGroup(this.#open, id, this.#read(options, takes.callOptions));
+    await groups.deleteGroup(this.#open, id, this.#read(options, takes.deleteGroupOptions));
   }
 
   /** Returns a group's committed offsets, sorted by topic and partition. */

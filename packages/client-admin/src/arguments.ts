@@ -43,6 +43,8 @@ export const callOptions = {
   signal: optional(abortSignal),
 } satisfies OptionTable<CallOptions>;
 
+export const deleteGroupOptions = { ...callOptions, keepTopic: optional(trueOrFalse) };
+
 /** An operation and what it is done with: of ACLs, and of tokens. */
 export const right = {
   operation: oneOf(...aclOperations),

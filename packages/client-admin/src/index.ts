@@ -101,6 +101,7 @@ export type {
   GroupTarget,
 } from "./groups/group-progress.js";
 export type {
+  DeleteGroupOptions,
   GroupDescription,
   GroupListing,
   GroupMember,

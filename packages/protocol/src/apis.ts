@@ -251,6 +251,11 @@ const clientApis = {
     queueControl.claimQueueTopicRequest,
     queueControl.claimQueueTopicResponse,
   ),
+  raiseRetention: forClients(
+    1203,
+    queueControl.raiseRetentionRequest,
+    queueControl.raiseRetentionResponse,
+  ),
   limitQueue: forClients(1127, queueControl.limitQueueRequest, queueControl.limitQueueResponse),
   listLimitedKeys: forClients(
     1128,

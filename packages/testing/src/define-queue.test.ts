@@ -96,7 +96,7 @@ describe("defineQueue", () => {
     const client = broker.client();
     const queue = client.queue(emails);
     await queue.add({ to: "a" });
-    await client.admin().deleteGroup("emails");
+    await client.admin().deleteGroup("emails", { keepTopic: true });
     await expect(queue.counts()).rejects.toMatchObject({ code: "GROUP_ID_NOT_FOUND" });
     expect(await queue.counts()).toMatchObject({ waiting: 1 });
   });

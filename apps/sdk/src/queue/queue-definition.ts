@@ -57,10 +57,11 @@ export interface QueueOptions<In, Out, ResultIn = unknown, ResultOut = ResultIn>
    * topic `NAME-results`, for `queue.result`. Default: the return value is ignored.
    */
   readonly result?: Serde<ResultIn, ResultOut> | StandardSchema<ResultIn, ResultOut> | undefined;
-  /** How long results last at least, from the job's end, in a new topic of results. Default: a day. */
+  /** How long results last at least, from the job's end. It applies as `retentionMs` does. Default: a day. */
   readonly keepMs?: Duration | undefined;
   /**
-   * How long a new topic keeps its jobs, finished or not. -1 means no limit. Default: the broker's, a
+   * How long the topic keeps its jobs, finished or not. `ready()` and a starting worker raise a shorter
+   * retention, unless an operator has set it on the topic. -1 means no limit. Default: the broker's, a
    * week. Dead letters are kept for this time or for the broker's, whichever is longer.
    */
   readonly retentionMs?: Duration | undefined;

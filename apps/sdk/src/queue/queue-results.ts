@@ -5,9 +5,10 @@ import { MillraceError, reasonOf } from "@millrace/protocol";
 import { resultsTopicOf } from "@millrace/protocol/internal";
 import { settlesWithin } from "@millrace/runtime/internal";
 import type { Serde } from "../typed/serde.js";
+import { applyRetention } from "./defined-retention.js";
 import type { QueueDefinition } from "./queue-definition.js";
 import type { QueueParts } from "./queue-parts.js";
-import { createTopic, hasCode, retentionWarning, settingsOf } from "./queue-setup.js";
+import { createTopic, hasCode, settingsOf } from "./queue-setup.js";
 import { resultSerde } from "./result-serde.js";
 import type { WaitOptions } from "./result-waits.js";
 import { ResultWriter } from "./result-writer.js";
@@ -42,7 +43,7 @@ export class QueueResults<In, Out> {
     this.#serde = resultSerde(result);
   }
 
-  /** Creates the topic, or checks the one that exists. It is never changed, because it may have another purpose. */
+  /** Creates the topic, or checks the one that exists. Only its retention can change, because it may have another purpose. */
   async prepare(): Promise<void> {
     const { keepMs: ms, name } = this.#definition;
     await this.#createTopic();
@@ -55,9 +56,8 @@ export class QueueResults<In, Out> {
         );
       }
     }
-    const warning = ms && retentionWarning(this.#topic, settings, { option: "keepMs", ms });
-    if (warning) {
-      this.#parts.warnOnce(warning);
+    if (ms !== undefined) {
+      await applyRetention(this.#parts, this.#topic, settings, { option: "keepMs", ms });
     }
   }
 

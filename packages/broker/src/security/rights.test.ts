@@ -310,6 +310,7 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
     retrying: true,
     cursor: null,
   }),
+  raiseRetention: () => ({ topic: TOPIC, retentionMs: -1, validateOnly: true }),
   claimQueueTopic: ({ topicId }) => ({ queue: TOPIC, topicId }),
   listEndedJobs: () => ({
     groupId: GROUP,

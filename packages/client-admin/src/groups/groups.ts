@@ -135,13 +135,22 @@ export function describeGroup(
   });
 }
 
+/** The options of `deleteGroup`. */
+export interface DeleteGroupOptions extends CallOptions {
+  /**
+   * Deletes the group of a queue of `defineQueue`, although its topic stays. A later worker then runs
+   * all jobs of that topic, the finished ones again. Default: such a call is refused.
+   */
+  readonly keepTopic?: boolean | undefined;
+}
+
 export async function deleteGroup(
   context: AdminContext,
   groupId: string,
-  options: CallOptions,
+  { keepTopic, ...options }: DeleteGroupOptions,
 ): Promise<void> {
   await atCoordinator(context, { groupId, options }, async (nodeId, attempt) => {
-    const request = { groupIds: [groupId] };
+    const request = { groupIds: [groupId], keepTopic };
     const answer = await context.client.request({ nodeId }, "deleteGroups", request, attempt);
     first(answer.body.groups);
   });

@@ -32,11 +32,25 @@ export interface WorkProblem {
   readonly message: string;
 }
 
-function memberlessMessage(group: GroupHealth): string {
+/** `queues delete` takes the topic along, so it is advised only if no other group reads that. */
+function deletionAdvice({ groupId, topics }: GroupHealth, all: readonly GroupHealth[]): string {
+  if (!topics.includes(groupId)) {
+    return `If the queue is no longer needed: ${pasteable`millrace groups delete ${groupId}`}`;
+  }
+  // A group that could not be checked may read it too.
+  const isShared = all.some(
+    (it) => it.groupId !== groupId && (it.failure !== null || it.topics.includes(groupId)),
+  );
+  return isShared
+    ? `If the queue is no longer needed, keep its topic for other groups: ${pasteable`millrace groups delete ${groupId} --keep-topic`}`
+    : `If the queue is no longer needed: ${pasteable`millrace queues delete ${groupId}`}`;
+}
+
+function memberlessMessage(group: GroupHealth, all: readonly GroupHealth[]): string {
   const { failed, groupId, isQueue, lag, lagMs, verdict } = group;
   const behind = `${counted(lag ?? 0, "record")}${lagMs === null ? "" : ` (${ageText(lagMs)})`}`;
   if (isQueue) {
-    return `Queue ${groupId} has no workers and is ${behind} behind. ${startWorkersText(groupId, verdict)} Deleting only its group would make a later worker run the finished jobs again; if the queue is no longer needed: ${pasteable`millrace queues delete ${groupId}`}`;
+    return `Queue ${groupId} has no workers and is ${behind} behind. ${startWorkersText(groupId, verdict)} ${deletionAdvice(group, all)}`;
   }
   // A group that was not checked may be a queue.
   const otherwise = isQueue === false ? ", or delete the group if it is no longer needed" : "";
@@ -55,11 +69,13 @@ function extentText({ isQueue, lag, stuck, unmoved }: GroupHealth): string {
   return ` The group is ${counted(lag ?? 0, "record")} behind${rest}.`;
 }
 
-function waitProblems(group: GroupHealth): WorkProblem[] {
+function waitProblems(group: GroupHealth, all: readonly GroupHealth[]): WorkProblem[] {
   const { groupId: name, missingTopics = [], stall, verdict } = group;
   if (stall === "no-members" || stall === "missing-topic") {
     const message =
-      stall === "no-members" ? memberlessMessage(group) : missingTopicsText(name, missingTopics);
+      stall === "no-members"
+        ? memberlessMessage(group, all)
+        : missingTopicsText(name, missingTopics);
     return [{ kind: "stalled-group", name, message }];
   }
   if (!verdict?.level) {
@@ -104,7 +120,7 @@ export function problemsOf(
   groups: readonly GroupHealth[],
   deadLetters: readonly DeadLetterCount[],
 ): readonly WorkProblem[] {
-  const problems = groups.flatMap(waitProblems);
+  const problems = groups.flatMap((group) => waitProblems(group, groups));
   for (const { groupId, lag } of groups.filter(({ isUncertain }) => isUncertain)) {
     const message = `Group ${groupId} may have stalled: it is ${counted(lag ?? 0, "record")} behind without a recent commit. The age of these records is unknown.`;
     problems.push({ kind: "unchecked", name: groupId, message });

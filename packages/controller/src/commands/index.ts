@@ -31,6 +31,7 @@ import { alterPartitionReassignments, growInternalTopics } from "./replicas/reas
 import { clearLosses, reportLosses } from "./replicas/report-losses.js";
 import { alterConfigs } from "./settings/alter-configs.js";
 import { settleConfiguration } from "./settings/configuration.js";
+import { claimRetention, raiseRetention } from "./settings/raise-retention.js";
 import { createPartitions } from "./topics/create-partitions.js";
 import { createTopics } from "./topics/create-topics.js";
 import { deleteTopics } from "./topics/delete-topics.js";
@@ -73,6 +74,8 @@ export const commands = {
   indexTopic,
   endKeyCheck,
   alterQueue,
+  claimRetention,
+  raiseRetention,
   alterUsers,
   createToken,
   revokeToken,

@@ -21,6 +21,7 @@ import { quotas } from "../security/quotas.js";
 import { tokenTables } from "../security/tokens.js";
 import { users } from "../security/users.js";
 import { queueObjects } from "./features/queue-objects.js";
+import { definedRetentions } from "./topics/defined-retention.js";
 import { indexedTopics } from "./topics/indexed-topics.js";
 import { keyCheckProblems, keyChecks } from "./topics/key-index.js";
 import { partitionsAdded } from "./topics/record-ids.js";
@@ -32,6 +33,7 @@ const tables: readonly DeclaredTable[] = [
   backupCopies,
   backupRoundsTable,
   clusterSettings,
+  definedRetentions,
   groupConfigs,
   indexedTopics,
   keyChecks,

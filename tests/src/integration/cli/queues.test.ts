@@ -140,7 +140,7 @@ it("pauses and limits a queue, and shows its jobs", async () => {
   });
 });
 
-it("deletes a queue with its jobs, and warns when only its group goes", async () => {
+it("deletes a queue with its jobs, and only its group with a flag", async () => {
   await using broker = await createTestBroker();
   const run = (line: string) => millrace([...line.split(" "), "--bootstrap", broker.url]);
   const client = broker.client();
@@ -148,7 +148,24 @@ it("deletes a queue with its jobs, and warns when only its group goes", async ()
     await client.queue(defineQueue(name)).add(1);
   }
   expect((await run("cluster health")).stdout).toContain("millrace queues delete mails");
-  expect((await run("groups delete hooks --yes")).stderr).toContain("finished ones again");
+  const refused = await run("groups delete hooks --yes");
+  expect([refused.code, refused.stderr]).toEqual([
+    1,
+    expect.stringContaining("queues delete hooks"),
+  ]);
+  await expect(client.admin().deleteGroup("hooks")).rejects.toMatchObject({
+    code: "POLICY_VIOLATION",
+    message: expect.stringContaining("--keep-topic"),
+  });
+  // Another group reads the topic, so no advice may delete that.
+  await client.consumer({ group: "audit", topics: "hooks" }).runBatches(() => {}, { until: "end" });
+  const { stdout: health } = await run("cluster health");
+  for (const advice of [health, (await run("groups delete hooks --yes")).stderr]) {
+    expect(advice).toContain("groups delete hooks --keep-topic");
+    expect(advice).not.toContain("queues delete hooks");
+  }
+  await client.admin().deleteGroup("audit");
+  expect((await run("groups delete hooks --keep-topic --yes")).code).toBe(0);
   // As after an interrupted run.
   await client.queue(defineQueue("half")).ready();
   await client.admin().deleteTopic("half");

@@ -213,8 +213,8 @@ describe("an outcome", () => {
 });
 
 describe("retentionMs", () => {
-  it("applies to a new topic and its dead letters, and warns of an older topic", async () => {
-    const { broker, client, queue, untilState } = await scene({ retentionMs: "30d" });
+  it("applies to a new topic and its dead letters", async () => {
+    const { client, queue, untilState } = await scene({ retentionMs: "30d" });
     void queue.work(() => undefined);
     await untilState((await queue.add({})).jobId, "done");
     const configs = await client
@@ -224,14 +224,6 @@ describe("retentionMs", () => {
       ({ entries }) => entries.find(({ key }) => key === "retention.ms").value,
     );
     expect(retentions.map(Number)).toEqual([2_592_000_000, 2_592_000_000]);
-
-    const warnings = [];
-    const logger = { info() {}, warn: (line) => warnings.push(line), error() {} };
-    await broker
-      .client({ logger })
-      .queue(defineQueue("reports", { retentionMs: "60d" }))
-      .ready();
-    expect(warnings).toEqual([expect.stringContaining("--set retention.ms=5184000000")]);
     expect(() => defineQueue("reports", { retentionMs: 30 })).toThrow(/retentionMs/);
   });
 });

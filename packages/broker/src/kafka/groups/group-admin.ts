@@ -5,7 +5,11 @@ import type { ClassicDescription, GroupDescription } from "@millrace/groups";
 import { encodeConsumerAssignment, type ResponseInput } from "@millrace/kafka-protocol";
 import { errorCode, MillraceError } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
-import { deleteGroups as deleteNatively, shown } from "../../handlers/groups/groups.js";
+import {
+  type DeletionServices,
+  deleteGroups as deleteNatively,
+  shown,
+} from "../../handlers/groups/groups.js";
 import { groupText, topicText } from "../../requests/audit-texts.js";
 import { groupResource, namedTopic } from "../../requests/authorization.js";
 import { authorizedOperations } from "../translation/authorized-operations.js";
@@ -197,7 +201,7 @@ export const consumerGroupDescribe: KafkaOperation<"consumerGroupDescribe", Serv
   }),
 };
 
-export const deleteGroups: KafkaOperation<"deleteGroups", Services> = {
+export const deleteGroups: KafkaOperation<"deleteGroups", DeletionServices> = {
   authorize: {
     group: "delete",
     entries: [{ list: "groupsNames", answers: "results", resource: groupResource }],

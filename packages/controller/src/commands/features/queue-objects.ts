@@ -2,7 +2,7 @@
 // (ADR 49). A queue without a row covers the topics in which it has a position, as it does in an
 // earlier release, so such a release may ignore the table.
 
-import { array, type Infer, map, text } from "@millrace/protocol";
+import { array, type Infer, map, type TopicId, text } from "@millrace/protocol";
 import { GROUP_ID_LENGTH_MAX } from "@millrace/protocol/internal";
 import type { MetadataImage } from "../../image/metadata-image.js";
 import { json, storedTable } from "../../image/stored-table.js";
@@ -29,6 +29,12 @@ export const queueObjects = storedTable({
   rows: json(queueSchema),
   isRestored: true,
 });
+
+/** Returns the topic of a defined queue. It belongs to the queue before any position does, as after its recreation. */
+export const definedTopicOf = (image: MetadataImage, groupId: string): TopicId | undefined =>
+  queueObjects.get(image, groupId)?.subscriptions.includes(groupId)
+    ? image.topicsByName.get(groupId)?.topicId
+    : undefined;
 
 /** Adds to a queue's object. Deleted topics leave it, and an empty object is deleted. */
 export interface QueueChange extends Partial<QueueObject> {

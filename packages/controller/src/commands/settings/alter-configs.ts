@@ -15,6 +15,7 @@ import {
   success,
 } from "../command.js";
 import { endTiering } from "../features/tiering.js";
+import { forgetDefinedRetention, RETENTION_KEY } from "../topics/defined-retention.js";
 import { keyIndexChanges } from "../topics/key-index.js";
 import { markChangedTopic } from "../topics/retention-segments.js";
 import { alterSettings } from "./alter-settings.js";
@@ -128,6 +129,7 @@ function alterTopic(
   const after = before.has(MIN_INSYNC_KEY)
     ? withMinInsync(changed, topic.partitions, policy)
     : changed;
+  const setsRetention = operations.some(({ key }) => key === RETENTION_KEY);
   const affectsElections =
     before.get(MIN_INSYNC_KEY) !== after.get(MIN_INSYNC_KEY) || allowsUnclean(after);
   return (
@@ -136,6 +138,7 @@ function alterTopic(
       ...keyIndexChanges(image, topic, { after, nowMs }),
       ...configChanges(name, before, after),
       ...markChangedTopic(image, topic, after),
+      ...(setsRetention ? forgetDefinedRetention(image, topic.topicId) : []),
       ...endTiering(image, name, after),
       ...(affectsElections ? eligibilityChanges(image, name, after, policy) : []),
     ]

@@ -4,6 +4,7 @@ import type { MetadataImage, TopicImage } from "../../image/metadata-image.js";
 import type { MetadataRecord } from "../../image/metadata-record.js";
 import { pinnedPartitions, unpinRecords } from "../../partitions/pins.js";
 import { type CommandOutcome, failure, type ItemResult, success } from "../command.js";
+import { forgetDefinedRetention } from "./defined-retention.js";
 import { forgetIndexedTopic } from "./indexed-topics.js";
 import { forgetKeyCheck } from "./key-index.js";
 import { forgetPartitionsAdded } from "./record-ids.js";
@@ -40,6 +41,7 @@ export function deleteTopics(
       ...forgetPartitionsAdded(image, topicId),
       ...forgetKeyCheck(image, topicId),
       ...forgetIndexedTopic(image, topicId),
+      ...forgetDefinedRetention(image, topicId),
       ...forgetRetentionMark(image, topicId),
       ...unpinRecords(topicId, pinnedPartitions(image, topicId)),
     );

@@ -393,7 +393,13 @@ export const consumerGroupDescribeResponse = map({
   ),
 });
 
-export const deleteGroupsRequest = map({ groupIds: array(groupId, NAMES_MAX) });
+export const deleteGroupsRequest = withOptional<"keepTopic">()(
+  map({
+    groupIds: array(groupId, NAMES_MAX),
+    /** True also deletes the group of a defined queue whose topic exists. */
+    keepTopic: sparse<boolean | undefined>(boolean, undefined),
+  }),
+);
 
 export const deleteGroupsResponse = map({
   groups: array(map({ groupId, errorCode: errorNumber, errorMessage })),

@@ -8,6 +8,7 @@ import {
   integer,
   map,
   nullable,
+  oneOf,
   type Schema,
   sparse,
   text,
@@ -77,13 +78,33 @@ export const describeQueueSettingsResponse = withOptional<
   }),
 );
 
-export const claimQueueTopicRequest = map({
-  queue: topicName,
-  /** The queue's own topic, or that of its results or dead letters. */
-  topicId,
-});
+/** -1 means no limit. */
+const retentionMs = integer(-1);
+
+export const claimQueueTopicRequest = withOptional<"retentionMs">()(
+  map({
+    queue: topicName,
+    /** The queue's own topic, or that of its results or dead letters. */
+    topicId,
+    /** The `retention.ms` that the queue's definition has given the topic. */
+    retentionMs: sparse<number | undefined>(retentionMs, undefined),
+  }),
+);
 
 export const claimQueueTopicResponse = map({});
+
+export const raiseRetentionRequest = map({
+  topic: topicName,
+  /** The retention of the queue's definition; -1 for no limit. */
+  retentionMs,
+  /** True changes nothing, and needs no right to change settings. */
+  validateOnly: boolean,
+});
+
+export const raiseRetentionResponse = map({
+  /** `kept`: the topic has a shorter retention that an operator has set. */
+  outcome: oneOf("raised", "enough", "kept"),
+});
 
 export const limitQueueRequest = withOptional<"prioritized" | "keepUnfinished">()(
   map({

@@ -1,6 +1,7 @@
 // The waiting, running and delayed records of a share group. The group's coordinator knows its
 // partitions, and each partition's leader counts them.
 
+import { definedTopicOf } from "@millrace/controller/internal";
 import {
   errorCode,
   MillraceError,
@@ -23,7 +24,7 @@ import { countByState } from "../../jobs/job-states.js";
 import type { QueueHolder } from "../../jobs/queue-holder.js";
 import { QueueWindow } from "../../jobs/queue-window.js";
 import type { QueueBroker } from "../../services.js";
-import { coveredTopics, definedTopicOf } from "../../settings/queue-object.js";
+import { coveredTopics } from "../../settings/queue-object.js";
 import { type QueueDefaults, QueueSettings } from "../../settings/queue-settings.js";
 import { countBacklogGaps, type GapCount } from "../../storage/backlog-gaps.js";
 import { FigureReads } from "../../storage/figure-reads.js";
