@@ -158,7 +158,9 @@ it("deletes a queue with its jobs, and only its group with a flag", async () => 
     message: expect.stringContaining("--keep-topic"),
   });
   // Another group reads the topic, so no advice may delete that.
-  await client.consumer({ group: "audit", topics: "hooks" }).runBatches(() => {}, { until: "end" });
+  const audit = client.consumer({ group: "audit", topics: "hooks" });
+  await audit.runBatches(() => {}, { until: "end" });
+  await audit.close();
   const { stdout: health } = await run("cluster health");
   for (const advice of [health, (await run("groups delete hooks --yes")).stderr]) {
     expect(advice).toContain("groups delete hooks --keep-topic");

@@ -28,7 +28,7 @@ describe("queue.job", () => {
     const refusals = [];
     void queue.work((job) => {
       job.progress({ percent: 40 });
-      for (const value of ["é".repeat(600), undefined, 1n]) {
+      for (const value of ["é".repeat(600), undefined, new Map()]) {
         refusals.push(codeOf((async () => job.progress(value))()));
       }
       return untilAborted(stop.signal);
@@ -169,10 +169,11 @@ describe("remove", () => {
   it("ends every unfinished job of a debounced id", async () => {
     const { queue, until } = await scene();
     void queue.work(fail);
-    for (const retrying of [1, 2]) {
-      await queue.add({}, { id: "a", delayMs: 0, replace: true });
-      await expect.poll(() => queue.counts()).toMatchObject({ retrying });
-    }
+    await queue.add({}, { id: "a", delayMs: 0, replace: true });
+    await until("a", { state: "retrying" });
+    await queue.pause();
+    await queue.add({}, { id: "a", delayMs: 0, replace: true });
+    await expect.poll(() => queue.counts()).toMatchObject({ retrying: 1, waiting: 1, delayed: 0 });
     await queue.add({}, { id: "a", delayMs: "1h", replace: true });
     expect(await queue.remove("a")).toBe(true);
     expect(Object.values(await queue.counts())).toEqual([0, 0, 0, 0]);

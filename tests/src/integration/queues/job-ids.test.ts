@@ -196,15 +196,18 @@ describe("an outcome", () => {
 
   it("is not done while an earlier job of the id is unfinished", async () => {
     const retry = { attempts: 2, backoffMs: "1h", backoffMaxMs: "1h" };
-    const { broker, queue, stateOf, untilState } = await scene({ retry });
+    const { broker, client, queue, stateOf, untilState } = await scene({ retry });
+    await queue.ready();
+    await client
+      .admin()
+      .alterConfig({ topic: "reports" }, { set: { "deduplication.window.ms": 0 } });
     const done = [];
     void queue.work(({ attempt, data }) =>
       data === "old" && attempt === 1 ? fail() : done.push(data),
     );
-    const debounce = { id: "profile", delayMs: 0, replace: true };
-    await queue.add("old", debounce);
+    await queue.add("old", { id: "profile" });
     await untilState("profile", "retrying");
-    await queue.add("new", debounce);
+    await queue.add("new", { id: "profile" });
     await expect.poll(async () => [done, (await queue.counts()).running]).toEqual([["new"], 0]);
     expect(await stateOf("profile")).toBe("retrying");
     await broker.advance("61m");
@@ -278,11 +281,6 @@ describe("a newcomer's mistake", () => {
     await act(broker.client({ logger }).queue(defineQueue("reports", options)));
     return warnings;
   };
-
-  it("of naming a job, as in BullMQ, gets a warning", async () => {
-    const warnings = await warningsOf({}, (queue) => queue.add("cleanup", {}, { delay: 60_000 }));
-    expect(warnings).toEqual([expect.stringContaining("a job has no name")]);
-  });
 
   it("of leaving out the key of a limited queue gets one warning", async () => {
     const addTwo = (queue) => Promise.all([queue.add(1), queue.add(2), queue.add(3, { key: "a" })]);

@@ -161,7 +161,7 @@ it("keeps a job in a restored topic, although its queue was deleted", () =>
       await sleep(2 * RETENTION_MS);
       await admin.backups.create();
       await admin.queues.setKeepUnfinished("trials", false);
-      await admin.deleteGroup("trials");
+      await admin.deleteGroup("trials", { keepTopic: true });
       await admin.deleteTopic("trials");
       const copy = await admin.restoreTopic("trials", { as: "copy" });
       const original = await admin.restoreTopic("trials");
@@ -267,7 +267,7 @@ it.each(["keepUnfinished", "prioritized"])(
       await queue.add(1);
       await admin.queues.setKeepUnfinished("trials", false);
       await admin.queues.setPrioritized("trials", false);
-      await admin.deleteGroup("trials");
+      await admin.deleteGroup("trials", { keepTopic: true });
       await admin.deleteTopic("trials");
       await connect().queue(defineQueue("trials")).add(2);
       await sleep(1_000);

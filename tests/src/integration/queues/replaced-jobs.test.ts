@@ -10,7 +10,7 @@ const debounce = { id: "page", delayMs: 50, replace: true };
 const slowRetry = { attempts: 5, backoffMs: 20_000 };
 
 /** Starts a worker that notes each start, and calls `act` with the job's data. */
-function working({ connect }, definition, act = () => {}, concurrency = 5) {
+function working({ connect }, definition, act = (_): unknown => 0, concurrency = 5) {
   const starts = [];
   const handler = ({ data }) => {
     starts.push(data);

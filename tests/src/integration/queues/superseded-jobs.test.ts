@@ -109,10 +109,11 @@ it("takes a kept result as evidence, by the age of its job", () =>
 
 it("sends no unique job beside an older one that still runs", () =>
   simulated(async (scene) => {
-    const { add, retry, state } = shop(scene);
-    Object.assign(state, { failing: ["new"], slow: ["old"] });
+    const { add, force, retry, state } = shop(scene);
     await add("old");
     await add("new", { delayMs: 1, replace: true });
+    Object.assign(state, { failing: [], slow: ["old"] });
+    await force("old");
     expect(await retry([])).toBe(0);
     expect(scene.warnings.at(-1)).toContain("Retry again when it has ended");
     await scene.sleep(60_000);
