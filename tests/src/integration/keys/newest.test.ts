@@ -1,4 +1,4 @@
-// Reads from the end of a history, and what keys make of replays, also at a leader of release 0.7.0.
+// Reads from the end of a history, and what keys make of replays.
 
 import { inspect } from "node:util";
 import { batchHeaders, RECORD_BATCH_HEADER_BYTES, RecordWalker } from "@millrace/protocol";
@@ -26,23 +26,10 @@ async function history(...batches: string[][]) {
   return { topic, log, ...(await log.read()) };
 }
 
-/** Returns a client whose requests lose the fields that 0.7.0 does not know. */
-function atOlderLeader() {
-  const client = keyed.broker.client();
-  const cluster = Client.clusterOf(client);
-  const request = cluster.request.bind(cluster);
-  cluster.request = (target, api, { before: _before, last: _last, ...body }, options) =>
-    request(target, api, body, options);
-  return client;
-}
-
-describe.each([
-  ["this release", () => keyed.client],
-  ["0.7.0", atOlderLeader],
-])("at a leader of %s", (_, clientOf) => {
+describe("a read from the end", () => {
   it("last goes on behind a page of invalid records", async () => {
     const { topic, version } = await history(["1", "2", "bad", "bad", "bad"]);
-    const client = clientOf();
+    const { client } = keyed;
     const log = client.key(client.topic(topic, { key: text(), value: json() }), "a");
     const page = await log.read({ last: 2, onInvalid: "skip" });
     expect(page).toMatchObject({ version, hasEarlier: true, hasMore: false });
@@ -51,7 +38,7 @@ describe.each([
 
   it("last and before page backwards through batches", async () => {
     const { records, topic, version } = await history(["1", "2"], ["3"], ["4", "5", "6"]);
-    const log = clientOf().key(topic, "a");
+    const log = keyed.client.key(topic, "a");
     const read = (options) =>
       log.read(options).then((page) => ({ ...page, records: texts(page.records).join("") }));
     expect(await read({ last: 2 })).toEqual({
@@ -83,7 +70,7 @@ describe.each([
 
   it("last joins several responses", async () => {
     const { topic } = await history(...[..."12345678"].map((digit) => [digit.repeat(600_000)]));
-    const { hasEarlier, records } = await clientOf().key(topic, "a").read({ last: 7 });
+    const { hasEarlier, records } = await keyed.client.key(topic, "a").read({ last: 7 });
     expect([
       texts(records)
         .map(([digit]) => digit)

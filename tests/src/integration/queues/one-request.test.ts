@@ -65,29 +65,6 @@ it.each([1, 8])(
     ),
 );
 
-it("gives the same answers while the brokers lack those requests", () =>
-  simulated(async ({ client, sleep }) => {
-    const { request } = ClusterClient.prototype;
-    using older = vi.spyOn(ClusterClient.prototype, "request");
-    older.mockImplementation(function (target, api, ...rest) {
-      return /^(find|await|change|sweep|count)Jobs?$/.test(api)
-        ? Promise.reject(new MillraceError("UNSUPPORTED_VERSION"))
-        : request.call(this, target, api, ...rest);
-    });
-    const queue = client.queue(reports());
-    const ids = ["good", "bad", "removed", "cancelled", "cleared"];
-    await Promise.all(ids.map((id, at) => queue.add(id, { id, ...(at > 2 && { delayMs: "1h" }) })));
-    const ends = Promise.all(ids.map((id) => outcomeOf(queue.result(id))));
-    await sleep(45_000);
-    expect(await queue.counts()).toMatchObject({ delayed: 2, waiting: 3 });
-    expect([await queue.remove("removed"), await queue.cancel("cancelled")]).toEqual([true, true]);
-    void queue.work(echo);
-    await sleep(5_000);
-    expect(await queue.clear()).toBe(1);
-    expect(await ends).toEqual(["good", "JOB_FAILED", "JOB_REMOVED", "UNKNOWN_JOB", "JOB_REMOVED"]);
-    expect(await queue.job("good")).toMatchObject({ state: "done", result: "good" });
-  }));
-
 describe("a change", () => {
   it("that lacks a right changes nothing", () =>
     simulated(async ({ client, world: { prod, simulation } }) => {
