@@ -13,8 +13,6 @@ export { type KeepRunningOptions, keepRunning } from "./keep-running.js";
 export { claimProcess } from "./own-process.js";
 export { onStopRequest, stopChild } from "./stop-child.js";
 export {
-  type ByteOrderMark,
-  byteOrderMarkOf,
   cleanEnvironment,
   cleanPassword,
   type DecodeOptions,
@@ -22,5 +20,4 @@ export {
   readTextFile,
   readTextFileSync,
   TextError,
-  unmarkedUtf16Of,
 } from "./text.js";

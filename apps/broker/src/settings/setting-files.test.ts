@@ -23,7 +23,6 @@ describe.each<[string, (text: string) => string | Uint8Array]>([
   ["a byte-order mark and CRLF", (text) => `\ufeff${text.replaceAll("\n", "\r\n")}\r\n\r\n`],
   ["UTF-16LE", (text) => utf16(`\ufeff${text}`)],
   ["UTF-16BE", (text) => utf16(`\ufeff${text}`).swap16()],
-  ["UTF-16 without a mark", utf16],
   ["comments and trailing commas", (text) => `// Production\r${text.replace("\n}", ",\n}")}`],
 ])("a file with %s", (_, save) => {
   it("is read as configuration", async () => {

@@ -2,13 +2,21 @@
 // commit in flight, and the committed store.
 
 import { Budget } from "@millrace/runtime/internal";
-import { type DueEntry, dueAtOf, entryOf, type StateStore, valueIn } from "./store.js";
-import { TimerHeap } from "./timer-heap.js";
+import TinyQueue from "tinyqueue";
+import type { DueEntry } from "./store.js";
+import { dueAtOf, entryOf, type StateStore, valueIn } from "./store.js";
 
 /** The event time before the first record. */
 export const NO_TIME = -1;
 /** The number of timers that one read of the store brings into memory. */
 const TIMER_PAGE = new Budget("streams.timers", 10_000);
+
+/** Orders timers by their time, and then by their key. */
+const newHeap = (): TinyQueue<DueEntry> =>
+  new TinyQueue<DueEntry>(
+    [],
+    (a, b) => a.dueAt - b.dueAt || Number(a.key > b.key) - Number(a.key < b.key),
+  );
 
 export type Changes = Map<string, string | null>;
 
@@ -27,7 +35,7 @@ export class OperatorState {
   #pending: Changes = new Map();
   #sealed: Changes = new Map();
   /** Holds every timer before `#horizon`, and outdated timers that `nextDue` skips. */
-  #timers = new TimerHeap();
+  #timers = newHeap();
   #horizon = Number.NEGATIVE_INFINITY;
   /** The size at which the heap is rebuilt, to drop outdated and distant timers. */
   #timersMax = 0;
@@ -69,7 +77,7 @@ export class OperatorState {
     for (;;) {
       const timer = this.#timers.peek();
       const isExhausted = timer === undefined && this.#horizon <= time;
-      if (isExhausted || this.#timers.size > this.#timersMax) {
+      if (isExhausted || this.#timers.length > this.#timersMax) {
         this.#loadTimers();
       } else if (timer === undefined || timer.dueAt > time) {
         return undefined;
@@ -104,7 +112,7 @@ export class OperatorState {
     // Each uncommitted change may outdate one stored timer.
     const count = TIMER_PAGE.limit + this.#pending.size + this.#sealed.size;
     const { entries, isComplete } = this.#journal.store.earliest(this.name, count);
-    this.#timers = new TimerHeap();
+    this.#timers = newHeap();
     this.#horizon = isComplete ? Number.POSITIVE_INFINITY : Number.NEGATIVE_INFINITY;
     for (const timer of entries) {
       this.#horizon = Math.max(this.#horizon, timer.dueAt);
@@ -118,6 +126,6 @@ export class OperatorState {
         }
       }
     }
-    this.#timersMax = 2 * this.#timers.size + 10 * TIMER_PAGE.limit;
+    this.#timersMax = 2 * this.#timers.length + 10 * TIMER_PAGE.limit;
   }
 }

@@ -1,6 +1,9 @@
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { createTestBroker, type TestBroker } from "@millrace/testing";
 import fc from "fast-check";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { runInProcess } from "../../support/cli/in-process.js";
 
 let broker: TestBroker;
@@ -35,7 +38,6 @@ const forms: Record<string, (text: string) => Buffer> = {
   "UTF-8 with a mark and CRLF": (text) => Buffer.from(`\ufeff${text.replaceAll("\n", "\r\n")}`),
   "UTF-16LE": (text) => utf16(`\ufeff${text.replaceAll("\n", "\r\n")}`),
   "UTF-16BE": (text) => utf16(`\ufeff${text}`).swap16(),
-  "UTF-16LE without a mark": utf16,
 };
 
 describe.each([
@@ -60,9 +62,8 @@ describe.each([
 
 describe("lines", () => {
   it.each([
-    ["fffe0d410a", "", ["fffe0d41"]],
-    ["fffe0a000d0a", "", ["fffe", "00"]],
-    ["efbbbf00ff0a", "", ["efbbbf00ff"]],
+    ["61000aff00", "", ["6100", "ff00"]],
+    ["fffe0d410a", "--encoding binary", ["fffe0d41"]],
     ["610062006300", "--delimiter \\0", ["61", "62", "63"]],
     ["efbbbf610a0a", "--encoding binary", ["efbbbf61", ""]],
     ["0a", "", [""]],
@@ -139,6 +140,55 @@ describe("CSV", () => {
 
   it("has options that other formats refuse", async () => {
     expect((await produce("a,b\n", "--key-column 1")).error).toMatchObject({ code: "USAGE" });
+  });
+});
+
+it.each([
+  ["csv", "a,b\n"],
+  ["json", '{"a":1}'],
+  ["records", '{"value":"a"}\n'],
+])("refuses %s in UTF-16 without a mark, and takes it with --encoding", async (format, text) => {
+  const refused = await produce(utf16(text), `-i ${format}`);
+  expect(refused).toMatchObject({ error: { exitCode: 65 }, pairs: [] });
+  expect((await produce(utf16(text), `-i ${format} --encoding utf-16le`)).pairs).toHaveLength(1);
+});
+
+describe("a file's name", () => {
+  async function produceFile(name: string, text: string, flags = "") {
+    const folder = await mkdtemp(join(tmpdir(), "millrace-input-"));
+    onTestFinished(() => rm(folder, { recursive: true }));
+    await writeFile(join(folder, name), text);
+    return await produce("", `--file ${join(folder, name)} ${flags}`);
+  }
+
+  it.each([
+    ['{\n  "id": 1,\n  "to": "a } b"\n}\n', ['{"id":1,"to":"a } b"}']],
+    ['[\n  {"id": 1},\n  [2]\n]', ['{"id":1}', "[2]"]],
+    ["[[1]\n,[2]]", ["[1]", "[2]"]],
+    ['{"id":1}\r\n\r\n{"id":2}{"id":3}', ['{"id":1}', '{"id":2}', '{"id":3}']],
+    ["[1,2]\n[3,4]\n", ["[1,2]", "[3,4]"]],
+    ['9007199254740993 "a b" null', ["9007199254740993", '"a b"', "null"]],
+  ])("makes JSON of %j", async (text, values) => {
+    const { error, pairs, stderr } = await produceFile("event.JSON", text);
+    expect([error, pairs.map(([, value]) => value)]).toEqual([undefined, values]);
+    expect(stderr).toContain("read as JSON");
+  });
+
+  it("names the line of a value that is cut short", async () => {
+    const { error, pairs } = await produceFile("events.json", '{"id":1}\n{"id":\n');
+    expect([error?.message.slice(0, 7), pairs.length]).toEqual(["Line 2:", 1]);
+  });
+
+  it("yields to an option of lines", async () => {
+    expect((await produceFile("a.json", "k:{}\n", "-k :")).pairs).toEqual([["k", "{}"]]);
+  });
+
+  it("asks how to read a table", async () => {
+    const text = "id,city\n7,Köln\n";
+    expect(await produceFile("a.csv", text)).toMatchObject({ error: { code: "USAGE" }, pairs: [] });
+    const { pairs } = await produceFile("a.csv", text, "--key-column id --value-column city");
+    expect(pairs).toEqual([["7", "Köln"]]);
+    expect((await produceFile("a.csv", text, "-i lines")).pairs).toHaveLength(2);
   });
 });
 

@@ -33,6 +33,7 @@ import { produceError, storedText } from "./failure.js";
 import {
   addFormatOptions,
   checkInputOptions,
+  formatOf,
   type InputOptions,
   readInput,
 } from "./input/input.js";
@@ -209,12 +210,13 @@ function chooseSource(
 async function produce(
   context: CommandContext,
   topic: string,
-  options: ProduceOptions,
+  given: ProduceOptions,
 ): Promise<void> {
   const { signal } = context;
-  if (options.stream && (options.file ?? options.inputFormat) !== undefined) {
+  if (given.stream && (given.file ?? given.inputFormat) !== undefined) {
     throw usageError("--stream makes up its lines; it takes no --file and no --input-format.");
   }
+  const options = { ...given, inputFormat: formatOf({ ...given, topic }, noteOf(context, given)) };
   checkInputOptions({ ...options, topic });
   checkKeyOptions(options);
   if (options.headers?.some(({ key }) => key === RECORD_ID_HEADER)) {
@@ -359,8 +361,8 @@ export const produceCommand: Definition = (command) =>
     .examples([
       "echo 'hello' | millrace produce greetings",
       "echo '42:paid' | millrace produce orders -k : --compression gzip",
-      "millrace produce orders --file orders.csv -i csv --key-column id",
-      "millrace produce orders --file orders.json -i json --key-field id",
+      "millrace produce orders --file orders.csv --key-column id",
+      "millrace produce orders --file orders.json --key-field id",
       "millrace consume orders --json | millrace produce copy -i records",
       "millrace produce orders --file orders.jsonl --record-id 'order-{value.id}'",
       "echo 'opened' | millrace produce accounts --key acct-17 --expect none",

@@ -1,12 +1,11 @@
 // Splits CSV and TSV into rows of text (RFC 4180), and finds the separator of a CSV file.
 
-import { isUtf8 } from "node:buffer";
 import { CsvError, type Options, parse } from "csv-parse";
 import { parse as parseSync } from "csv-parse/sync";
 import { CliError } from "../../../cli-error.js";
 import { exitCodes } from "../../../exit-codes.js";
 import { peek } from "./input-encoding.js";
-import { encodingError, lineError } from "./input-line.js";
+import { encodingError, isText, lineError } from "./input-line.js";
 import { MAX_LINE_BYTES } from "./line-splitter.js";
 
 export interface Row {
@@ -147,7 +146,7 @@ export async function* readRows(
   let line = 1;
   try {
     for await (const bytes of parseRows(all, dialect)) {
-      if (!bytes.every((field) => isUtf8(field))) {
+      if (!bytes.every((field) => isText(field))) {
         throw encodingError(line);
       }
       const fields = bytes.map((field) => Buffer.from(field).toString());

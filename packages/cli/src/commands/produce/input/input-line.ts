@@ -1,5 +1,6 @@
 // The result of every input format of `produce`, and the error for a line that cannot be read.
 
+import { isUtf8 } from "node:buffer";
 import type { ProducerRecord } from "@millrace/client-producer";
 import { CliError } from "../../../cli-error.js";
 import { exitCodes } from "../../../exit-codes.js";
@@ -24,10 +25,13 @@ export function lineError(line: number, problem: string, hint?: string): CliErro
   return new CliError(`Line ${line}: ${problem}`, { exitCode: exitCodes.DATA, hint });
 }
 
+/** A NUL byte is valid UTF-8, but in a text it shows UTF-16 or UTF-32. */
+export const isText = (bytes: Uint8Array): boolean => isUtf8(bytes) && !bytes.includes(0);
+
 export function encodingError(line: number): CliError {
   return lineError(
     line,
     "The text is not UTF-8.",
-    "Name its encoding, such as --encoding windows-1252.",
+    "Name its encoding, such as --encoding windows-1252 or --encoding utf-16le.",
   );
 }

@@ -6,7 +6,7 @@ import { parseSeparator } from "../../../parse.js";
 import { type CsvOptions, readCsv } from "./csv-input.js";
 import { decodeInput, parseEncoding } from "./input-encoding.js";
 import type { InputRecord, Note } from "./input-line.js";
-import { type JsonOptions, readJsonArray } from "./json-input.js";
+import { type JsonOptions, readJson } from "./json-input.js";
 import { type LinesOptions, readLines } from "./lines-input.js";
 import { type RecordsOptions, readRecordLines } from "./records-input.js";
 
@@ -40,6 +40,36 @@ const keyHints: Partial<Record<InputFormat, string>> = {
   json: "--key-field names the key of an item.",
 };
 
+const LINE_OPTIONS = ["keySeparator", "headerSeparator", "delimiter", "nullValue"] as const;
+const COLUMN_OPTIONS = ["headerRow", "keyColumn", "valueColumn", "separator"] as const;
+
+/**
+ * Returns the format that the user has named, or else the one that the file's name and the options show.
+ * @throws CliError for a table without a word about its columns
+ */
+export function formatOf(options: InputOptions, note: Note): InputFormat | undefined {
+  const ending = /\.(json|csv|tsv)$/i.exec(options.file ?? "")?.[1]?.toLowerCase();
+  const hasAny = (names: readonly (keyof InputOptions)[]): boolean =>
+    names.some((name) => options[name] !== undefined);
+  if (options.inputFormat !== undefined || ending === undefined) {
+    return options.inputFormat;
+  }
+  if (ending === "json") {
+    if (hasAny(LINE_OPTIONS) || options.encoding === "binary") {
+      return undefined;
+    }
+    note("the file is read as JSON; --input-format lines sends each line as it is.");
+    return "json";
+  }
+  if (!hasAny([...COLUMN_OPTIONS, "keySeparator"])) {
+    throw usageError(
+      `The file is a table, and no option says how to read its columns.`,
+      `Add --header-row if its first row names them, --input-format ${ending} if not, or --input-format lines to send each line as it is.`,
+    );
+  }
+  return hasAny(COLUMN_OPTIONS) ? (ending as InputFormat) : undefined;
+}
+
 /** @throws CliError for an option that the format would ignore */
 export function checkInputOptions(options: InputOptions): void {
   const { inputFormat = "lines" } = options;
@@ -61,7 +91,7 @@ export function readInput(
   note: Note,
 ): AsyncGenerator<InputRecord> {
   const { encoding, inputFormat = "lines" } = options;
-  const chunks = decodeInput(bytes, { encoding, isText: inputFormat !== "lines", note });
+  const chunks = decodeInput(bytes, { encoding, note });
   if (inputFormat === "lines") {
     return readLines(chunks, options, note);
   }
@@ -69,7 +99,7 @@ export function readInput(
     return readRecordLines(chunks, options);
   }
   if (inputFormat === "json") {
-    return readJsonArray(chunks, options);
+    return readJson(chunks, options);
   }
   const separator = inputFormat === "tsv" ? "\t" : options.separator;
   return readCsv(chunks, { ...options, separator }, note);
@@ -80,12 +110,12 @@ export function addFormatOptions(command: Command): Command {
     .addOption(
       new Option(
         "-i, --input-format <format>",
-        "records reads what `consume --json` writes, json the items of one array (default: lines)",
+        "records reads what `consume --json` writes, json an array's items or a sequence of values (default: json for a .json file, else lines)",
       ).choices(formats),
     )
     .option(
       "--encoding <name>",
-      "the input's encoding, such as windows-1252; binary keeps every byte (default: UTF-8 or UTF-16)",
+      "the input's encoding, such as windows-1252; binary keeps every byte (default: as its byte order mark says, else UTF-8)",
       parseEncoding,
     )
     .option("--repartition", "records: choose partitions by key instead of keeping them")

@@ -1,14 +1,17 @@
-// `produce --input-format json`: each item of one JSON array is a record's value. An item loses its
-// white space and keeps all else, so large numbers stay exact. Only one item is in memory at a time.
+// `produce --input-format json`: each item of one JSON array is a record's value, or each value of a
+// sequence, such as one object or JSON Lines. An item loses its white space and keeps all else, so
+// large numbers stay exact. Only one item is in memory at a time.
 
-import { isUtf8 } from "node:buffer";
 import { quoteInput } from "@millrace/client-core/internal";
-import { encodingError, type InputRecord, lineError } from "./input-line.js";
+import { peek } from "./input-encoding.js";
+import { encodingError, type InputRecord, isText, lineError } from "./input-line.js";
 import { fieldOf } from "./json-field.js";
 import { type LineRecordOptions, lineToRecord } from "./line-record.js";
 
 /** A record may have 64 MiB, and its indentation as much again. */
 const ITEM_BYTES_MAX = 128 * 1024 * 1024;
+/** A longer first line that is an array counts as the whole input. */
+const FIRST_LINE_BYTES_MAX = 1024 * 1024;
 const INITIAL_BYTES = 256;
 const [
   LINE_FEED,
@@ -41,8 +44,9 @@ class Item {
     this.line = line;
   }
 
-  endsBefore(byte: number): boolean {
-    return !this.#isInString && this.#depth <= 0 && (byte === COMMA || byte === CLOSE_ARRAY);
+  /** Whether no string and no bracket is open. */
+  get isOutside(): boolean {
+    return !this.#isInString && this.#depth <= 0;
   }
 
   add(byte: number): void {
@@ -68,7 +72,7 @@ class Item {
   /** Checks the item as it was written, because `1 2` would pass without its space. */
   value(number: number): Buffer {
     const written = this.#written.subarray(0, this.#writtenBytes);
-    if (!isUtf8(written)) {
+    if (!isText(written)) {
       throw encodingError(this.line);
     }
     try {
@@ -77,7 +81,7 @@ class Item {
       const problem =
         written.length === 0
           ? "An item is missing beside a comma."
-          : `Item ${number} of the array, which begins in this line, is not JSON.`;
+          : `Item ${number}, which begins in this line, is not JSON.`;
       throw lineError(this.line, problem);
     }
     return this.#compact.subarray(0, this.#compactBytes);
@@ -92,19 +96,47 @@ class Item {
   }
 }
 
-class ArrayScanner {
+interface Scanner {
+  /** Returns the item that this byte ends. */
+  push(byte: number): Item | undefined;
+  /** Returns the item that the input's end completes. @throws CliError if the input is cut short */
+  end(): Item | undefined;
+}
+
+class SequenceScanner implements Scanner {
+  #line = 1;
+  #item: Item | undefined;
+
+  push(byte: number): Item | undefined {
+    this.#line += byte === LINE_FEED ? 1 : 0;
+    if (isSpace(byte) && this.#item?.isOutside !== false) {
+      return this.end();
+    }
+    this.#item ??= new Item(this.#line);
+    this.#item.add(byte);
+    const isClosed = byte === CLOSE_OBJECT || byte === CLOSE_ARRAY;
+    return isClosed && this.#item.isOutside ? this.end() : undefined;
+  }
+
+  end(): Item | undefined {
+    const item = this.#item;
+    this.#item = undefined;
+    return item;
+  }
+}
+
+class ArrayScanner implements Scanner {
   #line = 1;
   #place: "before" | "first" | "later" | "after" = "before";
   #item: Item | undefined;
 
-  /** Returns the item that this byte ends. */
   push(byte: number): Item | undefined {
     this.#line += byte === LINE_FEED ? 1 : 0;
     if (this.#item === undefined && (isSpace(byte) || this.#isBracket(byte))) {
       return undefined;
     }
     const item = this.#item ?? new Item(this.#line);
-    if (item.endsBefore(byte)) {
+    if (item.isOutside && (byte === COMMA || byte === CLOSE_ARRAY)) {
       this.#place = byte === COMMA ? "later" : "after";
       this.#item = undefined;
       return item;
@@ -114,10 +146,7 @@ class ArrayScanner {
     return undefined;
   }
 
-  end(): void {
-    if (this.#place === "before") {
-      throw lineError(1, "The input is empty.", "An array without items is written as [].");
-    }
+  end(): undefined {
     if (this.#place === "first" || this.#place === "later") {
       throw lineError(this.#item?.line ?? this.#line, "The input ends before its array does.");
     }
@@ -125,12 +154,8 @@ class ArrayScanner {
 
   /** Whether the byte opens the array, or closes an empty one. */
   #isBracket(byte: number): boolean {
-    if (this.#place === "after" || (this.#place === "before" && byte !== OPEN_ARRAY)) {
-      const problem =
-        this.#place === "after"
-          ? "The input goes on behind its array."
-          : "The input is no JSON array.";
-      throw lineError(this.#line, problem, LINES_HINT);
+    if (this.#place === "after") {
+      throw lineError(this.#line, "The input goes on behind its array.", LINES_HINT);
     }
     if (this.#place === "before" || (this.#place === "first" && byte === CLOSE_ARRAY)) {
       this.#place = byte === OPEN_ARRAY ? "first" : "after";
@@ -154,23 +179,45 @@ function keyOf(value: Buffer, field: string, line: number, number: number): Buff
   return Buffer.from(key);
 }
 
-export async function* readJsonArray(
+/** A whole array in the first line, with more behind it, is the first of JSON Lines. */
+const ARRAY_LINE = /^\s*\[[^\n]*\][ \t\r]*\n\s*[^\s,\]}]/;
+
+/** Whether the start shows that the input is no array, or has more than its first line. */
+const showsLayout = (head: Buffer): boolean =>
+  head.length >= FIRST_LINE_BYTES_MAX || /^\s*([^\s[]|\[[^\n]*\n\s*\S)/.test(head.toString());
+
+function scannerFor(head: string): Scanner {
+  if (head.trim() === "") {
+    throw lineError(1, "The input is empty.", "An array without items is written as [].");
+  }
+  const isArray = head.trimStart().startsWith("[") && !ARRAY_LINE.test(head);
+  return isArray ? new ArrayScanner() : new SequenceScanner();
+}
+
+export async function* readJson(
   chunks: AsyncIterable<Buffer>,
   options: JsonOptions,
 ): AsyncGenerator<InputRecord> {
   const { keyField } = options;
   const toRecord = lineToRecord(options);
-  const scanner = new ArrayScanner();
   let count = 0;
-  for await (const chunk of chunks) {
+  const inputOf = (item: Item): InputRecord => {
+    const value = item.value(++count);
+    const key = keyField === undefined ? null : keyOf(value, keyField, item.line, count);
+    return { line: item.line, record: { ...toRecord(value), key } };
+  };
+  const { all, head } = await peek(chunks, showsLayout);
+  const scanner = scannerFor(head.toString());
+  for await (const chunk of all) {
     for (const byte of chunk) {
       const item = scanner.push(byte);
       if (item !== undefined) {
-        const value = item.value(++count);
-        const key = keyField === undefined ? null : keyOf(value, keyField, item.line, count);
-        yield { line: item.line, record: { ...toRecord(value), key } };
+        yield inputOf(item);
       }
     }
   }
-  scanner.end();
+  const last = scanner.end();
+  if (last !== undefined) {
+    yield inputOf(last);
+  }
 }

@@ -6,7 +6,7 @@ import { quoteInput } from "@millrace/client-core/internal";
 import type { RecordPart, ValueShape } from "@millrace/client-schemas/internal";
 import { counted } from "@millrace/runtime/internal";
 import { CliError } from "../../../cli-error.js";
-import { encodingError, type InputRecord, lineError, type Note } from "./input-line.js";
+import { encodingError, type InputRecord, isText, lineError, type Note } from "./input-line.js";
 import { fieldOf } from "./json-field.js";
 import { type LineRecordOptions, lineToRecord } from "./line-record.js";
 import { splitLines } from "./line-splitter.js";
@@ -27,7 +27,7 @@ const QUOTE = 0x22;
 const CSV_SEPARATORS = [",", ";", "\t"];
 const CSV_HINT =
   "Replace --key-separator by --input-format csv --key-column 1, or add --input-format lines to split the lines as they are.";
-const ARRAY_START = /^\s*\[\s*(\{|$)/;
+const JSON_START = /^\s*(\[\s*\{|[[{]\s*$)/;
 const RECORD_LINE = /^\{"topic":"[^"]*","partition":\d+,"offset":\d+,"timestamp":/;
 
 export const isBlank = (line: Uint8Array): boolean =>
@@ -50,9 +50,9 @@ function checkFirstLine(
       "the input looks like the output of `consume --json`, and each line becomes a value. --input-format records restores its keys, values and headers.",
     );
   }
-  if (ARRAY_START.test(text) || (/^\s*\[/.test(text) && /\.json$/i.test(options.file ?? ""))) {
+  if (JSON_START.test(text)) {
     note(
-      "the input looks like a JSON array, and each of its lines becomes a record. --input-format json makes a record of each item.",
+      "the input looks like a JSON document, and each of its lines becomes a record. --input-format json makes a record of each item or object.",
     );
   }
   if (options.delimiter === undefined && hasOnlyCarriageReturns(text)) {
@@ -108,7 +108,7 @@ class Oddities {
         line,
       );
     }
-    if (encoding === undefined && delimiter === undefined && !isUtf8(bytes)) {
+    if (encoding === undefined && delimiter === undefined && !isText(bytes)) {
       this.#add("not in UTF-8, sent as bytes (--encoding converts text)", line);
     }
   }
@@ -138,7 +138,7 @@ function onLine<Value>(line: number, read: () => Value): Value {
 /** @throws CliError */
 function withKeyField({ line, record }: InputRecord, field: string): InputRecord {
   const json = Buffer.from(record.value ?? []);
-  if (!isUtf8(json)) {
+  if (!isText(json)) {
     throw encodingError(line);
   }
   const { hint, text } = fieldOf(json.toString(), field.split("."));

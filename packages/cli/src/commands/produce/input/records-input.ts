@@ -1,6 +1,5 @@
 // `produce --input-format records`: the lines that `consume --json` and the dashboard write.
 
-import { isUtf8 } from "node:buffer";
 import {
   type DecodedRecord,
   decodeRecordObject,
@@ -13,7 +12,7 @@ import {
   replayGroupIn,
   replayTargetHeader,
 } from "@millrace/protocol/internal";
-import { encodingError, type InputRecord, lineError } from "./input-line.js";
+import { encodingError, type InputRecord, isText, lineError } from "./input-line.js";
 import { encodeHeaders, type LineRecordOptions } from "./line-record.js";
 import { splitLines } from "./line-splitter.js";
 import { isBlank } from "./lines-input.js";
@@ -37,7 +36,7 @@ function readdressed(record: DecodedRecord, from: unknown, to: string): DecodedR
 }
 
 function decode(line: number, bytes: Buffer, topic: string): DecodedRecord {
-  if (!isUtf8(bytes)) {
+  if (!isText(bytes)) {
     throw encodingError(line);
   }
   try {
