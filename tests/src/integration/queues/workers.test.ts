@@ -45,7 +45,7 @@ it.each([undefined, json()])("onCompleted hears of exactly the jobs that are don
     };
     const worker = queue.worker();
     const seen = [];
-    expect(() => worker.on("completed", fail)).toThrow(/onCompleted/);
+    expect(() => worker.on("completed", () => undefined)).toThrow(/onCompleted/);
     worker.onCompleted(fail);
     worker.onCompleted(() => seen.push("unsubscribed"))();
     worker.onCompleted(async (event) => seen.push([event, (await queue.job(event.jobId)).state]));

@@ -23,8 +23,8 @@ export class GuestBook extends User {
     if (!(await enableKeys(client, GUESTS, run))) {
       return;
     }
-    const sign = async (keys: string | undefined): Promise<void> => {
-      await using table = client.table<string[]>(GUESTS, { keys });
+    const sign = async (options: { readonly keys?: string }): Promise<void> => {
+      await using table = client.table<string[]>(GUESTS, options);
       await this.repeat(run.signal, 1_200, async () => {
         const name = this.next("guest");
         const due = [...this.#signed.keys()];
@@ -38,7 +38,7 @@ export class GuestBook extends User {
         );
       });
     };
-    await Promise.all([sign("book"), sign(undefined)]);
+    await Promise.all([sign({ keys: "book" }), sign({})]);
   }
 
   /** It takes some time, so that the two tables conflict. */
