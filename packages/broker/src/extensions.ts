@@ -57,6 +57,11 @@ export interface Extensions extends PartitionExtensions {
   readonly keptJobs?: KeptJobs;
   /** Resolves to the reason why a topic of one partition gets no second one, if any. */
   readonly partitionObstacle?: (topic: TopicImage) => Promise<MillraceError | undefined>;
+  /** Resolves to the refusal of more partitions, if they could reorder a key for a group. */
+  readonly reorderObstacle?: (
+    topic: TopicImage,
+    showsGroup: (groupId: string) => boolean,
+  ) => Promise<MillraceError | undefined>;
   readonly schedule?: {
     /** The delayed records, as the cuts see them. */
     schedulers(): readonly CutScheduler[];

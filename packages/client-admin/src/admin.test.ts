@@ -206,6 +206,14 @@ describe("calls about several topics", () => {
 });
 
 describe("createPartitions", () => {
+  it("changes nothing on a broker that cannot check the order of keys", async () => {
+    const cluster = new AdminScript(() => ({ topics: [] }));
+    await expect(cluster.admin.createPartitions("orders", 8)).rejects.toMatchObject({
+      code: "UNSUPPORTED_VERSION",
+    });
+    expect(cluster.asked.flatMap(({ body }) => body.topics)).toEqual([]);
+  });
+
   it("lets the same client's producers see the new partitions at once", async () => {
     const cluster = new AdminScript(({ body }) => ({
       topics: body.topics.map(({ name }: { name: string }) => ({
@@ -215,7 +223,7 @@ describe("createPartitions", () => {
         errorMessage: null,
       })),
     }));
-    await cluster.admin.createPartitions("orders", 8);
+    await cluster.admin.createPartitions("orders", 8, { allowReordering: true });
     expect(cluster.asked[0]?.body.topics).toEqual([{ name: "orders", totalCount: 8 }]);
     expect(cluster.refreshed).toEqual(["orders"]);
   });

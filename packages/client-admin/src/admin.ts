@@ -169,18 +169,23 @@ export class Admin implements AsyncDisposable {
 
   /**
    * Adds partitions until there are `totalCount` in all. Keyed records may go elsewhere from then
-   * on.
-   * @throws MillraceError `INVALID_PARTITIONS` when there are as many or more, ...
+   * on, and so overtake their key's earlier ones. `allowReordering` accepts that.
+   * @throws MillraceError `INVALID_PARTITIONS` when there are as many or more; `POLICY_VIOLATION`
+   *   if a group reads the topic, and records with keys are unread or arrived in the last minute; ...
    */
   async createPartitions(
     name: string,
     totalCount: number,
-    options: CallOptions & { readonly validateOnly?: boolean | undefined } = {},
+    options: CallOptions & {
+      readonly validateOnly?: boolean | undefined;
+      readonly allowReordering?: boolean | undefined;
+    } = {},
   ): Promise<void> {
-    const given = this.#read(options, takes.validateOptions);
+    const given = this.#read(options, takes.createPartitionsOptions);
     const request = {
       name: readArgument(name, "name", takes.topicName),
       totalCount: readArgument(totalCount, "totalCount", takes.totalCount),
+      keepsOrder: given.allowReordering !== true,
       validateOnly: given.validateOnly ?? false,
     };
     requireValue((await topicCalls.createPartitions(this.#open, request, given)).get(name));

@@ -64,6 +64,10 @@ export const tokenRight = {
 } satisfies OptionTable<TokenRight>;
 
 export const validateOptions = { ...callOptions, validateOnly: optional(trueOrFalse) };
+export const createPartitionsOptions = {
+  ...validateOptions,
+  allowReordering: optional(trueOrFalse),
+};
 export const listTopicsOptions = { ...callOptions, includeInternal: optional(trueOrFalse) };
 export const describeConfigOptions = { ...callOptions, keys: optional(configKeys) };
 export const listOffsetsOptions = { ...callOptions, partitions: optional(listOf(partition)) };

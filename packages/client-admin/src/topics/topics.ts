@@ -288,17 +288,30 @@ function goneIsDeleted(
 
 export async function createPartitions(
   context: AdminContext,
-  request: { readonly name: string; readonly totalCount: number; readonly validateOnly: boolean },
+  request: {
+    readonly name: string;
+    readonly totalCount: number;
+    readonly validateOnly: boolean;
+    readonly keepsOrder: boolean;
+  },
   options: CallOptions,
 ): Promise<ReadonlyMap<string, Outcome<{ readonly name: string }>>> {
-  const { name, totalCount, validateOnly } = request;
+  const { keepsOrder, name, totalCount, validateOnly } = request;
   const outcomes = await callForEach<string, { readonly name: string }>(context, {
     items: [name],
     options,
     send: async (items, attempt) => {
       const timeoutMs = Math.ceil(attempt.timeoutMs);
-      const body = { topics: [{ name, totalCount }], validateOnly, timeoutMs };
-      const answer = await context.client.request("controller", "createPartitions", body, attempt);
+      const ask = (topics: { name: string; totalCount: number }[]) => {
+        const body = { topics, validateOnly, timeoutMs, ...(keepsOrder && { keepsOrder }) };
+        return context.client.request("controller", "createPartitions", body, attempt);
+      };
+      // The change cannot be undone, so an empty request finds out whether the broker checks it.
+      if (keepsOrder && (await ask([])).body.keepsOrder !== true) {
+        const message = `createPartitions needs a newer broker to check the order of keys: upgrade all brokers, or pass allowReordering (--allow-reordering)`;
+        throw new MillraceError("UNSUPPORTED_VERSION", message, { fatal: false });
+      }
+      const answer = await ask([{ name, totalCount }]);
       for (const { message } of answer.body.warnings ?? []) {
         context.client.runtime.logger.warn({ topic: name }, message);
       }

@@ -115,7 +115,15 @@ export async function loginScenario(options: DashboardOptions): Promise<void> {
     await page.getByRole("button", { name: "Add partitions…" }).click();
     const total = dialog.getByLabel("Partitions in all");
     report.check("added partitions refuse a count with a point", await refusesPoint(total));
-    await page.keyboard.press("Escape");
+    await root.producer().send({ topic: "orders", key: "a", value: "open" });
+    await root.admin().alterGroupOffsets("billing", [{ topic: "orders", partition: 0, offset: 0 }]);
+    await total.fill("20");
+    await dialog.getByRole("button", { name: "Add", exact: true }).click();
+    await dialog.getByText("could reorder the keys").waitFor();
+    await dialog.getByLabel("Allow reordering").check();
+    await dialog.getByRole("button", { name: "Add", exact: true }).click();
+    await page.getByText("orders has 20 partitions").waitFor();
+    report.check("and need consent where they reorder keys", true);
 
     const { tokens } = root.admin();
     const tab = await context.newPage();

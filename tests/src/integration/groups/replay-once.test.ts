@@ -123,7 +123,7 @@ it("returns to the partition that the sender has chosen", async () => {
 
 it("follows a key that added partitions have moved", async () => {
   const { replay, replays, topic } = await failures({});
-  await keyed.client.admin().createPartitions(topic, 7);
+  await keyed.client.admin().createPartitions(topic, 7, { allowReordering: true });
   await replay();
   expect(
     (await replays()).map(({ key, partition }) => partition === partitionForKey(key, 7)),

@@ -240,7 +240,7 @@ it("sends committed records to Kafka, through restarts of both sides", () =>
       await eu.write("orders", numbered(2));
       await eu.caughtUp();
     }
-    await eu.admin.createPartitions("orders", 2);
+    await eu.admin.createPartitions("orders", 2, { allowReordering: true });
     await eu.write("orders", ["second"], 1);
     await simulation.sleep(6_000);
     await eu.caughtUp();

@@ -221,7 +221,7 @@ it("refuses a changed topology, more partitions and a deleted changelog", async 
   const app = counter();
   const running = expect(app.run()).rejects.toMatchObject(refused("topic in"));
   await expect.poll(() => app.health().tasks).toHaveLength(2);
-  await client.admin().createPartitions("in", 3);
+  await client.admin().createPartitions("in", 3, { allowReordering: true });
   await running;
   await expect(counter().run()).rejects.toMatchObject(refused("topic in"));
   await client.admin().deleteTopic("app.changelog");

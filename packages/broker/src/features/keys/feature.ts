@@ -1,6 +1,7 @@
 // Serves each key as a log of its own: reads, conditional appends and live reads (ADR 50).
 
 import { type FeatureContext, type RunningFeature, withServices } from "../feature.js";
+import { reorderObstacle } from "./key-order.js";
 import { KeyFeeds } from "./live/key-feeds.js";
 import { KeySessions } from "./live/key-sessions.js";
 import { KeyFigures } from "./log/key-target.js";
@@ -25,7 +26,10 @@ export function keys(broker: FeatureContext): RunningFeature<keyof typeof operat
   return {
     operations: bound,
     kafkaOperations: {},
-    extensions: { keyCheckProblem: (topic) => checks.problemOf(topic) },
+    extensions: {
+      keyCheckProblem: (topic) => checks.problemOf(topic),
+      reorderObstacle: (topic, showsGroup) => reorderObstacle(broker, topic, showsGroup),
+    },
     timers: [{ name: "keys", intervalMs: MAINTENANCE_INTERVAL_MS, run: maintain }],
     metrics(text) {
       text.add("millrace_key_reads_total", keyFigures.reads);

@@ -7,6 +7,7 @@ import type { Needs } from "../../broker-services.js";
 import { inParallel } from "../../partitions/in-parallel.js";
 import { topicText } from "../../requests/audit-texts.js";
 import { namedTopic } from "../../requests/authorization.js";
+import type { Access } from "../../security/access.js";
 import { itemError } from "../../util/wire-error.js";
 import { within } from "../../util/within.js";
 import { type NativeOperation, wireResult } from "../base/handler.js";
@@ -16,21 +17,24 @@ import { logsReady } from "./metadata-waits.js";
 type Services = Needs<"config" | "controller" | "extensions" | "partitions" | "runtime">;
 
 /** Clients of Kafka's protocol may choose the replicas. */
-type Request = CreatePartitionsRequest & { readonly timeoutMs: number };
+type Request = CreatePartitionsRequest & {
+  readonly timeoutMs: number;
+  readonly keepsOrder?: boolean | undefined;
+};
 
 export const createPartitions: NativeOperation<"createPartitions", Services> = {
   authorize: { topic: "alter", whole: ({ topics }) => topics.map(namedTopic) },
   audit: ({ topics, validateOnly }) =>
     validateOnly ? [] : topics.map(({ name, totalCount }) => `${topicText(name)} to ${totalCount}`),
   quota: "time",
-  async handle(broker, request: Request, { caller }) {
+  async handle(broker, request: Request, { access, caller }) {
     const queues = new Set(
       request.topics.map(({ name }) => name).filter((name) => isSingleQueue(broker, name)),
     );
     const work = inParts(
       request.topics,
       caller,
-      (topics) => extend(broker, { ...request, topics }),
+      (topics) => extend(broker, { ...request, topics }, access),
       ({ name }) => name,
     );
     const topics = await within(broker.runtime.clock, request.timeoutMs, work);
@@ -44,7 +48,13 @@ export const createPartitions: NativeOperation<"createPartitions", Services> = {
     for (const { message, name } of request.validateOnly ? [] : warnings) {
       broker.runtime.logger.warn({ topic: name }, message);
     }
-    return { body: { topics, warnings: warnings.length > 0 ? warnings : undefined } };
+    return {
+      body: {
+        topics,
+        keepsOrder: request.keepsOrder,
+        warnings: warnings.length > 0 ? warnings : undefined,
+      },
+    };
   },
 };
 
@@ -63,20 +73,35 @@ function isSingleQueue({ controller: { image } }: Services, name: string): boole
 
 async function obstaclesOf(
   { controller, extensions }: Services,
-  topics: Request["topics"],
+  { keepsOrder, topics }: Request,
+  access: Access,
 ): Promise<Map<string, MillraceError | undefined>> {
   const obstacles = new Map<string, MillraceError | undefined>();
-  await inParallel(topics, async ({ name, totalCount }) => {
+  await inParallel(topics, async (wanted) => {
+    const { name, totalCount } = wanted;
     const topic = controller.image.topicsByName.get(name);
     if (topic?.partitions.length === 1 && totalCount > 1) {
       obstacles.set(name, await extensions.partitionObstacle?.(topic));
+    }
+    if (topic !== undefined && keepsOrder === true && obstacles.get(name) === undefined) {
+      // A refusal that no option lifts comes first.
+      const [trial] = await controller.submit("createPartitions", {
+        topics: [wanted],
+        validateOnly: true,
+      });
+      const shows = (groupId: string): boolean => access.shows("group", groupId);
+      obstacles.set(
+        name,
+        trial?.error === "NONE" ? await extensions.reorderObstacle?.(topic, shows) : undefined,
+      );
     }
   });
   return obstacles;
 }
 
-async function extend(broker: Services, { timeoutMs, topics, validateOnly }: Request) {
-  const obstacles = await obstaclesOf(broker, topics);
+async function extend(broker: Services, request: Request, access: Access) {
+  const { timeoutMs, topics, validateOnly } = request;
+  const obstacles = await obstaclesOf(broker, request, access);
   const free = topics.filter(({ name }) => obstacles.get(name) === undefined);
   const extended = await broker.controller.submit("createPartitions", {
     topics: free,

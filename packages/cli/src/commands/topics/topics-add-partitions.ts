@@ -12,6 +12,7 @@ import { withAdmin } from "../../with-admin.js";
 
 interface AddOptions extends ClientOptions {
   readonly to: number;
+  readonly allowReordering?: boolean;
   readonly yes?: boolean;
   readonly dryRun?: boolean;
 }
@@ -42,10 +43,18 @@ async function addPartitions(
       terminal.note(escapeControls(warning));
     }
     const question = `Extend ${topic} from ${before} to ${options.to} partitions? Keyed records may go elsewhere, and partitions cannot be removed.`;
-    if (!isDryRun && !(await isConfirmed(context, options, question, "changed"))) {
-      return;
+    const { allowReordering } = options;
+    const extend = (validateOnly: boolean): Promise<void> =>
+      admin.createPartitions(topic, options.to, { allowReordering, validateOnly, signal });
+    if (isDryRun || options.yes !== true) {
+      await extend(true);
     }
-    await admin.createPartitions(topic, options.to, { validateOnly: isDryRun, signal });
+    if (!isDryRun) {
+      if (!(await isConfirmed(context, options, question, "changed"))) {
+        return;
+      }
+      await extend(false);
+    }
     const result = { topic, before, after: options.to, applied: !isDryRun, warning };
     const text = isDryRun
       ? `Topic ${topic} can be extended from ${before} to ${options.to} partitions.`
@@ -58,6 +67,10 @@ export const topicsAddPartitionsCommand: Definition = (command) =>
   command
     .argument("<name>", "an existing topic")
     .requiredOption("--to <n>", "the new total number of partitions", parsePositiveCount)
+    .option(
+      "--allow-reordering",
+      "add them even if a group may then get a key's records out of order",
+    )
     .option("-y, --yes", "do not ask")
     .option("--dry-run", "ask the broker whether it would accept this, and change nothing")
     .clientOptions()

@@ -244,18 +244,24 @@ export const topicDescription = map({
 
 export const describeTopicsResponse = map({ topics: array(topicDescription) });
 
-export const createPartitionsRequest = map({
-  /** `totalCount`: the new total number of partitions. */
-  topics: array(map({ name: topicName, totalCount: integer(1, 1_000_000) }), NAMES_MAX),
-  validateOnly: optional(boolean, false),
-  timeoutMs: milliseconds,
-});
+export const createPartitionsRequest = withOptional<"keepsOrder">()(
+  map({
+    /** `totalCount`: the new total number of partitions. */
+    topics: array(map({ name: topicName, totalCount: integer(1, 1_000_000) }), NAMES_MAX),
+    validateOnly: optional(boolean, false),
+    timeoutMs: milliseconds,
+    /** Refuses with `POLICY_VIOLATION` if the change could reorder a key for a group. */
+    keepsOrder: sparse<boolean | undefined>(boolean, undefined),
+  }),
+);
 
 const topicWarning = tuple({ name: topicName, message: text() });
 
-export const createPartitionsResponse = withOptional<"warnings">()(
+export const createPartitionsResponse = withOptional<"keepsOrder" | "warnings">()(
   map({
     topics: array(topicResult),
+    /** Repeats the request's field, which a broker of 0.10.0 ignores. */
+    keepsOrder: sparse<boolean | undefined>(boolean, undefined),
     /** The features that the change ends, also with `validateOnly`. */
     warnings: sparse<readonly Infer<typeof topicWarning>[] | undefined>(
       array(topicWarning),

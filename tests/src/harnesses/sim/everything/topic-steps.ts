@@ -17,13 +17,15 @@ export async function addPartition({ clusters, storms }: World): Promise<void> {
   const { partitions } = await admin.describeTopic(EVENTS);
   const count = partitions.length + 1;
   await storms.during(() =>
-    admin.createPartitions(EVENTS, count).catch(async (error: unknown) => {
-      // As in Kafka, a request that is repeated after a lost response finds its own partition.
-      const isRepeat = isMillraceError(error) && error.code === "INVALID_PARTITIONS";
-      if (!isRepeat || (await admin.describeTopic(EVENTS)).partitions.length !== count) {
-        throw error;
-      }
-    }),
+    admin
+      .createPartitions(EVENTS, count, { allowReordering: true })
+      .catch(async (error: unknown) => {
+        // As in Kafka, a request that is repeated after a lost response finds its own partition.
+        const isRepeat = isMillraceError(error) && error.code === "INVALID_PARTITIONS";
+        if (!isRepeat || (await admin.describeTopic(EVENTS)).partitions.length !== count) {
+          throw error;
+        }
+      }),
   );
 }
 

@@ -39,7 +39,7 @@ export const events = {
       await app.stopWorkers();
     }
     const { partitions } = await site.admin.describeTopic(QUEUE);
-    await site.admin.createPartitions(QUEUE, partitions.length + 2);
+    await site.admin.createPartitions(QUEUE, partitions.length + 2, { allowReordering: true });
     await simulation.sleep(BACKLOG_MS);
     if (!hasWorkers) {
       app.startWorkers(site);

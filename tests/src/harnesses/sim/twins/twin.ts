@@ -130,7 +130,8 @@ async function apply(client: Millrace, change: Change): Promise<void> {
   const changes: Readonly<Record<Change, () => Promise<unknown>>> = {
     none: () => Promise.resolve(),
     trim: () => admin.deleteRecords("plain", trims),
-    "add a partition": () => admin.createPartitions("plain", ends.length + 1),
+    "add a partition": () =>
+      admin.createPartitions("plain", ends.length + 1, { allowReordering: true }),
     "turn ids off": () => set("plain", WINDOW, "0"),
     // Only its delivery would find that a delayed record repeats one from the time without ids.
     "turn ids on": () => changes.trim().then(() => set("plain", WINDOW, "3600000")),

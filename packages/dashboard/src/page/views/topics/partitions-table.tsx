@@ -120,11 +120,12 @@ function AddPartitions({
 }): JSX.Element {
   const now = topic.partitions.length;
   const [total, setTotal] = useState(String(now * 2));
+  const [allowReordering, setAllowed] = useState(false);
   const readWarning = (): Promise<string | undefined> =>
     partitionWarning(cluster(), { name: topic.name, totalCount: now + 1 });
   const warning = usePolling(readWarning, 0, topic.name).data;
   const add = async (): Promise<void> => {
-    await admin.createPartitions(topic.name, Number(total));
+    await admin.createPartitions(topic.name, Number(total), { allowReordering });
     onClose();
     onChange();
     notify(`${topic.name} has ${plural(Number(total), "partition")}.`);
@@ -133,8 +134,8 @@ function AddPartitions({
     <Dialog title={`Add partitions to ${topic.name}`} onClose={onClose}>
       <Form action="Add" disabled={!(Number(total) > now)} onSubmit={add}>
         <p>
-          It has {now}. New records of a key may go to another partition from then on, so for a
-          while their order with older ones is not kept. Partitions cannot be taken away again.
+          It has {now}. New records of a key may go to another partition from then on. Partitions
+          cannot be taken away again.
         </p>
         {warning !== undefined && (
           <p role="alert">
@@ -149,6 +150,14 @@ function AddPartitions({
           value={total}
           onChange={setTotal}
         />
+        <label class="check">
+          <input
+            type="checkbox"
+            checked={allowReordering}
+            onChange={(event) => setAllowed(event.currentTarget.checked)}
+          />
+          Allow reordering: a group may get a key's new records before its older ones
+        </label>
       </Form>
     </Dialog>
   );

@@ -78,7 +78,7 @@ export class Receipts extends Application {
       await this.simulation.sleep(GROWS_AFTER_MS);
       await client
         .admin()
-        .createPartitions(RECEIPTS, 2)
+        .createPartitions(RECEIPTS, 2, { allowReordering: true })
         .catch(() => undefined);
     }
   }

@@ -1,0 +1,129 @@
+// Added partitions move keys, so a key's next record can overtake one that a group has yet to
+// process. Queues promise no order, and records without a key have none.
+
+import type { TopicImage } from "@millrace/controller";
+import {
+  batchHeaders,
+  LATEST_TIMESTAMP,
+  MillraceError,
+  type Offset,
+  readBatch,
+  reasonOf,
+} from "@millrace/protocol";
+import { printable } from "@millrace/runtime";
+import { inParallel } from "../../partitions/in-parallel.js";
+import { type ClusterBroker, ClusterRequests } from "../cluster-requests.js";
+
+/** Producers learn of the partitions at different times, so they must have stopped for this long. */
+const QUIET_MS = 60_000;
+/** One check reads this much of the unread records. */
+const READ_BYTES_MAX = 64 * 2 ** 20;
+const DECOMPRESSED_BYTES_MAX = 256 * 2 ** 20;
+
+const REMEDY =
+  "Stop the producers for a minute and let the groups catch up, or accept that with allowReordering (--allow-reordering)";
+
+interface Reader {
+  readonly groupId: string;
+  /** The next offset to process, by partition. */
+  readonly offsets: ReadonlyMap<number, Offset>;
+}
+
+/** Resolves to the refusal of more partitions, if they could reorder a key for a group. Never rejects. */
+export async function reorderObstacle(
+  broker: ClusterBroker,
+  topic: TopicImage,
+  showsGroup: (groupId: string) => boolean,
+): Promise<MillraceError | undefined> {
+  try {
+    const found = await new KeyOrderCheck(broker, topic).findRisk();
+    if (found === undefined) {
+      return undefined;
+    }
+    const group = showsGroup(found.groupId) ? `group ${printable(found.groupId)}` : "a group";
+    const message = `more partitions could reorder the keys of topic ${topic.name} for ${group}: ${found.reason}. ${REMEDY}`;
+    return new MillraceError("POLICY_VIOLATION", message);
+  } catch (error) {
+    const message = `cannot tell whether more partitions would reorder the keys of topic ${topic.name}: ${reasonOf(error)}`;
+    return new MillraceError("LEADER_NOT_AVAILABLE", message);
+  }
+}
+
+class KeyOrderCheck extends ClusterRequests {
+  readonly #topic: TopicImage;
+  #readBytes = 0;
+
+  constructor(broker: ClusterBroker, topic: TopicImage) {
+    super(broker);
+    this.#topic = topic;
+  }
+
+  async findRisk(): Promise<{ readonly groupId: string; readonly reason: string } | undefined> {
+    const readers = await this.#readers();
+    const sinceMs = Math.floor(this.broker.runtime.clock.nowMs()) - QUIET_MS;
+    let risk: { groupId: string; reason: string } | undefined;
+    await inParallel(readers.length === 0 ? [] : this.#topic.partitions, async ({ partition }) => {
+      const offsetOf = ({ offsets }: Reader): Offset => offsets.get(partition) ?? 0;
+      const slowest = readers.reduce((one, other) =>
+        offsetOf(other) < offsetOf(one) ? other : one,
+      );
+      const reason = risk ? undefined : await this.#reasonIn(partition, offsetOf(slowest), sinceMs);
+      risk ??= reason === undefined ? undefined : { groupId: slowest.groupId, reason };
+    });
+    return risk;
+  }
+
+  /** A group that has not committed yet is known by its members' partitions. */
+  async #readers(): Promise<Reader[]> {
+    const isOfTopic = ({ topicId }: { topicId: string }): boolean =>
+      topicId === this.#topic.topicId;
+    const groups = (await this.groups()).filter(({ type }) => type !== "share");
+    const readers: Reader[] = [];
+    await inParallel(groups, async ({ groupId, memberCount, type }) => {
+      const own = (await this.offsets(groupId)).filter(isOfTopic);
+      const mayBeNew = own.length === 0 && memberCount > 0 && type === "consumer";
+      if (own.length > 0 || (mayBeNew && (await this.assigned(groupId)).some(isOfTopic))) {
+        readers.push({ groupId, offsets: new Map(own.map((it) => [it.partition, it.offset])) });
+      }
+    });
+    return readers;
+  }
+
+  async #reasonIn(partition: number, from: Offset, sinceMs: number): Promise<string | undefined> {
+    const endOffset = await this.offsetAt(this.#topic, partition, LATEST_TIMESTAMP);
+    let offset = Math.max(from, await this.startOffset(this.#topic, partition));
+    while (offset < endOffset) {
+      if (this.#readBytes > READ_BYTES_MAX) {
+        return "it has more unread records than can be searched for keys";
+      }
+      const { hasKey, nextOffset, sizeBytes } = await this.#look(partition, offset);
+      if (hasKey) {
+        return "it has unread records with keys";
+      }
+      this.#readBytes += sizeBytes;
+      offset = nextOffset;
+    }
+    const recent = await this.offsetAt(this.#topic, partition, sinceMs);
+    const isBusy =
+      recent >= 0 && recent < endOffset && (await this.#look(partition, recent)).hasKey;
+    return isBusy ? "records with keys have arrived in the last minute" : undefined;
+  }
+
+  async #look(
+    partition: number,
+    offset: Offset,
+  ): Promise<{ hasKey: boolean; nextOffset: Offset; sizeBytes: number }> {
+    const { nextOffset, records } = await this.read(this.#topic, partition, offset, 2);
+    const { compute } = this.broker.runtime;
+    const limits = { compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX };
+    const result = { hasKey: false, nextOffset, sizeBytes: records.length };
+    for (const { header, position } of batchHeaders(records)) {
+      for (const record of header.isControl ? [] : await readBatch(records, position, limits)) {
+        if (record.key !== null && record.offset >= offset) {
+          return { ...result, hasKey: true };
+        }
+      }
+    }
+    return result;
+  }
+}

@@ -1,0 +1,51 @@
+// Added partitions must not let a key's new records overtake its old ones.
+
+import { defineQueue } from "millrace";
+import { expect, it } from "vitest";
+import { simulated } from "../sdk/sdk-world.js";
+
+const outcomeOf = (admin, options = {}) =>
+  admin.createPartitions("orders", 6, { validateOnly: true, ...options }).then(
+    () => "allowed",
+    ({ code, message }) => `${code}: ${message}`,
+  );
+
+async function catchUp(client) {
+  const consumer = client.consumer({ group: "billing", topics: "orders" });
+  await consumer.runBatches(() => undefined, { until: "end" });
+  await consumer.close();
+}
+
+it("refuses while keys are unread or fresh, unless the caller accepts that", () =>
+  simulated(
+    async ({ client, sleep }) => {
+      const admin = client.admin();
+      await admin.createTopic("orders", { partitions: 3 });
+      const send = (key) => client.producer().send({ topic: "orders", key, value: "v" });
+      await send("a");
+      expect(await outcomeOf(admin)).toBe("allowed");
+      await catchUp(client);
+      expect(await outcomeOf(admin)).toMatch(/^POLICY_VIOLATION.*billing.*last minute/);
+      await sleep(61_000);
+      await send(null);
+      expect(await outcomeOf(admin)).toBe("allowed");
+
+      await send("b");
+      await sleep(61_000);
+      const unread = /^POLICY_VIOLATION.*billing.*unread/;
+      expect(await outcomeOf(admin, { validateOnly: false })).toMatch(unread);
+      expect((await admin.describeTopic("orders")).partitions).toHaveLength(3);
+      expect(await outcomeOf(admin, { validateOnly: false, allowReordering: true })).toBe(
+        "allowed",
+      );
+    },
+    { nodes: 3 },
+  ));
+
+it("lets a queue grow, whose jobs have no order", () =>
+  simulated(async ({ client }) => {
+    const queue = client.queue(defineQueue("orders"));
+    await queue.ready();
+    await queue.add(1, { key: "a" });
+    expect(await outcomeOf(client.admin())).toBe("allowed");
+  }));
