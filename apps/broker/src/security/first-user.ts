@@ -9,12 +9,18 @@ import { passwordKeys } from "@millrace/client-core/internal";
 import { type ClusterMetadata, userNames } from "@millrace/controller";
 import { isNewCluster } from "@millrace/controller/internal";
 import type { Logger, ServerRuntime } from "@millrace/runtime";
-import type { NodeConfig } from "../node-config.js";
 
 export interface FirstUser {
   readonly username: string;
   /** Not kept anywhere. */
   readonly password: string;
+}
+
+interface FirstUserSettings {
+  readonly createsFirstUser?: boolean;
+  /** The user gets a new password, and may do everything again, whatever users there are. */
+  readonly renewsFirstUser?: boolean;
+  readonly requiresLogin?: boolean;
 }
 
 const USERNAME = "admin";
@@ -29,7 +35,7 @@ const PASSWORD_BYTES = 18;
 export async function createFirstUser(
   controller: ClusterMetadata,
   { compute, random }: Pick<ServerRuntime, "compute" | "random">,
-  config: Pick<NodeConfig, "createsFirstUser" | "renewsFirstUser" | "requiresLogin">,
+  config: FirstUserSettings,
 ): Promise<FirstUser | undefined> {
   const known = userNames(controller.image);
   const isRenewed = config.renewsFirstUser === true;
