@@ -99,6 +99,14 @@ describe("reading JSON", () => {
     }
   });
 
+  it("finds a large integer at every place of the text", () => {
+    for (let length = 0; length < 40; length++) {
+      const value = ["1".repeat(length % 16) + "x".repeat(length), ID];
+      expect(read(json(), json().serialize(value))).toEqual(value);
+      expect(read(json(), `${" ".repeat(length)}${ID}`)).toBe(ID);
+    }
+  });
+
   it("keeps a member named __proto__ as a member", () => {
     expect(Object.entries(read(json(), `{"__proto__":${ID}}`))).toEqual([["__proto__", ID]]);
   });

@@ -3,6 +3,20 @@
 /** Escapes, quotes and numbers. A pattern for whole strings would need stack for each escape. */
 const tokens = /\\.|"|-?\d[\d.eE+-]*/g;
 
+/** Looks at about every sixteenth character, so that ordinary JSON pays next to nothing. */
+function hasSixteenDigits(text: string): boolean {
+  for (let end = 15; end < text.length; ) {
+    let at = end;
+    while ((text.charCodeAt(at) ^ 48) < 10) {
+      if (end - at-- === 15) {
+        return true;
+      }
+    }
+    end = at + 16;
+  }
+  return false;
+}
+
 /** Returns a number if that prints as these digits, so every number returns as it was written. */
 export function exactInteger(digits: string): number | bigint {
   const number = Number(digits);
@@ -18,7 +32,7 @@ export function parseJson(
   integerOf: (digits: string) => unknown = exactInteger,
 ): unknown {
   const plain: unknown = JSON.parse(text);
-  if (!/\d{16}/.test(text)) {
+  if (!hasSixteenDigits(text)) {
     return plain;
   }
   let isInString = false;

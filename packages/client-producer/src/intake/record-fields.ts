@@ -31,6 +31,9 @@ const spelledFields = [...optionalFields, "recordId", "replace"] as const;
 /** A record that was read can be sent as it is. */
 const fieldsOfReadRecords: ReadonlySet<string> = new Set(["attempt", "offset", "untyped"]);
 
+/** A row of an outbox may have these columns, so they are not known to be mistakes. */
+const commonColumns: ReadonlySet<string> = new Set(["attempts", "id", "priority"]);
+
 const ofWorker = "the worker sets that: run(handler, { retry: { attempts, backoffMs } })";
 const ofRetention = "a record stays for its topic's retention.ms";
 const ofRecordId = "an id is a field of the record: send({ topic, value, recordId })";
@@ -82,7 +85,8 @@ export function checkFields(input: ProducerRecord, warn: Warn, kept?: Guarantees
       continue;
     }
     const hint = Object.hasOwn(jobHints, name) ? jobHints[name] : undefined;
-    if (hint !== undefined && !mayBeUsersOwn(name) && !("offset" in input)) {
+    const mayBeOwn = mayBeUsersOwn(name) || commonColumns.has(name) || "offset" in input;
+    if (hint !== undefined && !mayBeOwn) {
       throw new Misfit(name, `unknown field; ${hint}`);
     }
     const advice =

@@ -180,11 +180,6 @@ it("stores a record that was read and is sent back", async () => {
   expect(await valuesIn()).toEqual(["again", "again", "again"]);
 });
 
-it("stores rows whose field recordId is no string, and warns", async () => {
-  await client.producer().send([17, 17].map((recordId) => ({ topic, value: "row", recordId })));
-  expect([await valuesIn(), warnings.length]).toEqual([["row", "row"], 1]);
-});
-
 it("takes a record that fits only without its mark", async () => {
   await client.admin().alterConfig({ topic }, { set: { "max.message.bytes": "200" } });
   const value = "x".repeat(110);

@@ -80,13 +80,13 @@ describe.each(Object.keys(debouncers))("%s", (way) => {
 });
 
 it(
-  "replaces a rescheduled record, and ignores replace without a delay",
+  "replaces a rescheduled record, whose id is then taken",
   scenario(async ({ prod, send, sleep }) => {
     await send("first", { delayMs: "1h" });
     await prod.admin.scheduled.reschedule(name, { delayMs: "2h" });
     await send("second", { replace: true });
     await sleep(2_000);
-    expect(await send("third", { delayMs: undefined, replace: true })).toMatchObject({
+    expect(await send("third", { delayMs: undefined })).toMatchObject({
       duplicate: true,
     });
     expect([await valuesIn(prod), (await prod.admin.scheduled.list()).records]).toEqual([

@@ -28,11 +28,6 @@ async function warningsOf(use: (client) => unknown): Promise<string[]> {
 
 it.each([
   [/jobId: .*recordId/, (client) => client.producer().send({ ...record, jobId: "a" })],
-  [/priority: /, (client) => client.transaction((tx) => tx.send({ ...record, priority: 1 }))],
-  [
-    /attempts: .*run\(/,
-    (client) => client.topic(topic, { value: json() }).send({ value: 1, attempts: 3 }),
-  ],
   [/delayMs: .*field of the record/, (client) => client.producer().send(record, { delayMs: 1 })],
   [/delay: .*delayMs/, (client) => client.producer().send(record, { delay: 1 })],
   [
@@ -55,6 +50,11 @@ it.each([
         { ...record, colour: 1 },
         { ...record, colour: 2 },
       ]),
+  ],
+  [/priority: /, (client) => client.transaction((tx) => tx.send({ ...record, priority: 1 }))],
+  [
+    /attempts: .*run\(/,
+    (client) => client.topic(topic, { value: json() }).send({ value: 1, attempts: 3 }),
   ],
   [/^force: .*timeoutMs/, (client) => client.consumer(queue).close({ force: true })],
   [/^limit: .*signal/, (client) => client.deadLetters(topic, { limit: 1 })],

@@ -18,7 +18,7 @@ it.each([
   ],
   ["convert it with String()", sending({ recordId: 17 })],
   ["did you mean recordId?", sending({ record_id: "17" })],
-  ["its field recordId", sending({ id: "17" })],
+  ["its field recordId", sending({}, { id: "17" })],
   ["send({ topic, value, delayMs })", sending({}, { delayMs: 5_000 })],
   ["a debounce needs", sending({ recordId: "17", replace: true })],
   ["a debounce needs", sending({ delayMs: 1, replace: true })],
