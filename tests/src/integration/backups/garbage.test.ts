@@ -30,6 +30,41 @@ async function withBackups(world: World, change: () => Promise<void> | void): Pr
 }
 
 describe("the garbage collection", () => {
+  it.each(["oldest", "youngest"])(
+    "goes on beside the %s expired snapshot, if that is locked",
+    (which) =>
+      World.run(async (world) => {
+        const { prod, simulation, store } = world;
+        const holds = (text: string) =>
+          [...store.objects.values()].some((bytes) => Buffer.from(bytes).includes(text));
+        const snapshot = async () => {
+          await prod.admin.backups.create();
+          return (await world.all()).at(-1).name.key;
+        };
+        await prod.admin.createTopic("orders", { partitions: 1 });
+        await prod.write("orders", ["v0"]);
+        const oldest = await snapshot();
+        await prod.admin.createTopic("customers", { partitions: 1 });
+        await prod.write("customers", ["erase-me"]);
+        await snapshot();
+        await prod.admin.deleteTopic("customers");
+        const youngest = await snapshot();
+        const locked = which === "oldest" ? oldest : youngest;
+        const remove = store.delete.bind(store);
+        store.delete = (key) =>
+          key === locked
+            ? Promise.reject(new ObjectStoreError("ACCESS_DENIED", "locked"))
+            : remove(key);
+        expect(holds("erase-me")).toBe(true);
+        await simulation.sleep(KEEP_MS + 1_000);
+        await save(world, "v1");
+        await save(world, "v2");
+        await simulation.sleep(KEEP_MS / 2);
+        expect([holds("erase-me"), store.objects.has(locked)]).toEqual([false, true]);
+        expect(await world.damage()).toEqual([]);
+      }, options),
+  );
+
   it("keeps the objects of a topic whose id an earlier topic had, with higher commit numbers", () =>
     World.run(async (world) => {
       await withBackups(world, async () => {

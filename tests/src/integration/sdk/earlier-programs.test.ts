@@ -15,7 +15,7 @@ beforeEach(async () => {
   broker = await createTestBroker({ topics: [topic] });
   warnings = [];
   logger = { ...silentLogger, warn: (_, message) => void warnings.push(message) };
-  client = broker.client({ logger, maxMessageBytes: 100_000_000 });
+  client = broker.client({ logger, maxFrameBytes: 100_000_000 });
 });
 afterEach(() => broker.close());
 

@@ -185,13 +185,16 @@ export class BackupService {
       const { completeMs } = roundsOf(controller.image);
       const expiredMs = deletionTime(clock) - retentionMs;
       const expiredBeforeMs = completeMs < 0 ? expiredMs : Math.min(expiredMs, completeMs);
-      await collectGarbage(this.#archive, {
+      const refusal = await collectGarbage(this.#archive, {
         controller,
         expiredBeforeMs,
         steps: this.#steps,
         whenRoundEnds: () => this.#work,
       });
       this.#collectedAtMs = clock.monotonicMs();
+      if (refusal !== undefined) {
+        throw refusal;
+      }
       stalls?.resolved(collection);
     } catch (error) {
       if (!this.#context.signal.aborted) {

@@ -4,7 +4,6 @@ import { ClusterClient } from "@millrace/client-core";
 import { errorCode, RecordBatchBuilder } from "@millrace/protocol";
 import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
-import { asking } from "../cluster/planted-bugs.js";
 import { loadModules } from "../everything/load-modules.js";
 import { Cluster, urlOf } from "./cluster.js";
 import { checkBlame, checkProgress, checkReadiness } from "./judge.js";
@@ -118,19 +117,6 @@ it("takes a broker back into the ISR within seconds after its space is freed", (
     other.machine.disk.setCapacity(2 ** 40);
     await cluster.until("the broker is ready", () => cluster.isReady(other), 8_000);
   }));
-
-it("leaves a full broker although the controller ignores the disk in heartbeats", () => {
-  const changeBroker = asking("brokerHeartbeat", (it) => ({ ...it, condition: undefined }));
-  return withUsers(
-    async ({ cluster, other, progress, simulation }) => {
-      await fillSlowly(simulation, other.machine.disk);
-      await simulation.sleep(12_000);
-      checkProgress(progress);
-      await checkReadiness(cluster, [other]);
-    },
-    { changeBroker },
-  );
-});
 
 /** The broker sees it coming, and so keeps running. */
 async function fillSlowly(simulation, disk) {

@@ -4,6 +4,7 @@
 
 import type { ClusterMetadata, MetadataImage } from "@millrace/controller";
 import { copyOf, readBarrier, roundsOf, runningRestores } from "@millrace/controller/internal";
+import { ObjectStoreError } from "@millrace/runtime";
 import { assertInvariant } from "@millrace/runtime/internal";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import {
@@ -56,22 +57,34 @@ interface Collection {
 /**
  * Does nothing unless a snapshot from before `expiredBeforeMs` can go. A backup stays while a
  * topic is being restored from it. Backup rounds may run meanwhile.
+ * @returns the store's first refusal to delete an object, as under a lock; a later collection tries again
  * @throws MillraceError `CORRUPT_MESSAGE` for a damaged snapshot, which may reach any object
  */
-export async function collectGarbage(archive: Archive, collection: Collection): Promise<void> {
+export async function collectGarbage(
+  archive: Archive,
+  collection: Collection,
+): Promise<ObjectStoreError | undefined> {
   const { controller, expiredBeforeMs } = collection;
   const older = (await archive.snapshots()).slice(0, -SNAPSHOTS_MIN);
   const inUse = runningRestores(controller.image).map(([, { snapshot }]) => snapshot.key);
   const firstKept = older.findIndex((it) => it.timeMs >= expiredBeforeMs || inUse.includes(it.key));
   const expired = firstKept < 0 ? older : older.slice(0, firstKept);
-  if (expired.length === 0) {
-    return;
+  let refusal: ObjectStoreError | undefined;
+  const remove = ({ key }: { readonly key: string }): Promise<void> =>
+    archive.store.delete(key).catch((error: unknown) => {
+      if (!(error instanceof ObjectStoreError) || error.code === "UNAVAILABLE") {
+        throw error;
+      }
+      refusal ??= error;
+    });
+  if (expired.length > 0) {
+    for (const snapshot of expired) {
+      await remove(snapshot);
+    }
+    // A snapshot that has stayed is listed again, and so keeps the objects that it reaches.
+    await inParallel(await findGarbage(archive, collection), remove, PARALLEL_TRANSFERS);
   }
-  for (const { key } of expired) {
-    await archive.store.delete(key);
-  }
-  const garbage = await findGarbage(archive, collection);
-  await inParallel(garbage, ({ key }) => archive.store.delete(key), PARALLEL_TRANSFERS);
+  return refusal;
 }
 
 async function findGarbage(
