@@ -50,6 +50,8 @@ describe("a broker that starts on a full disk without its reserve", () => {
         const refused = await produce(client, kept, batchOf(world.clientRuntime, ["c"]));
         expect(refused.errorCode).toBe(STORAGE_FULL);
         expect(running.broker.health()).toMatchObject({ status: "running", disk: "full" });
+        const { problems } = (await client.request("describeCluster", {})).body;
+        expect(problems).toMatchObject([{ code: "disk-full", severity: "error" }]);
         node.disk.setCapacity(2 ** 40);
         await world.simulation.sleep(10_000);
         const taken = await produce(client, kept, batchOf(world.clientRuntime, ["c"]));
@@ -118,5 +120,7 @@ it("frees a trimmed active segment of a full disk without waiting for the regula
     const partitions = [{ topicId, partition: 0, beforeOffset: -1 }];
     await client.request("deleteRecords", { partitions, timeoutMs: 1_000 });
     await world.simulation.sleep(6_000);
-    expect(disk.paths()).not.toContain("/data/t-0/00000000000000000000.log");
+    expect(disk.paths().filter((path) => path.includes("t-0/00000000000000000000.log"))).toEqual(
+      [],
+    );
   }));

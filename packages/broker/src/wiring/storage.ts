@@ -44,7 +44,7 @@ export function storagePart(broker: PartContext): Part {
         intervalMs: FULL_DISK_RETENTION_MS,
         async run() {
           if (logs.isDiskFull) {
-            await applyRetention();
+            await applyRetention().finally(() => logs.removeDeletedFiles());
           }
         },
       },

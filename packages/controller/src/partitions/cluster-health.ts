@@ -35,6 +35,7 @@ export interface ControllerOutage {
 }
 
 /**
+ * @param fullNodeId a broker whose full disk the metadata does not show
  * @param refusals why nodes were not let in, with what to do
  * @param stalls background work of the brokers that keeps failing
  * @param loads the brokers whose coordinators are still loading
@@ -44,6 +45,7 @@ export function clusterProblems(
   image: MetadataImage,
   {
     outage,
+    fullNodeId,
     refusals = [],
     stalls = [],
     loads = [],
@@ -51,6 +53,7 @@ export function clusterProblems(
     hasBackups = false,
   }: {
     readonly outage?: ControllerOutage | undefined;
+    readonly fullNodeId?: NodeId | undefined;
     readonly refusals?: readonly string[];
     readonly stalls?: readonly ClusterProblem[];
     readonly loads?: readonly ClusterProblem[];
@@ -65,7 +68,7 @@ export function clusterProblems(
     ...controllerGone(image, partitions, outage),
     ...leaderless(image, partitions, takesCommands),
     ...belowMinimum(image, partitions, takesCommands),
-    ...disksFull(image, partitions),
+    ...disksFull(image, partitions, fullNodeId),
     ...brokersDown(image, partitions, takesCommands).map(warning("broker-down")),
     ...lossProblems(image),
     ...refusals.map(warning("node-refused")),
@@ -223,10 +226,14 @@ function returnAdvice({ brokers }: MetadataImage, missing: readonly NodeId[]): s
     : `${brokerNames(missing, "and")} must catch up first`;
 }
 
-function* disksFull(image: MetadataImage, partitions: readonly Found[]): Iterable<Problem> {
+function* disksFull(
+  image: MetadataImage,
+  partitions: readonly Found[],
+  fullNodeId: NodeId | undefined,
+): Iterable<Problem> {
   for (const { fault, nodeId, isDiskFull, isFenced, nodeUrl } of image.brokers.values()) {
     // A disk without room for the metadata is among the brokers' faults.
-    if (isDiskFull && !isFenced && fault?.error === undefined) {
+    if ((isDiskFull || nodeId === fullNodeId) && !isFenced && fault?.error === undefined) {
       const led = partitions.filter(({ partition }) => partition.leader === nodeId);
       const effect =
         led.length === 0

@@ -31,13 +31,23 @@ export class Removals {
 
   removeLater(segment: Segment, delayMs: number): void {
     this.#paths.add(segment.path);
-    const timer = this.#runtime.clock.setTimer(delayMs, () => {
-      this.#waiting.delete(segment);
-      this.run(segment.path, () =>
-        segment.remove().finally(() => this.#paths.delete(segment.path)),
-      );
-    });
-    this.#waiting.set(segment, timer);
+    this.#waiting.set(
+      segment,
+      this.#runtime.clock.setTimer(delayMs, () => this.#remove(segment)),
+    );
+  }
+
+  /** Ends the delay of all retired segments. Their readers still finish. */
+  removeNow(): void {
+    for (const [segment, timer] of this.#waiting) {
+      timer.cancel();
+      this.#remove(segment);
+    }
+  }
+
+  #remove(segment: Segment): void {
+    this.#waiting.delete(segment);
+    this.run(segment.path, () => segment.remove().finally(() => this.#paths.delete(segment.path)));
   }
 
   /** Closes the retired segments of a directory, because Windows renames none with an open file. */

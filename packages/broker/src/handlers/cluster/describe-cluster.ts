@@ -100,6 +100,8 @@ export function problemsOf(broker: Services, hidden?: HiddenNames): readonly Clu
   const { refusedNodes, stalls } = broker;
   const problems = clusterProblems(image, {
     outage,
+    // The metadata of a single broker does not record its disk, because no other could take over.
+    fullNodeId: image.brokers.size === 1 && broker.fitness.disk.isFull ? broker.nodeId : undefined,
     hasBackups: roundsOf(image).completeMs >= 0,
     refusals: refusedNodes.reasons,
     stalls: stalls.problems(hidden),
