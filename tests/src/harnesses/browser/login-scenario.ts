@@ -1,5 +1,6 @@
 // The dashboard of a broker that wants to know who is there: an administrator logs in, and changes a password and a quota.
 
+import { isDeepStrictEqual } from "node:util";
 import { silentLogger } from "@millrace/runtime";
 import { startServer } from "@millrace/server";
 import { Millrace } from "millrace";
@@ -103,12 +104,20 @@ export async function loginScenario(options: DashboardOptions): Promise<void> {
     await connections.fill("10");
     await dialog.getByRole("button", { name: "Set it" }).click();
     await dialog.waitFor({ state: "detached" });
+    await page.getByRole("button", { name: "Set a quota…" }).click();
+    await dialog.getByLabel("User").fill("billing");
+    await dialog.getByLabel("Reads, MB/s").fill("1");
+    await dialog.getByRole("button", { name: "Set it" }).click();
+    await dialog.waitFor({ state: "detached" });
     await using root = clientOf(server.url, "root");
     const quotas = await root.admin().quotas.list();
-    const limits = { producer_byte_rate: 5_000_000, max_connections: 10 };
-    const isSet =
-      JSON.stringify(quotas) === JSON.stringify([{ user: "billing", clientId: null, limits }]);
-    report.check("and a quota", isSet, quotas);
+    const limits = {
+      producer_byte_rate: 5_000_000,
+      consumer_byte_rate: 1_000_000,
+      max_connections: 10,
+    };
+    const isSet = isDeepStrictEqual(quotas, [{ user: "billing", clientId: null, limits }]);
+    report.check("and a quota, whose other limits stay", isSet, quotas);
 
     await root.admin().createTopic("orders");
     await page.goto(`http://127.0.0.1:${server.port}/#/topics/orders/partitions`);

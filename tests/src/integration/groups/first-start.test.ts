@@ -16,7 +16,12 @@ beforeEach(async () => {
 afterEach(() => broker.close());
 
 async function start(options: ConsumerOptions = {}): Promise<Consumer> {
-  const consumer = client.consumer({ group: "billing", topics: "orders", ...options });
+  const consumer = client.consumer({
+    group: "billing",
+    topics: "orders",
+    from: "latest",
+    ...options,
+  });
   void consumer.run((record) => void seen.push(record.text()));
   await consumer.ready();
   return consumer;

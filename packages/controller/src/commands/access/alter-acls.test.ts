@@ -95,6 +95,14 @@ describe("access rules", () => {
     expect(allAcls(image)).toEqual([]);
   });
 
+  it.each([{ name: "secret " }, { name: "secret, bulk" }, { principal: "billing " }])(
+    "are refused with %j, which would protect nothing",
+    (fields) => {
+      const create = [{ ...reads, effect: "deny", ...fields }];
+      expect(change(emptyImage(), { create })).toMatch(/^INVALID_REQUEST/);
+    },
+  );
+
   it("are refused when a topic's name only looks like a pattern: it would match nothing", () => {
     const image = emptyImage();
     expect(change(image, { create: [{ ...reads, effect: "deny", name: "secret*" }] })).toContain(

@@ -2,6 +2,7 @@
 // all.
 
 import type { AclRule } from "@millrace/protocol";
+import { topicNameProblem } from "@millrace/protocol";
 import type { MetadataImage } from "../../image/metadata-image.js";
 import type { MetadataRecord } from "../../image/metadata-record.js";
 import {
@@ -15,6 +16,7 @@ import {
   operationsOn,
   storedAcls,
 } from "../../security/acls.js";
+import { mayNameUser } from "../../security/users.js";
 import { type CommandContext, type CommandOutcome, refusal } from "../command.js";
 
 /** Every node keeps all of them in memory. */
@@ -102,10 +104,20 @@ function excessOf(
   return total > RULES_MAX ? `a cluster has at most ${RULES_MAX} ACLs` : undefined;
 }
 
+function topicPatternProblem({ name, patternType }: AclRule): string | undefined {
+  if (patternType === "literal" && /.\*|\*./.test(name)) {
+    return `no topic is called ${name}: for all whose name begins like this, make the pattern prefixed, without the *`;
+  }
+  // A prefix may be "." or "..", which no whole name is.
+  const isLegal = name === EVERYONE || (patternType === "prefixed" && /^\.\.?$/.test(name));
+  const problem = isLegal ? undefined : topicNameProblem(name);
+  return problem && `the ACL for ${JSON.stringify(name)} would match no topic: its name ${problem}`;
+}
+
 function ruleProblem(rule: AclRule): string | undefined {
   const { effect, name, operation, patternType, principal, resourceType } = rule;
-  if (!/^[^\p{C}]{1,200}$/u.test(principal)) {
-    return "the principal of an ACL is a user, * for all, or ANONYMOUS";
+  if (!mayNameUser(principal)) {
+    return `the principal of an ACL is one user, * for all, or ANONYMOUS; got ${JSON.stringify(principal)}`;
   }
   const isNamed = resourceType !== "cluster" && resourceType !== "everything";
   if (isNamed !== name.length > 0 || (!isNamed && patternType !== "literal")) {
@@ -114,8 +126,9 @@ function ruleProblem(rule: AclRule): string | undefined {
   if (patternType === "prefixed" && name === EVERYONE) {
     return "* already matches all names: the pattern must be literal";
   }
-  if (resourceType === "topic" && patternType === "literal" && /.\*|\*./.test(name)) {
-    return `no topic is called ${name}: for all whose name begins like this, make the pattern prefixed, without the *`;
+  const unmatched = resourceType === "topic" ? topicPatternProblem(rule) : undefined;
+  if (unmatched !== undefined) {
+    return unmatched;
   }
   if (resourceType === "everything") {
     return operation === "all" && effect === "allow"

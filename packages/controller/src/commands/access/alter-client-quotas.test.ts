@@ -24,6 +24,12 @@ const quota = (
 ): QuotaChange => ({ user, clientId, changes });
 
 describe("quotas", () => {
+  it("are refused for a name that no user has, but can be removed", () => {
+    const withValue = (value) => [quota("billing ", null, { key: "producer_byte_rate", value })];
+    expect(change(emptyImage(), withValue(1_000))).toMatch(/^INVALID_REQUEST/);
+    expect(change(emptyImage(), withValue(null))).toBe("NONE");
+  });
+
   it("change limit by limit, and go with the last one", () => {
     const image = emptyImage();
     const bytes = { key: "producer_byte_rate", value: 1_000 } as const;

@@ -12,6 +12,7 @@ import {
   quotaRecord,
   storedQuotas,
 } from "../../security/quotas.js";
+import { mayNameUser } from "../../security/users.js";
 import { type CommandContext, type CommandOutcome, refusal } from "../command.js";
 
 /** Every node keeps all of them in memory, and each change copies them. */
@@ -81,8 +82,9 @@ function changeProblem({ changes, clientId, user }: QuotaChange): string | undef
   if (user === null && clientId === null) {
     return "a quota is for a user, for a client id, or for both";
   }
-  if (user !== null && !/^[^\p{C}]{1,200}$/u.test(user)) {
-    return `a quota is for a user, ${EACH} for each, or ${ANONYMOUS}`;
+  // A stored quota with such a name can still be removed.
+  if (user !== null && !mayNameUser(user) && changes.some(({ value }) => value !== null)) {
+    return `a quota is for a user, ${EACH} for each, or ${ANONYMOUS}; got ${JSON.stringify(user)}`;
   }
   if (clientId === "") {
     return `a client id cannot be empty; ${EACH} stands for each`;

@@ -102,19 +102,20 @@ function SetQuota({
   const isNew = quota === nobody;
   const [user, setUser] = useState(quota.user ?? "");
   const [clientId, setClientId] = useState(quota.clientId ?? "");
-  const [typed, setTyped] = useState<Readonly<Record<string, string>>>(() =>
-    Object.fromEntries(
-      fields.map(([key, , unit]) => [key, String((quota.limits[key] ?? 0) / unit || "")]),
-    ),
-  );
+  // Only edited fields are sent, because a new quota's user may have other limits already.
+  const [typed, setTyped] = useState<Readonly<Record<string, string>>>({});
   const limits = Object.fromEntries(
-    fields.map(([key, , unit]) => {
-      const text = typed[key] ?? "";
-      return [key, text === "" ? null : Math.round(Number(text) * unit)];
+    fields.flatMap(([key, , unit]) => {
+      const text = typed[key];
+      const isEdit = text !== undefined && (text !== "" || key in quota.limits);
+      return isEdit ? [[key, text === "" ? null : Math.round(Number(text) * unit)]] : [];
     }),
   );
   const set = async (): Promise<void> => {
-    await admin.quotas.alter({ user: user || undefined, clientId: clientId || undefined }, limits);
+    if (Object.keys(limits).length > 0) {
+      const entity = { user: user || undefined, clientId: clientId || undefined };
+      await admin.quotas.alter(entity, limits);
+    }
     onChange();
     onClose();
   };
@@ -152,8 +153,8 @@ function SetQuota({
               key={key}
               label={label}
               {...(unit === 1 ? wholeNumber : anyNumber)}
-              placeholder="no limit"
-              value={typed[key] ?? ""}
+              placeholder={isNew ? undefined : "no limit"}
+              value={typed[key] ?? String((quota.limits[key] ?? 0) / unit || "")}
               onChange={(text) => setTyped({ ...typed, [key]: text })}
             />
           ))}

@@ -13,7 +13,8 @@ import { shownId } from "./shown-id.js";
 export function identityOf(job: Job, groupId = ""): { name: string; topic: string; href: string } {
   if (job.state === "delayed") {
     const { deliverAt, id, recordId, topic } = job;
-    const query = recordId === undefined ? { delayed: id, due: deliverAt } : { id: recordId };
+    const query =
+      recordId === undefined ? { delayed: id, due: deliverAt } : { id: recordId, state: "delayed" };
     return { name: recordId ?? id, topic, href: link(["queues", groupId, topic], query) };
   }
   const { offset, partition, topic } =

@@ -65,6 +65,14 @@ async function findJob(
   if (delayedId !== null) {
     return asJob(await findDelayed(topic, delayedId, Number(query.get("due"))));
   }
+  // An older job of the id may wait in the topic, and the brokers would describe that one.
+  const successor =
+    recordId !== null && query.get("state") === "delayed"
+      ? await admin.scheduled.get({ topic, recordId })
+      : undefined;
+  if (successor !== undefined) {
+    return asJob(successor);
+  }
   const name =
     recordId === null
       ? { topic, partition: Number(partition), offset: Number(offset) }

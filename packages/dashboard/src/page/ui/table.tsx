@@ -85,7 +85,7 @@ export function Table<Row>(props: TableProps<Row>): JSX.Element {
 
 /** Stands for the rows that are not in the page. */
 const Spacer = ({ height }: { readonly height: number }): JSX.Element | null =>
-  height <= 0 ? null : <tr class="spacer" style={{ height }} />;
+  height <= 0 ? null : <tr class="spacer" style={{ height: `${height}px` }} />;
 
 function Title<Row>({
   column,

@@ -64,7 +64,8 @@ export function MoveGroup({
   const topics = [...new Set(rows.map((row) => row.topic))];
   // A time such as "10m" is fixed when it is entered, so the plan that is shown is the one applied.
   const { error, target } = useMemo(() => targetOf(choice, text), [choice, text]);
-  const atMs = typeof target === "object" && "timestamp" in target ? target.timestamp : undefined;
+  const atMs =
+    typeof target === "object" && "timestamp" in target ? Number(target.timestamp) : undefined;
   const plan = usePolling(
     async () =>
       target === undefined
