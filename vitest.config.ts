@@ -1,15 +1,14 @@
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";
 import { globSync } from "tinyglobby";
-import { defineConfig, mergeConfig, type ViteUserConfig } from "vitest/config";
+import { defineConfig, mergeConfig, type Plugin, type ViteUserConfig } from "vitest/config";
 
 const source = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 const packages = [
   "runtime",
   "protocol",
   "kafka-protocol",
-  "simulation",
   "coordinator",
   "raft",
   "groups",
@@ -149,23 +148,37 @@ export const common = {
 const checkout = process.env["MILLRACE_TABLES_SDK"];
 const brokerOfCheckout = [
   "@millrace/server",
-  "@millrace/broker",
-  "@millrace/simulation",
+  "@millrace/testing",
   // A broker recognizes the errors of its own release's object store only.
   "@millrace/runtime/sim",
-  "@millrace/testing",
-  // Through these two, the tables load the broker's lazy modules before virtual time runs.
-  "@millrace/broker/internal",
+  // Through these two, the tables also load the broker's lazy modules before virtual time runs.
+  "@millrace/broker",
   "@millrace/schema-registry",
-].flatMap((name) =>
-  checkout === undefined
-    ? []
-    : { find: new RegExp(`^${name}$`), replacement: createRequire(`${checkout}/`).resolve(name) },
-);
+];
+
+/** Gives the tests those packages of the checkout. In 0.10.0, some of their names are in a second entry. */
+function packagesOf(root: string): Plugin {
+  const { resolve } = createRequire(`${root}/`);
+  const entriesOf = (name: string): string[] => {
+    const second = `${root}/node_modules/${name}/dist/internal/index.mjs`;
+    return [resolve(name), ...(existsSync(second) ? [realpathSync(second)] : [])];
+  };
+  return {
+    name: "packages-of-checkout",
+    enforce: "pre",
+    resolveId: (id) => (brokerOfCheckout.includes(id) ? `\0${id}` : undefined),
+    load: (id) =>
+      brokerOfCheckout.includes(id.slice(1))
+        ? entriesOf(id.slice(1))
+            .map((file) => `export * from ${JSON.stringify(file)};`)
+            .join("\n")
+        : undefined,
+  };
+}
 
 /** Node loads the build itself, which is faster than vitest's modules and is what users get. */
 const built = {
-  resolve: { alias: brokerOfCheckout },
+  plugins: checkout === undefined ? [] : [packagesOf(checkout)],
   test: { server: { deps: { external: [/\/(packages|apps)\/[\w-]+\/dist\//] } }, ...common.test },
 } satisfies ViteUserConfig;
 

@@ -13,8 +13,7 @@ import { dirname, join } from "node:path";
 import { pipeline } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { Millrace } from "../apps/sdk/dist/index.js";
-import { ClusterClient } from "../packages/client-core/dist/index.js";
-import { passwordKeys } from "../packages/client-core/dist/internal/index.js";
+import { ClusterClient, passwordKeys } from "../packages/client-core/dist/index.js";
 import { createCertificate, createNodeRuntime } from "../packages/runtime/dist/node/index.js";
 import { npmCommand } from "./programs.js";
 

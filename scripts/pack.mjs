@@ -4,7 +4,7 @@
 
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { pasteable } from "@millrace/protocol/internal";
+import { pasteable } from "@millrace/protocol";
 import { packInto, root } from "./packing.js";
 
 const count = packInto(root);

@@ -11,19 +11,19 @@ import {
   findCluster,
   findController,
   findNewestLog,
+  NodeAddresses,
   NodeClient,
   RemoteNodes,
 } from "@millrace/broker";
-import { NodeAddresses } from "@millrace/broker/internal";
 import { type Controller, METADATA_VERSION_MAX } from "@millrace/controller";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import {
   type AbortSignalLike,
   createAbortController,
   randomUuid,
+  retry,
   type ServerRuntime,
 } from "@millrace/runtime";
-import { retry } from "@millrace/runtime/internal";
 import type { LogManager, NewIdentity } from "@millrace/storage";
 import type { NodeConfig } from "./node-config.js";
 

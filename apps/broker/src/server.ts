@@ -3,11 +3,10 @@
 
 import { isIP } from "node:net";
 import { CERTIFICATE_USER_DEFAULT, isLoopbackHost, parseBrokerConfig } from "@millrace/broker";
-import { mismatch } from "@millrace/client-core";
-import { plainConfig } from "@millrace/client-core/internal";
+import { mismatch, plainConfig } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import type { Logger, ServerRuntime } from "@millrace/runtime";
-import { withStallMonitor } from "@millrace/runtime/internal";
+import { withStallMonitor } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { storageConfigDefaults } from "@millrace/storage";
 import { loadDashboard } from "./dashboard-files.js";

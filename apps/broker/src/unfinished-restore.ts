@@ -2,7 +2,7 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { RESTORE_PLAN_FILE } from "@millrace/broker/internal";
+import { RESTORE_PLAN_FILE } from "@millrace/broker";
 import { MillraceError } from "@millrace/protocol";
 
 /** @throws MillraceError `INVALID_ARGUMENT` */

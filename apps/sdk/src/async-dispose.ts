@@ -1,5 +1,5 @@
 // The entries for browsers import this first. A bundler skips the runtime's entry, which does the same.
 
-import { defineDisposeSymbols } from "@millrace/runtime/internal";
+import { defineDisposeSymbols } from "@millrace/runtime";
 
 defineDisposeSymbols();

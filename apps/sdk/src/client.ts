@@ -18,6 +18,7 @@ import {
 import {
   ClusterClient,
   type ClusterClientOptions,
+  checkNames,
   clusterClientHabits,
   clusterClientOptions,
   copyOptions,
@@ -28,8 +29,8 @@ import {
   readOptions,
   rule,
   textOf,
+  warnerOf,
 } from "@millrace/client-core";
-import { checkNames, warnerOf } from "@millrace/client-core/internal";
 import {
   type KeyedTransaction,
   LateTransactions,

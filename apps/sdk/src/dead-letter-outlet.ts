@@ -4,9 +4,9 @@
 import type { Admin } from "@millrace/client-admin";
 import type { DeadLetter, DeadLetterProducer } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
-import { withIdleTimeouts } from "@millrace/client-core/internal";
+import { withIdleTimeouts } from "@millrace/client-core";
+import type { AroundSend } from "@millrace/client-producer";
 import { loadResults, type Producer, type ProducerOptions } from "@millrace/client-producer";
-import type { AroundSend } from "@millrace/client-producer/internal";
 import {
   type ErrorName,
   isMillraceError,

@@ -2,7 +2,7 @@
 // as the topics that they come from.
 
 import type { Admin, ConfigEntry } from "@millrace/client-admin";
-import { readableConfigs } from "@millrace/client-admin/internal";
+import { readableConfigs } from "@millrace/client-admin";
 
 /** The broker's own defaults. They stand in for the cluster's if the client may not read those. */
 const builtIn = { "retention.ms": 7 * 24 * 3_600_000, "retention.bytes": Number.POSITIVE_INFINITY };

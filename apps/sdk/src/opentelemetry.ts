@@ -6,7 +6,7 @@
  * @packageDocumentation
  */
 
-import { describeCauses, ownRecordId } from "@millrace/client-core/internal";
+import { describeCauses, ownRecordId } from "@millrace/client-core";
 import type { ProducerRecord } from "@millrace/client-producer";
 import { reasonOf } from "@millrace/protocol";
 import { createTextDecoder } from "@millrace/runtime";

@@ -1,6 +1,6 @@
 // Work that must end before producers close: schema look-ups, behind which records wait, and appends to keys.
 
-import { Closing } from "@millrace/client-core/internal";
+import { Closing } from "@millrace/client-core";
 import type { CloseOptions } from "@millrace/client-producer";
 import type { Clock } from "@millrace/runtime";
 

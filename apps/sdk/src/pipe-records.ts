@@ -1,17 +1,18 @@
 // Writes the records of a loop to a Node or web stream, without reading ahead.
 
-import { Supervisor } from "@millrace/client-consumer/internal";
+import { Supervisor } from "@millrace/client-consumer";
 import {
   AbortSource,
   type OptionTable,
   readArgument,
   readOptions,
   rule,
+  SLOW_CALLBACK_WARNING_MS,
+  slowCallback,
   trueOrFalse,
   underSignal,
   withDefault,
 } from "@millrace/client-core";
-import { SLOW_CALLBACK_WARNING_MS, slowCallback } from "@millrace/client-core/internal";
 import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 

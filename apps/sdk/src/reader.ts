@@ -7,7 +7,7 @@
 import "./async-dispose.js";
 
 import type { ConsumerOptions, ReaderCloseOptions } from "@millrace/client-consumer";
-import { LoopConsumer } from "@millrace/client-consumer/internal";
+import { LoopConsumer } from "@millrace/client-consumer";
 import {
   ClusterClient,
   clusterClientHabits,
@@ -17,8 +17,8 @@ import {
   optional,
   readOptions,
   refusal,
+  warnerOf,
 } from "@millrace/client-core";
-import { warnerOf } from "@millrace/client-core/internal";
 import { createBrowserRuntime } from "@millrace/runtime/browser";
 import type { MillraceOptions } from "./client.js";
 import { ClientKeys } from "./keys/client-keys.js";

@@ -1,8 +1,8 @@
 // The running functions of `transaction` and `table.update`. A shutdown treats them as one more
 // reader's handlers, so they keep every call of the client, and the readers that they have opened.
 
-import { Supervisor } from "@millrace/client-consumer/internal";
-import { isThenable } from "@millrace/client-core/internal";
+import { Supervisor } from "@millrace/client-consumer";
+import { isThenable } from "@millrace/client-core";
 import type { CloseOptions } from "@millrace/client-producer";
 import type { ClientRuntime } from "@millrace/runtime";
 import { PendingWork } from "./pending-work.js";

@@ -1,8 +1,7 @@
 // The one way by which sends reach the user's `tracing`: those of producers, of transactions and of
 // transactional runs.
 
-import { onAbort } from "@millrace/client-core";
-import { SLOW_CALLBACK_WARNING_MS, slowCallback, warnerOf } from "@millrace/client-core/internal";
+import { onAbort, SLOW_CALLBACK_WARNING_MS, slowCallback, warnerOf } from "@millrace/client-core";
 import {
   Producer,
   type ProducerConstructorOptions,

@@ -7,11 +7,11 @@
 // 4. Appends, producers and transactions finish, and the connections close.
 
 import type { ReaderCloseOptions } from "@millrace/client-consumer";
-import { type RunningWork, Supervisor } from "@millrace/client-consumer/internal";
+import { type RunningWork, Supervisor } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
-import { Closing, GRACE_MS, warnerOf } from "@millrace/client-core/internal";
+import { Closing, GRACE_MS, warnerOf } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
-import { settlesWithin } from "@millrace/runtime/internal";
+import { settlesWithin } from "@millrace/runtime";
 import { type Child, Children } from "./children.js";
 import type { PendingWork } from "./pending-work.js";
 import { RunningCallbacks } from "./running-callbacks.js";

@@ -1,9 +1,7 @@
 // The options with which a broker starts.
 
-import type { ClusterMetadata, ControllerLink } from "@millrace/controller";
-import type { StartUpValues } from "@millrace/controller/internal";
-import type { ServerRuntime } from "@millrace/runtime";
-import type { StallMonitor } from "@millrace/runtime/internal";
+import type { ClusterMetadata, ControllerLink, StartUpValues } from "@millrace/controller";
+import type { ServerRuntime, StallMonitor } from "@millrace/runtime";
 import type { LogManager } from "@millrace/storage";
 import type { BrokerConfig } from "./config/broker-config.js";
 import type { WorkLimits } from "./config/work-limits.js";

@@ -2,10 +2,8 @@
 // told at once, not after many retries), a word about what it waits for, and an orderly end.
 
 import { ClusterClient, nearestOf } from "@millrace/client-core";
-import { isMillraceError, reasonOf } from "@millrace/protocol";
-import { pasteable } from "@millrace/protocol/internal";
-import { DialError } from "@millrace/runtime";
-import { retry } from "@millrace/runtime/internal";
+import { isMillraceError, pasteable, reasonOf } from "@millrace/protocol";
+import { DialError, retry } from "@millrace/runtime";
 import { CliError } from "./cli-error.js";
 import { clientAccess } from "./client-access.js";
 import type { ClientOptions } from "./command.js";

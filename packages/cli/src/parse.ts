@@ -16,7 +16,7 @@ import {
   sizePerSecond,
   tryParseDuration,
   tryParseSize,
-} from "@millrace/client-core/internal";
+} from "@millrace/client-core";
 import { InvalidArgumentError } from "commander";
 import { assuming } from "./assumptions.js";
 

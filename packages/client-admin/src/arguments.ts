@@ -3,6 +3,7 @@
 
 import {
   abortSignal,
+  duration,
   integerFrom,
   listOf,
   mismatch,
@@ -12,13 +13,14 @@ import {
   objectOf,
   oneOf,
   optional,
+  plainSetting,
   type Rule,
   refusal,
   rule,
+  searchedMoment,
   textOf,
   trueOrFalse,
 } from "@millrace/client-core";
-import { duration, plainSetting, searchedMoment } from "@millrace/client-core/internal";
 import { aclOperations, reasonOf, type TokenRight } from "@millrace/protocol";
 import type { CallOptions } from "./calls/call.js";
 import type { NodeStatsOptions } from "./cluster/stats.js";

@@ -3,11 +3,13 @@
  * @packageDocumentation
  */
 
+export type { QueueActivity } from "@millrace/protocol";
 export { Admin } from "./admin.js";
 export type { AdminConstructorOptions, AdminOptions } from "./admin-options.js";
 // Calls
 export type { CallOptions } from "./calls/call.js";
 export type { ItemResult } from "./calls/item-outcomes.js";
+export { mapBounded } from "./calls/map-bounded.js";
 // The balancer
 export type {
   BalanceDescription,
@@ -42,6 +44,23 @@ export type { ClusterPort } from "./cluster-port.js";
 export { type ClusterTraffic, ClusterWatch, type TopicTraffic } from "./cluster-watch.js";
 // Backups
 export { BackupAdmin, type BackupStatus, type CreateBackupOptions } from "./features/backups.js";
+export { countDone } from "./features/jobs/done-count.js";
+export { countJobs, countStates, endOf, findJob, resultOf } from "./features/jobs/job-answers.js";
+export {
+  type JobList,
+  type ListedJob,
+  type ListPosition,
+  listedStates,
+  listJobs,
+} from "./features/jobs/job-lists.js";
+export { jobLookUps, jobLookUpsBy } from "./features/jobs/job-look-ups.js";
+export type {
+  JobOutcome,
+  JobQuery,
+  JobWait,
+  WaitEnd,
+  WaitListener,
+} from "./features/jobs/job-query.js";
 // Mirrors
 export type {
   AlterMirrorOptions,
@@ -85,6 +104,7 @@ export type {
   ScheduledRecords,
 } from "./features/scheduled.js";
 export type { DeliveryTime, ScheduledName } from "./features/scheduled-changes.js";
+export { changeRecordOrJob } from "./features/scheduled-changes.js";
 export type {
   NewSchedule,
   ScheduleAdmin,
@@ -92,6 +112,7 @@ export type {
   ScheduleListingPage,
   SchedulePageOptions,
 } from "./features/schedules.js";
+export { listAbbreviatedSchedules, listQueueSchedules, RUN_RULES } from "./features/schedules.js";
 // Consumer groups
 export type {
   GroupLag,
@@ -110,6 +131,35 @@ export type {
   GroupOffsetChange,
 } from "./groups/groups.js";
 export type { QueuePartition } from "./groups/queues.js";
+export { brokerFactsOf } from "./internal/broker-facts.js";
+export {
+  type ClusterFigures,
+  clusterFigures,
+  nodeProblems,
+  recentValue,
+  type TrafficProblem,
+  topicState,
+  trafficProblems,
+  userGroups,
+} from "./internal/cluster-figures.js";
+export { type ConnectedClient, connectedClients } from "./internal/connected-clients.js";
+export type { DeadLetterCount } from "./internal/dead-letter-counts.js";
+export {
+  type GroupHealth,
+  missingTopicsOf,
+  missingTopicsText,
+} from "./internal/group-health.js";
+export { hasLogin } from "./internal/has-login.js";
+export type { PartitionLag } from "./internal/partition-lag.js";
+export { type PartitionVerdict, verdictsOn } from "./internal/partition-waits.js";
+export { partitionWarning } from "./internal/partition-warning.js";
+export { readableConfigs } from "./internal/readable-config.js";
+export type { RemovalPlan } from "./internal/removal-losses.js";
+export { planRemoval, type Removal } from "./internal/removal-plan.js";
+export { reasonForWaiting, waitText } from "./internal/wait-texts.js";
+export type { WorkProblem } from "./internal/work-problems.js";
+export { type ShownProblem, summaryOf } from "./internal/work-summary.js";
+export { type WorkReading, WorkWatch } from "./internal/work-watch.js";
 // ACLs
 export {
   type AccessQuestion,

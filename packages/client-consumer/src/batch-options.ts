@@ -2,14 +2,15 @@
 
 import {
   type Duration,
+  duration,
   integerFrom,
   type OptionHints,
   optional,
   readOptions,
   refusal,
+  type Warn,
   withDefault,
 } from "@millrace/client-core";
-import { duration, type Warn } from "@millrace/client-core/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { type EndPosition, endPosition } from "./bounds/until.js";
 import {

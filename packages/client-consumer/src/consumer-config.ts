@@ -3,7 +3,9 @@
 import {
   type ClusterClientOptions,
   type ConfigOf,
+  commonPosition,
   type Duration,
+  duration,
   integerFrom,
   listOf,
   mismatch,
@@ -16,11 +18,11 @@ import {
   type Rule,
   readOptionsAndClient,
   refusal,
+  refuseUndefinedKeys,
   rule,
   trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
-import { commonPosition, duration, refuseUndefinedKeys } from "@millrace/client-core/internal";
 import type { Offset, TopicId } from "@millrace/protocol";
 import type { AroundAttempt } from "./attempts/record-handler.js";
 import type { OnSlowClose } from "./attempts/supervisor.js";

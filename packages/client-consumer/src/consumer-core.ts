@@ -1,10 +1,9 @@
 // The inside of a consumer: connects fetching, delivery, the group and the run, reacts to the
 // errors of partitions, and closes the parts in order.
 
-import { type OptionTable, optional, readOptions } from "@millrace/client-core";
-import { GRACE_MS, warnerOf } from "@millrace/client-core/internal";
+import { GRACE_MS, type OptionTable, optional, readOptions, warnerOf } from "@millrace/client-core";
 import type { BatchHeader, MillraceError, TopicPartition } from "@millrace/protocol";
-import { contextsOf } from "@millrace/runtime/internal";
+import { contextsOf } from "@millrace/runtime";
 import type { ReaderCloseOptions } from "./attempts/close-options.js";
 import { stopReasons } from "./attempts/stop-reasons.js";
 import { refuseStream } from "./attempts/stream-check.js";

@@ -1,6 +1,6 @@
 // The whole consumer: its loops, and `run` and `runBatches` for handlers.
 
-import { warnerOf } from "@millrace/client-core/internal";
+import { warnerOf } from "@millrace/client-core";
 import {
   handlerOption,
   type KeyedRecordTransaction,

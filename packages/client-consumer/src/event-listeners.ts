@@ -1,9 +1,9 @@
 // The listeners of a consumer, a queue's worker, a table or a stream application.
 
-import { describeError } from "@millrace/client-core/internal";
+import { describeError } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import type { ClientRuntime, Logger, Timer } from "@millrace/runtime";
-import { contextsOf, type InContext } from "@millrace/runtime/internal";
+import { contextsOf, type InContext } from "@millrace/runtime";
 import type { ConsumerEvents, Gap } from "./consumer-events.js";
 
 /** Shorter troubles are over before anybody could do something. */

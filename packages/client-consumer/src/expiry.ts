@@ -2,12 +2,13 @@
 // and the brokers' have both passed it.
 
 import {
+  EXPIRY_HEADER,
+  mayHaveHeader,
   type Offset,
   readRecordHeaders,
   type TimestampMs,
   type TopicPartition,
 } from "@millrace/protocol";
-import { EXPIRY_HEADER, mayHaveHeader } from "@millrace/protocol/internal";
 import { type AbortSignalLike, type Clock, createTextDecoder } from "@millrace/runtime";
 import { ExpiryReports, type ReportingClient } from "./expiry-reports.js";
 

@@ -3,6 +3,7 @@
 import {
   type ConfigOf,
   type Duration,
+  duration,
   integerFrom,
   type OptionTable,
   oneOf,
@@ -12,7 +13,6 @@ import {
   trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
-import { duration } from "@millrace/client-core/internal";
 import type { TopicPartition } from "@millrace/protocol";
 
 /** The longest time that a coordinator waits for a member to give up a partition. */

@@ -10,7 +10,7 @@ import {
   RECORD_COPY_HEADER,
   REPLAY_FIRST_HEADER,
   replayOriginIn,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import type { ConsumerRecord } from "./consumer-record.js";
 
 export type JobPlace = Omit<JobRecord, "topic">;

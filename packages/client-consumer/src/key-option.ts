@@ -1,8 +1,8 @@
 // The rules for a key that users name, and for the option `keys`.
 
 import { isBytes, type Rule, refusal, rule } from "@millrace/client-core";
-import { keyLimits, utf8Of } from "@millrace/protocol/internal";
-import { totalBytes } from "@millrace/runtime/internal";
+import { keyLimits, utf8Of } from "@millrace/protocol";
+import { totalBytes } from "@millrace/runtime";
 
 /** All keys of a consumer travel in each of its requests. */
 const KEYS_BYTES_MAX = 256 * 1024;

@@ -1,6 +1,6 @@
 // The public API of a consumer: an async iterable of records, with its positions.
 
-import { partitionPosition } from "@millrace/client-core/internal";
+import { partitionPosition } from "@millrace/client-core";
 import type { Offset, TopicPartition } from "@millrace/protocol";
 import type { ReaderCloseOptions } from "./attempts/close-options.js";
 import type { ConsumerIterationOptions } from "./bounds/until.js";

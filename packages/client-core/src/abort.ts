@@ -3,7 +3,7 @@
 
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
-import { YoungSet } from "@millrace/runtime/internal";
+import { YoungSet } from "@millrace/runtime";
 
 const nothing = (): void => {};
 

@@ -12,7 +12,7 @@ import {
   reasonOf,
 } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime, DiagnosticsChannel } from "@millrace/runtime";
-import { settlesWithin } from "@millrace/runtime/internal";
+import { settlesWithin } from "@millrace/runtime";
 import { AbortSource, abortedError, linkSignals, throwIfAborted } from "./abort.js";
 import { ScramLogin } from "./auth/scram.js";
 import { TokenLogin } from "./auth/token-login.js";

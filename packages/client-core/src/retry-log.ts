@@ -2,8 +2,7 @@
 // cause, at a rate that stays readable.
 
 import { isMillraceError } from "@millrace/protocol";
-import type { ClientRuntime } from "@millrace/runtime";
-import type { RetryReport } from "@millrace/runtime/internal";
+import type { ClientRuntime, RetryReport } from "@millrace/runtime";
 import { RateLimit } from "./connection/connection-log.js";
 import { describeError } from "./error-text.js";
 

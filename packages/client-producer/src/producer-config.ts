@@ -5,7 +5,9 @@ import {
   type ClusterClientOptions,
   type ConfigOf,
   type Duration,
+  duration,
   integerFrom,
+  isIdleTimeout,
   mismatch,
   numberFrom,
   type OptionHints,
@@ -18,7 +20,6 @@ import {
   trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
-import { duration, isIdleTimeout } from "@millrace/client-core/internal";
 import { IN_FLIGHT_BATCHES_MAX, MillraceError } from "@millrace/protocol";
 import type { CompressionCodec } from "@millrace/runtime";
 import type { ClusterPort } from "./cluster-port.js";

@@ -1,7 +1,6 @@
 // The result of sending a record.
 
-import type { Offset, TimestampMs } from "@millrace/protocol";
-import type { Duplicates } from "@millrace/protocol/internal";
+import type { Duplicates, Offset, TimestampMs } from "@millrace/protocol";
 
 export type { ProducerRecord } from "@millrace/client-core";
 

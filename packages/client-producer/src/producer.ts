@@ -4,14 +4,17 @@
 import {
   AbortSource,
   abortSignal,
+  Closing,
+  demandGuarantees,
   type OptionHints,
   type OptionTable,
   onAbort,
   optional,
   readOptions,
   type TopicMetadata,
+  type Warn,
+  warnerOf,
 } from "@millrace/client-core";
-import { Closing, demandGuarantees, type Warn, warnerOf } from "@millrace/client-core/internal";
 import { reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, DiagnosticsChannel } from "@millrace/runtime";
 import { Accumulator } from "./batches/accumulator.js";

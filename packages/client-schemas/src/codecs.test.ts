@@ -6,7 +6,7 @@ import protobufjs from "protobufjs";
 import { describe, expect, it } from "vitest";
 import { avro } from "./avro/index.js";
 import { DataError } from "./encoding/data-error.js";
-import { readSchemaId, schemaText } from "./internal/index.js";
+import { readSchemaId, schemaText } from "./index.js";
 import { loadJsonCodec } from "./internal/json-codec.js";
 import { protobuf } from "./protobuf/index.js";
 import type { SchemaSerde } from "./schema-serde.js";

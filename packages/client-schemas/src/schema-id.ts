@@ -3,7 +3,7 @@
 
 import { textBytes } from "@millrace/client-core";
 import type { RecordHeader } from "@millrace/protocol";
-import { schemaIdHeaders } from "@millrace/protocol/internal";
+import { schemaIdHeaders } from "@millrace/protocol";
 import { ByteReader } from "./encoding/byte-reader.js";
 import { ByteWriter } from "./encoding/byte-writer.js";
 import { DataError } from "./encoding/data-error.js";

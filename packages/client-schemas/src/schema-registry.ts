@@ -4,6 +4,7 @@ import {
   abortSignal,
   type ClusterClient,
   type Duration,
+  duration,
   integerFrom,
   oneOf,
   optional,
@@ -12,9 +13,9 @@ import {
   rule,
   textOf,
   trueOrFalse,
+  warnerOf,
   withDefault,
 } from "@millrace/client-core";
-import { duration, warnerOf } from "@millrace/client-core/internal";
 import { type ErrorName, isMillraceError, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 import {

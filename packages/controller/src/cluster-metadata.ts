@@ -1,8 +1,7 @@
 // The metadata as every node has it, and what nodes ask of each other for it. Each node may become
 // the one that decides; a broker does not see the difference.
 
-import type { NodeId, Offset } from "@millrace/protocol";
-import type { BrokerRoom } from "@millrace/protocol/internal";
+import type { BrokerRoom, NodeId, Offset } from "@millrace/protocol";
 import type { FollowerProgress, LogEnd, Message, Voter } from "@millrace/raft";
 import type { AbortSignalLike, ServerRuntime } from "@millrace/runtime";
 import type { SnapshotId } from "@millrace/storage";

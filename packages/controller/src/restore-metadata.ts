@@ -1,8 +1,14 @@
 // The metadata of a backup: its export from an image, and its import as a new cluster of one node.
 
 import { MillraceError, type NodeId, RecordBatchBuilder, type TopicId } from "@millrace/protocol";
-import { type Compute, type Random, randomUuid, type ServerRuntime } from "@millrace/runtime";
-import { Budget, joined } from "@millrace/runtime/internal";
+import {
+  Budget,
+  type Compute,
+  joined,
+  type Random,
+  randomUuid,
+  type ServerRuntime,
+} from "@millrace/runtime";
 import type { LogManager } from "@millrace/storage";
 import { isBackupRecord } from "./backups/backup-entries.js";
 import { isRestoreRecord } from "./backups/restore-entries.js";

@@ -5,23 +5,22 @@
  */
 
 export type { ShardRuntime } from "./pipeline.js";
-export { type ReplayOptions, replay, type StoredRecord, storedRecords } from "./replay.js";
+export { replay, type StoredRecord, storedRecords } from "./replay.js";
 export type {
   ReplicatedLog,
   ReplicatedLogEvents,
   ShardAppendOptions,
   ShardAppendOutcome,
 } from "./replicated-log.js";
-export { type Coordinator, Shard, type ShardOptions } from "./shard.js";
+export { type Coordinator, Shard } from "./shard.js";
 export type {
   Decision,
   Effects,
-  EncodedRecord,
   Moment,
   RecordCodec,
   RecordPosition as Place,
   StateMachine,
   TimerChange,
 } from "./state-machine.js";
-export { Store, StoreMap, type Undo } from "./store.js";
+export { Store, StoreMap } from "./store.js";
 export type { Companion } from "./task.js";

@@ -8,7 +8,7 @@ import {
   RECORD_BATCH_HEADER_BYTES,
 } from "@millrace/protocol";
 import type { Clock, Compute } from "@millrace/runtime";
-import { inSlices, timeSlices } from "@millrace/runtime/internal";
+import { inSlices, timeSlices } from "@millrace/runtime";
 import { NewestRecords, type OpenedBatch, type StoredRecord } from "./newest-records.js";
 
 export type { StoredRecord };

@@ -4,22 +4,8 @@
  */
 
 export type { GroupTopic } from "./assignment/topics.js";
-export type {
-  Assignment,
-  Assignor,
-  AssignorInput,
-  AssignorMember,
-  AssignorTopic,
-} from "./assignors/assignor.js";
-export { ASSIGNOR_DEFAULT, assignors } from "./assignors/index.js";
-export type {
-  ClassicDescription,
-  ClassicJoin,
-  ClassicJoined,
-  ClassicMemberName,
-  ClassicSync,
-  ClassicSynced,
-} from "./classic-requests.js";
+export { assignors } from "./assignors/index.js";
+export type { ClassicDescription } from "./classic-requests.js";
 export type {
   CommitRequest,
   GroupAnswer,
@@ -27,15 +13,14 @@ export type {
   GroupDescription,
   HeartbeatRequest,
 } from "./command.js";
-export {
-  type GroupConnection,
-  GroupCoordinator,
-  type GroupCoordinatorOptions,
-  type GroupTopics,
-} from "./group-coordinator.js";
+export { type GroupConnection, GroupCoordinator, type GroupTopics } from "./group-coordinator.js";
 export type { GroupMachine } from "./group-machine.js";
 export { groupPartition } from "./group-partition.js";
 export { type GroupsConfig, groupsConfigDefaults } from "./groups-config.js";
+export { CROWDED_SHARE } from "./offsets/expiry.js";
 export type { GroupOverview } from "./operations/describe.js";
-export type { TopicPartitions } from "./partitions.js";
-export type { ClientInfo, GroupState } from "./state/group-state.js";
+export { changedPages } from "./queues/queue-pages.js";
+export { mirroredDefaults, positionEpochOf } from "./queues/queue-state.js";
+export { setOrDelete } from "./state/apply.js";
+export type { GroupState } from "./state/group-state.js";
+export { matchesTopicPattern, topicPatternProblem } from "./topic-pattern.js";

@@ -1,7 +1,7 @@
 // The assignment that the leader of a classic group writes for each member (Kafka's
 // `ConsumerProtocolAssignment`). To brokers these are mere bytes; tools read them.
 
-import { joined } from "@millrace/runtime/internal";
+import { joined } from "@millrace/runtime";
 import { Reader } from "./reader.js";
 import { struct } from "./struct.js";
 import { array, bytes, int16, int32, string } from "./types.js";

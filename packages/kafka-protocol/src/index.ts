@@ -3,20 +3,16 @@
  * @packageDocumentation
  */
 
-export type { Api, ApiVersionRange } from "./api.js";
+export type { Api } from "./api.js";
 export { apis } from "./apis.js";
+export { decodeConsumerAssignment, encodeConsumerAssignment } from "./consumer-assignment.js";
 export {
-  type AssignedTopic,
-  decodeConsumerAssignment,
-  encodeConsumerAssignment,
-} from "./consumer-assignment.js";
-export {
-  type Addressee,
   type ApiName,
   decodeRequest,
   decodeResponse,
   encodeRequest,
   encodeResponse,
+  encodeResponseSliced,
   type RequestHeader,
   type RequestInput,
   type RequestOf,

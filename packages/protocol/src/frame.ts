@@ -2,7 +2,7 @@
 // records?]`, response: `[correlationId, errorCode, body, records?]`. Written as a list of chunks,
 // so that records are never copied; read as a checked head with the records as a view.
 
-import { totalBytes } from "@millrace/runtime/internal";
+import { totalBytes } from "@millrace/runtime";
 import { type ApiName, bundledApis, type RequestOf, type ResponseOf } from "./apis.js";
 import { CborChecker, type CborLimits } from "./cbor/check.js";
 import { beginMessage, encodeCbor, plain } from "./cbor/codec.js";

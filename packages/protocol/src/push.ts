@@ -1,7 +1,7 @@
 // A push is an interim response to a fetch, which stays in flight (ADR 51). It has the form of a
 // response, with the bitwise complement of the correlation id, which is negative.
 
-import { joined } from "@millrace/runtime/internal";
+import { joined } from "@millrace/runtime";
 import type { ResponseOf } from "./apis.js";
 import { encodeResponse } from "./frame.js";
 

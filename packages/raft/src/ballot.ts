@@ -2,7 +2,7 @@
 // depends on them.
 
 import type { LeaderEpoch } from "@millrace/protocol";
-import { assertInvariant } from "@millrace/runtime/internal";
+import { assertInvariant } from "@millrace/runtime";
 import { isSameVoter } from "./log-view.js";
 import type { Outgoing, TermAndVote, Voter } from "./types.js";
 

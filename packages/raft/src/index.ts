@@ -5,7 +5,6 @@
 
 export { isUpToDate } from "./log-view.js";
 export { Raft } from "./raft.js";
-export type { RaftOptions } from "./state.js";
 export type {
   BatchFacts,
   EpochStart,
@@ -16,7 +15,6 @@ export type {
   Message,
   Outgoing,
   Output,
-  Role,
   RoleChange,
   SnapshotEnd,
   TermAndVote,

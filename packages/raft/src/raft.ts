@@ -25,7 +25,7 @@
 //    voter that it removes.
 
 import type { LeaderEpoch, NodeId, Offset } from "@millrace/protocol";
-import { assertInvariant } from "@millrace/runtime/internal";
+import { assertInvariant } from "@millrace/runtime";
 import { answerVote, askAround, count, hasStored, stand } from "./elections.js";
 import type { AppendMessage, Following } from "./following.js";
 import { epochBefore, isSameVoter, placeAt } from "./log-view.js";

@@ -4,14 +4,18 @@
  * @packageDocumentation
  */
 
+export { compilePattern } from "./formats/json-schema/compile-pattern.js";
+export { loadJsonValidation } from "./formats/json-schema/load-validation.js";
 export { isChange, type OperationName, operationNames } from "./operations/operations.js";
 export {
   answerWithoutLog,
   Registry,
   type RegistryRequest,
   type RegistryResponse,
-  type RegistryRuntime,
 } from "./registry.js";
 export { RegistryError } from "./registry-error.js";
 export { SchemaImport } from "./schema-import.js";
-export { subjectName } from "./state/subject-names.js";
+export { SchemaMerge } from "./schema-merge.js";
+export { contentOf } from "./state/fields.js";
+export type { Fields, Version } from "./state/records.js";
+export { contextPrefixOf, subjectName } from "./state/subject-names.js";

@@ -1,6 +1,6 @@
 // The limits that keep one schema from stalling a broker.
 
-export { DEPTH_MAX, NAME_LENGTH_MAX } from "@millrace/schema-formats/internal";
+export { DEPTH_MAX, NAME_LENGTH_MAX } from "@millrace/schema-formats";
 
 /** The largest schema, in bytes of UTF-8. */
 export const SCHEMA_BYTES_MAX = 1024 * 1024;

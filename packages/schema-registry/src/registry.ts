@@ -3,7 +3,7 @@
 
 import { type Coordinator, type Shard, Store } from "@millrace/coordinator";
 import type { Clock } from "@millrace/runtime";
-import { Mutex, timeSlices } from "@millrace/runtime/internal";
+import { Mutex, timeSlices } from "@millrace/runtime";
 import { PlainText } from "./operations/call.js";
 import { isChange, type OperationName, operations } from "./operations/operations.js";
 import { RegistryError } from "./registry-error.js";

@@ -1,9 +1,10 @@
 // The options of an application, with their defaults and validation.
 
-import { retryOption, retryTable } from "@millrace/client-consumer/internal";
+import { retryOption, retryTable } from "@millrace/client-consumer";
 import {
   type ConfigOf,
   type Duration,
+  duration,
   integerFrom,
   type OptionTable,
   objectWith,
@@ -13,7 +14,6 @@ import {
   trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
-import { duration } from "@millrace/client-core/internal";
 import type { Millrace, RetryOptions } from "millrace";
 import { memoryStore } from "./state/memory-store.js";
 import type { StoreProvider } from "./state/store.js";

@@ -1,7 +1,6 @@
 // Waits until a queue's workers have finished its jobs.
 
-import { integerFrom, readOptions, withDefault } from "@millrace/client-core";
-import { duration } from "@millrace/client-core/internal";
+import { duration, integerFrom, readOptions, withDefault } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import { nodeClock } from "@millrace/runtime/node";
 import type { Duration, Millrace, QueueDefinition, RateLimit } from "millrace";

@@ -3,7 +3,7 @@
 // when the gate opens.
 
 import type { AcceptedConnection, Connection, ConnectionEvents } from "@millrace/runtime";
-import { totalBytes } from "@millrace/runtime/internal";
+import { totalBytes } from "@millrace/runtime";
 import type { Gate } from "./gate.js";
 
 export interface GatedConnection<Kind extends Connection> {

@@ -1,7 +1,7 @@
 // The options of a test broker, and the node configuration that follows from them.
 
 import { developmentConfig, parseBrokerConfig } from "@millrace/broker";
-import { plainConfig } from "@millrace/client-core/internal";
+import { plainConfig } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import type { Logger } from "@millrace/runtime";
 import { type NodeConfig, refuseUnknown, softwareVersion, type TopicSpec } from "@millrace/server";

@@ -3,8 +3,7 @@
 // live side by side.
 
 import { MillraceError } from "@millrace/protocol";
-import { type ServerRuntime, silentLogger } from "@millrace/runtime";
-import { Mutex } from "@millrace/runtime/internal";
+import { Mutex, type ServerRuntime, silentLogger } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import type { NodeConfig } from "@millrace/server";
 import type {

@@ -1,11 +1,9 @@
 // The time that the brokers and clients of a test share. An advance moves their wall clocks and
 // their job clocks.
 
-import { type Duration, integerFrom, readArgument, rule } from "@millrace/client-core";
-import { duration } from "@millrace/client-core/internal";
+import { type Duration, duration, integerFrom, readArgument, rule } from "@millrace/client-core";
 import type { Clock, Timer, TimerOptions } from "@millrace/runtime";
-import { silentLogger } from "@millrace/runtime";
-import { type ClockWithJobs, type JobClock, sleepOn } from "@millrace/runtime/internal";
+import { type ClockWithJobs, type JobClock, silentLogger, sleepOn } from "@millrace/runtime";
 import { createNodeRuntime, nodeClock } from "@millrace/runtime/node";
 import { Millrace, type MillraceOptions } from "millrace";
 

@@ -17,7 +17,7 @@
 
 import type { Moment, TimerChange } from "@millrace/coordinator";
 import type { ProducerId, TransactionRecord, WireErrorName } from "@millrace/protocol";
-import { assertInvariant } from "@millrace/runtime/internal";
+import { assertInvariant } from "@millrace/runtime";
 import type {
   CommandOf,
   TransactionCommand,

@@ -8,7 +8,6 @@ export type {
   AnswerOf,
   CommandKind,
   CommandOf,
-  Ending,
   ListedTransaction,
   TopicPartitions,
   TransactionCommand,
@@ -17,9 +16,6 @@ export type {
 export { type TransactionsConfig, transactionsConfigDefaults } from "./config.js";
 export { EPOCH_MAX } from "./decision-parts.js";
 export { oldest } from "./listing.js";
-export type { Marker, WriteMarker } from "./marker-runner.js";
-export {
-  TransactionCoordinator,
-  type TransactionCoordinatorOptions,
-} from "./transaction-coordinator.js";
+export type { Marker } from "./marker-runner.js";
+export { TransactionCoordinator } from "./transaction-coordinator.js";
 export { createTransactionMachine, type TransactionMachine } from "./transaction-machine.js";

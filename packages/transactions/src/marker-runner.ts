@@ -3,7 +3,7 @@
 import type { Coordinator } from "@millrace/coordinator";
 import type { Offset, TopicId } from "@millrace/protocol";
 import type { Clock, Logger } from "@millrace/runtime";
-import { retry } from "@millrace/runtime/internal";
+import { retry } from "@millrace/runtime";
 import type { AnswerOf, Ending, TransactionAnswer, TransactionCommand } from "./command.js";
 import type { TransactionState } from "./state.js";
 

@@ -4,7 +4,7 @@
 import { constants, PerformanceObserver, performance } from "node:perf_hooks";
 import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
 import { measureMemory } from "node:vm";
-import type { HeapReading } from "@millrace/broker/internal";
+import type { HeapReading } from "@millrace/broker";
 import { memoryLimitBytes } from "./memory-sizing.js";
 
 /** Below this share of the limit, V8's own collections are frequent enough. */

@@ -3,7 +3,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ClusterMetadata } from "@millrace/controller";
-import { stopObstacles } from "@millrace/controller/internal";
+import { stopObstacles } from "@millrace/controller";
 import type { NodeId } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
 import { deleteNodeDirectory, isMarkedLeaving, markLeaving } from "./host-directory.js";

@@ -3,11 +3,9 @@
 
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { verifierToKeep } from "@millrace/broker/internal";
-import { toBase64 } from "@millrace/client-core";
-import { passwordKeys } from "@millrace/client-core/internal";
-import { type ClusterMetadata, userNames } from "@millrace/controller";
-import { isNewCluster } from "@millrace/controller/internal";
+import { verifierToKeep } from "@millrace/broker";
+import { passwordKeys, toBase64 } from "@millrace/client-core";
+import { type ClusterMetadata, isNewCluster, userNames } from "@millrace/controller";
 import type { Logger, ServerRuntime } from "@millrace/runtime";
 
 export interface FirstUser {

@@ -7,7 +7,7 @@ import { createSecureContext } from "node:tls";
 import { isDeepStrictEqual } from "node:util";
 import { MillraceError, reasonOf } from "@millrace/protocol";
 import type { Clock, Logger, Timer, TlsIdentity } from "@millrace/runtime";
-import { CERTIFICATE_RENEWAL, type StallMonitor } from "@millrace/runtime/internal";
+import { CERTIFICATE_RENEWAL, type StallMonitor } from "@millrace/runtime";
 import { readSettingFile } from "../settings/setting-files.js";
 
 const LOOK_MS = 10_000;

@@ -2,7 +2,7 @@
 // topics must not get the former values, because a topic keeps its shape.
 
 import type { ClusterMetadata, CreatedTopic, NewTopic } from "@millrace/controller";
-import { departuresOf, type StartUpValues, storedSettings } from "@millrace/controller/internal";
+import { departuresOf, type StartUpValues, storedSettings } from "@millrace/controller";
 
 const MIN_INSYNC = "min.insync.replicas";
 

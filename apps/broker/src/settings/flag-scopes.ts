@@ -1,7 +1,7 @@
 // The scope of every flag. Brokers report their flags with the scope `cluster`, and health names a
 // difference. Each broker still goes by its own, so that logins can be turned on broker by broker.
 
-import type { KeyScope } from "@millrace/controller/internal";
+import type { KeyScope } from "@millrace/controller";
 import type { ServerSettings } from "./server-options.js";
 
 export const flagScopes: Readonly<Record<keyof ServerSettings, KeyScope>> = {

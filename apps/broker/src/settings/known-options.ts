@@ -1,7 +1,6 @@
 // Options that programs pass. A near miss of a known name throws; another unknown name warns once.
 
-import { mismatch } from "@millrace/client-core";
-import { checkUnknown, warnerOf } from "@millrace/client-core/internal";
+import { checkUnknown, mismatch, warnerOf } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import type { Logger } from "@millrace/runtime";
 

@@ -3,7 +3,7 @@
 // source and path.
 
 import { isBrokerConfigKey } from "@millrace/broker";
-import { nearMissOf } from "@millrace/client-core/internal";
+import { nearMissOf } from "@millrace/client-core";
 import { MillraceError, reasonOf } from "@millrace/protocol";
 import { parseJsonText, type Warn } from "../internal/json-text.js";
 import { type ServerOption, type ServerSettings, serverOptions } from "./server-options.js";

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { plainConfig } from "@millrace/client-core/internal";
+import { plainConfig } from "@millrace/client-core";
 import { afterAll, describe, expect, it } from "vitest";
 import { readServerSettings } from "./command-line.js";
 import { readSettingFile } from "./setting-files.js";

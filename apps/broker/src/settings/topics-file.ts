@@ -1,14 +1,12 @@
 // The topics file (`--topics topics.json`): topics that shall exist when the broker has started.
 // Reading it is pure; applying it creates what is missing and leaves what exists as it is.
 
-import { plainConfig } from "@millrace/client-core/internal";
+import { plainConfig } from "@millrace/client-core";
 import type { ClusterMetadata, CreatedTopic, TopicImage } from "@millrace/controller";
-import { topicConfig } from "@millrace/controller";
-import { type StartUpValues, valuesInForce } from "@millrace/controller/internal";
+import { type StartUpValues, topicConfig, valuesInForce } from "@millrace/controller";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
-import type { Clock, Logger, ServerRuntime } from "@millrace/runtime";
-import type { Work } from "@millrace/runtime/internal";
-import { retry, stallReport } from "@millrace/runtime/internal";
+import type { Clock, Logger, ServerRuntime, Work } from "@millrace/runtime";
+import { retry, stallReport } from "@millrace/runtime";
 import { parseJsonText, type Warn } from "../internal/json-text.js";
 import { awaitedValues, awaitsLimit, withAwaitedValues } from "./awaited-values.js";
 

@@ -2,7 +2,7 @@
  * Names that only Millrace's own packages use. They may change in any release.
  * @packageDocumentation
  */
-export { closeLimit, withClientDefaults } from "@millrace/client-core/internal";
+export { closeLimit, withClientDefaults } from "@millrace/client-core";
 export { Client } from "../client.js";
 export { keyOn } from "../keys/key-on.js";
 export {

@@ -1,7 +1,7 @@
 // The state that the keys of one client share. Its parts are created at their first use.
 
 import type { ClusterClient } from "@millrace/client-core";
-import { type Warn, warnerOf } from "@millrace/client-core/internal";
+import { type Warn, warnerOf } from "@millrace/client-core";
 import type { ClientRuntime } from "@millrace/runtime";
 import type { PendingWork } from "../pending-work.js";
 import type { SendTracer } from "../send-tracer.js";

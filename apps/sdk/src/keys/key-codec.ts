@@ -1,7 +1,7 @@
 // Converts between the values of a key's calls and stored records, with or without types.
 
 import type { ConsumerRecord } from "@millrace/client-consumer";
-import { keyRule } from "@millrace/client-consumer/internal";
+import { keyRule } from "@millrace/client-consumer";
 import { readArgument, textOf } from "@millrace/client-core";
 import type { ProducerRecord } from "@millrace/client-producer";
 import type { AbortSignalLike } from "@millrace/runtime";

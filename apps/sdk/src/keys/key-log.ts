@@ -1,14 +1,13 @@
 // One key of a topic as a log of its own: `client.key("accounts", "acct-17")`.
 
 import type { ConsumerRecord } from "@millrace/client-consumer";
-import { AbortSource, linkSignals, readOptions } from "@millrace/client-core";
-import { demandGuarantees } from "@millrace/client-core/internal";
+import { AbortSource, demandGuarantees, linkSignals, readOptions } from "@millrace/client-core";
 import type {
   AppendedRecord,
   AppendTarget,
+  PreparedAppend,
   TransactionAppendOptions,
 } from "@millrace/client-producer";
-import type { PreparedAppend } from "@millrace/client-producer/internal";
 import { type OnInvalid, watchedOnInvalid } from "../typed/typed-consumer.js";
 import type { ClientKeys } from "./client-keys.js";
 import type { KeyCodec } from "./key-codec.js";

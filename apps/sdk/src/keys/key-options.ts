@@ -3,26 +3,28 @@
 import {
   abortSignal,
   type Duration,
+  duration,
   integerFrom,
   optional,
   readOptions,
   rule,
+  type Warn,
   withDefault,
+  writeHints,
 } from "@millrace/client-core";
-import { duration, type Warn, writeHints } from "@millrace/client-core/internal";
 import type {
   Expectation,
   ProducerRecord,
   TransactionAppendOptions,
 } from "@millrace/client-producer";
-import { MillraceError } from "@millrace/protocol";
 import {
   expectationProblem,
   keyLimits,
+  MillraceError,
   NO_VERSION,
   recordIdProblem,
   versionProblem,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { type OnInvalid, onInvalidOption } from "../typed/typed-consumer.js";
 

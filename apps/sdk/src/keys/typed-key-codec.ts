@@ -1,8 +1,8 @@
 // The codec for a key of a typed topic.
 
 import type { ConsumerRecord } from "@millrace/client-consumer";
-import type { Warn } from "@millrace/client-core/internal";
-import { quoteInput } from "@millrace/client-core/internal";
+import type { Warn } from "@millrace/client-core";
+import { quoteInput } from "@millrace/client-core";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import { type SerdeLike, toSerde } from "../typed/serde.js";
 import { readTyped } from "../typed/typed-consumer.js";

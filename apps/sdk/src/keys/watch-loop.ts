@@ -1,7 +1,7 @@
 // One loop over a key's watch, as a client's shutdown sees it. The shutdown waits for its body.
 
 import type { ReaderCloseOptions } from "@millrace/client-consumer";
-import { Supervisor } from "@millrace/client-consumer/internal";
+import { Supervisor } from "@millrace/client-consumer";
 import { AbortSource, linkSignals, underSignal } from "@millrace/client-core";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 

@@ -3,7 +3,9 @@
 import {
   abortSignal,
   type Duration,
+  duration,
   integerFrom,
+  millisecondsOf,
   optional,
   readOptions,
   refusal,
@@ -11,9 +13,8 @@ import {
   textOf,
   trueOrFalse,
 } from "@millrace/client-core";
-import { duration, millisecondsOf } from "@millrace/client-core/internal";
 import type { ProducerRecord } from "@millrace/client-producer";
-import { argumentError, JOB, UNIQUE } from "@millrace/client-producer/internal";
+import { argumentError, JOB, UNIQUE } from "@millrace/client-producer";
 import {
   DELAY_MS_MAX,
   JOB_TOKEN_HEADER,
@@ -23,7 +24,7 @@ import {
   RECORD_ID_HEADER,
   RECORD_MARK_HEADER,
   recordIdProblem,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { TypedProducerRecord } from "../typed/typed-record.js";
 import { priorityOption, withPriority } from "./job-priority.js";

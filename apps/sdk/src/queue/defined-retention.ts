@@ -1,7 +1,6 @@
 // Applies a definition's `retentionMs` or `keepMs` to a topic that may have existed before it.
 
-import { isMillraceError, MillraceError } from "@millrace/protocol";
-import { pasteable } from "@millrace/protocol/internal";
+import { isMillraceError, MillraceError, pasteable } from "@millrace/protocol";
 import type { QueueParts } from "./queue-parts.js";
 
 const RAISE_TIMEOUT_MS = 30_000;

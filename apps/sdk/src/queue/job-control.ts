@@ -1,7 +1,7 @@
 // Cancels a delayed job, retries failed ones, and clears a queue.
 
-import { changeRecordOrJob, type JobQuery, jobLookUps } from "@millrace/client-admin/internal";
-import { prepareDrop, retryFailedJobs, retryJob } from "@millrace/client-consumer/internal";
+import { changeRecordOrJob, type JobQuery, jobLookUps } from "@millrace/client-admin";
+import { prepareDrop, retryFailedJobs, retryJob } from "@millrace/client-consumer";
 import { underSignal } from "@millrace/client-core";
 import type { QueueParts } from "./queue-parts.js";
 

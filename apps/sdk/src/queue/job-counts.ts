@@ -1,6 +1,6 @@
 // The result of `queue.counts()`.
 
-import { countDone, countStates, type JobQuery } from "@millrace/client-admin/internal";
+import { countDone, countStates, type JobQuery } from "@millrace/client-admin";
 import { listOf, type Rule } from "@millrace/client-core";
 import { listedState } from "./job-pages.js";
 

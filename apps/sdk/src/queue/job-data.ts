@@ -1,10 +1,9 @@
 // Gives a job's state its decoded data.
 
 import type { JobStatus, QueueJob } from "@millrace/client-admin";
-import { findJob, type JobOutcome, type JobQuery } from "@millrace/client-admin/internal";
-import { firstRecords } from "@millrace/client-consumer/internal";
-import { type ClusterClient, throwIfAborted } from "@millrace/client-core";
-import { warnerOf } from "@millrace/client-core/internal";
+import { findJob, type JobOutcome, type JobQuery } from "@millrace/client-admin";
+import { firstRecords } from "@millrace/client-consumer";
+import { type ClusterClient, throwIfAborted, warnerOf } from "@millrace/client-core";
 import { isMillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { withDeadline } from "../keys/requests/key-leader.js";

@@ -1,7 +1,12 @@
 // The facts about a job that a program gets outside its handler: in events, and in `retryFor`.
 
-import { type ConsumerRecord, QueueRecord, type RecordFailure } from "@millrace/client-consumer";
-import { failedRecords, jobIdOf } from "@millrace/client-consumer/internal";
+import {
+  type ConsumerRecord,
+  failedRecords,
+  jobIdOf,
+  QueueRecord,
+  type RecordFailure,
+} from "@millrace/client-consumer";
 import type { Decoding } from "../typed/typed-consumer.js";
 import { deserialize } from "../typed/typed-record.js";
 import type { LocalWorkers } from "./local-workers.js";

@@ -1,6 +1,6 @@
 // A job's one id, as its sender and its worker each work it out.
 
-import { findJob, type JobQuery } from "@millrace/client-admin/internal";
+import { findJob, type JobQuery } from "@millrace/client-admin";
 import { QueueRecord } from "@millrace/client-consumer";
 import type { RecordMetadata } from "@millrace/client-producer";
 import {
@@ -10,7 +10,7 @@ import {
   jobIdAt,
   parseScheduleId,
   RECORD_COPY_HEADER,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 
 /** Returns the id for a handler. Any sender can copy a name into its headers, so a broker checks such a name. */
 export function checkedJobId(

@@ -7,7 +7,7 @@ import {
   listedStates,
   listJobs,
   mapBounded,
-} from "@millrace/client-admin/internal";
+} from "@millrace/client-admin";
 import {
   abortSignal,
   integerFrom,
@@ -21,8 +21,7 @@ import {
   trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
-import { murmur2 } from "@millrace/protocol";
-import { LISTED_JOBS_MAX } from "@millrace/protocol/internal";
+import { LISTED_JOBS_MAX, murmur2 } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { type DataSource, withData, withoutData } from "./job-data.js";
 import { refuseUnknown } from "./queue-definition.js";

@@ -1,7 +1,7 @@
 // The option `priority` of a job or a schedule, which travels in a header of the job's record.
 
 import { integerFrom, optional, type Rule, refusal } from "@millrace/client-core";
-import { JOB_PRIORITY_HEADER, JOB_PRIORITY_MAX } from "@millrace/protocol/internal";
+import { JOB_PRIORITY_HEADER, JOB_PRIORITY_MAX } from "@millrace/protocol";
 import type { QueueDefinition } from "./queue-definition.js";
 
 export const priorityOption: Rule<number, undefined> = optional(integerFrom(0, JOB_PRIORITY_MAX));

@@ -1,16 +1,17 @@
 // A worker of a defined queue.
 
-import type { JobQuery } from "@millrace/client-admin/internal";
+import type { JobQuery } from "@millrace/client-admin";
 import type { ReaderCloseOptions } from "@millrace/client-consumer";
 import {
   type ConsumerEvents,
   type ConsumerHealth,
+  type HeldJob,
+  Listeners,
   QueueConsumer,
   QueueRecord,
   type QueueRunOptions,
   type RecordContext,
 } from "@millrace/client-consumer";
-import { type HeldJob, Listeners } from "@millrace/client-consumer/internal";
 import {
   AbortSource,
   abortSignal,
@@ -18,14 +19,13 @@ import {
   optional,
   readArgument,
   readOptions,
+  retryLog,
   rule,
   underSignal,
 } from "@millrace/client-core";
-import { retryLog } from "@millrace/client-core/internal";
-import { isMillraceError } from "@millrace/protocol";
-import { priorityIn } from "@millrace/protocol/internal";
+import { isMillraceError, priorityIn } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
-import { retry } from "@millrace/runtime/internal";
+import { retry } from "@millrace/runtime";
 import type { Decoding } from "../typed/typed-consumer.js";
 import { readQueueRecord, type TypedQueueRecord } from "../typed/typed-queue.js";
 import { type JobCompletion, type JobFailure, JobFailures } from "./job-events.js";

@@ -1,11 +1,10 @@
 // The workers that one client runs for one queue. A handler may await a job that only they would
 // run, and `close` must not wait for that handler after it has stopped them.
 
-import { QueueConsumer } from "@millrace/client-consumer";
-import { type HeldJob, jobIdOf } from "@millrace/client-consumer/internal";
-import { GRACE_MS } from "@millrace/client-core/internal";
+import { type HeldJob, jobIdOf, QueueConsumer } from "@millrace/client-consumer";
+import { GRACE_MS } from "@millrace/client-core";
 import type { Clock } from "@millrace/runtime";
-import { settlesWithin } from "@millrace/runtime/internal";
+import { settlesWithin } from "@millrace/runtime";
 import { Children } from "../children.js";
 
 /** The time in which the result of a worker's last job reaches the callers that wait for it. */

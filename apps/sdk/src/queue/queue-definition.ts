@@ -2,12 +2,15 @@
 
 import type { RateLimit } from "@millrace/client-admin";
 import type { RetryOptions } from "@millrace/client-consumer";
-import { retryOption } from "@millrace/client-consumer/internal";
+import { retryOption } from "@millrace/client-consumer";
 import {
+  asOption,
   type Duration,
+  duration,
   integerFrom,
   type OptionHints,
   optional,
+  parseRate,
   type Rule,
   readArgument,
   readOptions,
@@ -17,13 +20,12 @@ import {
   trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
-import { asOption, duration, parseRate } from "@millrace/client-core/internal";
 import {
   deadLetterTopicOf,
   RATE_PERIOD_MS_MIN,
   RUNNING_LIMIT_MAX,
   resultsTopicOf,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import { json, type Serde, serdeLike } from "../typed/serde.js";
 import type { StandardSchema } from "../typed/standard-schema.js";
 

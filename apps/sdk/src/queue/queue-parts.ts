@@ -1,10 +1,9 @@
 // The parts that all definitions with one name share on a client.
 
-import type { Admin, CallOptions } from "@millrace/client-admin";
-import type { JobQuery } from "@millrace/client-admin/internal";
-import { stopReasons } from "@millrace/client-consumer/internal";
+import type { Admin, CallOptions, JobQuery } from "@millrace/client-admin";
+import { stopReasons } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
-import { GRACE_MS, withIdleTimeouts } from "@millrace/client-core/internal";
+import { GRACE_MS, withIdleTimeouts } from "@millrace/client-core";
 import type { Producer, ProducerOptions } from "@millrace/client-producer";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { PendingWork } from "../pending-work.js";

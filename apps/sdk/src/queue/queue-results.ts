@@ -1,9 +1,8 @@
 // The results of one definition of a queue: their topic, their type, and how they are written and read.
 
 import { refusal, underSignal } from "@millrace/client-core";
-import { MillraceError, reasonOf } from "@millrace/protocol";
-import { resultsTopicOf } from "@millrace/protocol/internal";
-import { settlesWithin } from "@millrace/runtime/internal";
+import { MillraceError, reasonOf, resultsTopicOf } from "@millrace/protocol";
+import { settlesWithin } from "@millrace/runtime";
 import type { Serde } from "../typed/serde.js";
 import { applyRetention } from "./defined-retention.js";
 import type { QueueDefinition } from "./queue-definition.js";

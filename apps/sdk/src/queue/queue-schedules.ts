@@ -1,7 +1,7 @@
 // The options of a queue's schedules, and the pages of `queue.schedules`.
 
 import type { NewSchedule, ScheduleListing } from "@millrace/client-admin";
-import { listQueueSchedules, RUN_RULES } from "@millrace/client-admin/internal";
+import { listQueueSchedules, RUN_RULES } from "@millrace/client-admin";
 import {
   abortSignal,
   copyOptions,
@@ -14,7 +14,7 @@ import {
   trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
-import { LISTED_SCHEDULED_MAX, recordIdProblem } from "@millrace/protocol/internal";
+import { LISTED_SCHEDULED_MAX, recordIdProblem } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { AddOptions } from "./add-options.js";
 import { checkPriority, priorityOption, withPriority } from "./job-priority.js";

@@ -1,10 +1,9 @@
 // The long poll that all of a client's waits for one queue's results share.
 
-import type { JobWait, WaitListener } from "@millrace/client-admin/internal";
+import type { JobWait, WaitListener } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
-import { LongPoll, type PollChanges } from "@millrace/client-core/internal";
-import { MillraceError, type NodeId } from "@millrace/protocol";
-import { JOB_WAITS_MAX, resultsTopicOf } from "@millrace/protocol/internal";
+import { LongPoll, type PollChanges } from "@millrace/client-core";
+import { JOB_WAITS_MAX, MillraceError, type NodeId, resultsTopicOf } from "@millrace/protocol";
 import { isMissing } from "./queue-setup.js";
 
 /** Each queue has its own long poll, and those of many queues must not hold up sends. */

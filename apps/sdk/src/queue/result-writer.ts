@@ -1,27 +1,23 @@
 // Stores what a handler returns, and only then lets the job be acknowledged. A job that is done
 // therefore has its result, in every consistent copy of the cluster.
 
-import { findJob, resultOf } from "@millrace/client-admin/internal";
-import {
-  ageHeadersOf,
-  type HeldJob,
-  jobIdOf,
-  type ResultKeeper,
-} from "@millrace/client-consumer/internal";
-import { retryLog } from "@millrace/client-core/internal";
+import { findJob, resultOf } from "@millrace/client-admin";
+import { ageHeadersOf, type HeldJob, jobIdOf, type ResultKeeper } from "@millrace/client-consumer";
+import { retryLog } from "@millrace/client-core";
 import type { ProducerRecord } from "@millrace/client-producer";
-import { withCopiedBytes } from "@millrace/client-producer/internal";
-import { MillraceError, reasonOf } from "@millrace/protocol";
+import { withCopiedBytes } from "@millrace/client-producer";
 import {
   JOB_ERROR_HEADER,
   JOB_RECORD_HEADER,
   JOB_RUN_HEADER,
   jobIdAt,
   jobRunText,
+  MillraceError,
   queueActions,
   RECORD_COPY_HEADER,
   RECORD_ID_HEADER,
-} from "@millrace/protocol/internal";
+  reasonOf,
+} from "@millrace/protocol";
 import type { Serde } from "../typed/serde.js";
 import type { QueueParts } from "./queue-parts.js";
 import { hasCode, isMissing } from "./queue-setup.js";

@@ -2,7 +2,7 @@
 // so its backlog never outgrows the keys.
 
 import type { ReaderCloseOptions } from "@millrace/client-consumer";
-import { Supervisor, type TimeSlicer } from "@millrace/client-consumer/internal";
+import { Supervisor, type TimeSlicer } from "@millrace/client-consumer";
 import { onAbort } from "@millrace/client-core";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 

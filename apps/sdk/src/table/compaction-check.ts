@@ -2,7 +2,7 @@
 
 import { Admin } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
-import { pasteable } from "@millrace/protocol/internal";
+import { pasteable } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 
 /** Never rejects: a table works without the right to read its topic's configuration. */

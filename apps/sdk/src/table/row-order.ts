@@ -4,7 +4,7 @@
 import { abortedError, onAbort } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
-import { contextsOf } from "@millrace/runtime/internal";
+import { contextsOf } from "@millrace/runtime";
 
 export interface RowCall<Result> {
   readonly isUpdate: boolean;

@@ -1,10 +1,9 @@
 // Keeps the two sources of an update in agreement: the key's log, and the rows that the table holds.
 
-import { underSignal } from "@millrace/client-core";
-import { quoteInput } from "@millrace/client-core/internal";
+import { quoteInput, underSignal } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, Clock } from "@millrace/runtime";
-import { settlesWithin } from "@millrace/runtime/internal";
+import { settlesWithin } from "@millrace/runtime";
 import type { KeyLog } from "../keys/key-log.js";
 import type { KeyLatest } from "../keys/key-options.js";
 import type { TypedRecord } from "../typed/typed-record.js";

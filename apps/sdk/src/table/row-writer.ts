@@ -1,8 +1,8 @@
 // Stores a table's sets, deletes and updates, those of one row in the order of their calls.
 
-import { Closing, watchCallback } from "@millrace/client-core/internal";
+import { Closing, watchCallback } from "@millrace/client-core";
 import type { CloseOptions, Producer, RecordMetadata } from "@millrace/client-producer";
-import { withCopiedBytes } from "@millrace/client-producer/internal";
+import { withCopiedBytes } from "@millrace/client-producer";
 import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 import type { TypedParts } from "../typed/typed-key.js";

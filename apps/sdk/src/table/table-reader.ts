@@ -7,11 +7,11 @@ import {
   onPassedOffsets,
   TimeSlicer,
   whenReadable,
-} from "@millrace/client-consumer/internal";
-import { retryLog } from "@millrace/client-core/internal";
+} from "@millrace/client-consumer";
+import { retryLog } from "@millrace/client-core";
 import { isMillraceError, type MillraceError } from "@millrace/protocol";
 import type { ClientRuntime } from "@millrace/runtime";
-import { retry } from "@millrace/runtime/internal";
+import { retry } from "@millrace/runtime";
 import { MovedKeys } from "./moved-keys.js";
 import { OffsetWaits } from "./offset-waits.js";
 import type { IdentifiedRow } from "./row-decoder.js";

@@ -1,7 +1,7 @@
 // Derives a table's serdes from the types of its keys and values.
 
 import type { SchemaRegistry } from "@millrace/client-schemas";
-import { withoutPrefix } from "@millrace/client-schemas/internal";
+import { withoutPrefix } from "@millrace/client-schemas";
 import { type PartSchema, topicPart } from "../typed/registered-serde.js";
 import { type RegistryOptions, schemasOf } from "../typed/schema-ids.js";
 import {

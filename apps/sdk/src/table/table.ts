@@ -1,33 +1,35 @@
 // A topic as a map: `client.table("customers", { value: json<Customer>() })`.
 
 import type { ConsumerEvents, ConsumerHealth, ReaderCloseOptions } from "@millrace/client-consumer";
-import { Consumer } from "@millrace/client-consumer";
-import { EventListeners, TimeSlicer } from "@millrace/client-consumer/internal";
+import { Consumer, EventListeners, TimeSlicer } from "@millrace/client-consumer";
 import {
   AbortSource,
   abortSignal,
+  Closing,
   type ClusterClient,
+  demandGuarantees,
   type OptionTable,
   oneOf,
   optional,
   readArgument,
   readOptions,
+  refuseUndefinedKeys,
   rule,
   textOf,
   underSignal,
-} from "@millrace/client-core";
-import {
-  Closing,
-  demandGuarantees,
-  refuseUndefinedKeys,
   warnerOf,
   writeHints,
-} from "@millrace/client-core/internal";
+} from "@millrace/client-core";
 import type { KeyedTransaction } from "@millrace/client-producer";
-import { isMillraceError, MillraceError, partitionForKey, reasonOf } from "@millrace/protocol";
-import { parseVersion } from "@millrace/protocol/internal";
+import {
+  isMillraceError,
+  MillraceError,
+  parseVersion,
+  partitionForKey,
+  reasonOf,
+} from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
-import { contextsOf, type InContext } from "@millrace/runtime/internal";
+import { contextsOf, type InContext } from "@millrace/runtime";
 import type { ClientKeys } from "../keys/client-keys.js";
 import { KeyLog } from "../keys/key-log.js";
 import { typedCodec } from "../keys/typed-key-codec.js";

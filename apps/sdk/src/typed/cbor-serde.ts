@@ -1,8 +1,7 @@
 // Keys and values as CBOR (RFC 8949), through cbor-x. Bundlers drop this module when it is unused.
 
-import { kindOf } from "@millrace/client-core";
-import { describeError, hidesContent } from "@millrace/client-core/internal";
-import { createCborX } from "@millrace/protocol/internal";
+import { describeError, hidesContent, kindOf } from "@millrace/client-core";
+import { createCborX } from "@millrace/protocol";
 import { InvalidDataError, present, type Serde, validate, validateAsRead } from "./serde.js";
 import type { StandardSchema } from "./standard-schema.js";
 

@@ -1,7 +1,7 @@
 // The JSON Schema of a validator, for the registry.
 
 import { refusal } from "@millrace/client-core";
-import type { RecordPart } from "@millrace/client-schemas/internal";
+import type { RecordPart } from "@millrace/client-schemas";
 import { reasonOf } from "@millrace/protocol";
 import type { StandardSchema } from "./standard-schema.js";
 

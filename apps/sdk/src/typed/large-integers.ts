@@ -1,7 +1,7 @@
 // Lets a validator decide the type of each integer beyond 2^53 in JSON. It is first offered the exact
 // `bigint`, and only the integers that its refusal names become numbers.
 
-import { exactInteger, parseJson } from "@millrace/client-core/internal";
+import { exactInteger, parseJson } from "@millrace/client-core";
 import type { Issue } from "./standard-schema.js";
 
 /** A validator that stops at its first issue names one integer in each round. */

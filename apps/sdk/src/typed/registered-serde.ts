@@ -1,7 +1,7 @@
 // The serdes of keys and values whose schemas are in the registry. They write the data alone;
 // `SchemaIds` adds the id.
 
-import { type Warn, warnerOf } from "@millrace/client-core/internal";
+import { type Warn, warnerOf } from "@millrace/client-core";
 import type { IdPlace, SchemaRegistry } from "@millrace/client-schemas";
 import {
   DataError,
@@ -14,7 +14,7 @@ import {
   type SchemaSource,
   schemaWarner,
   withoutPrefix,
-} from "@millrace/client-schemas/internal";
+} from "@millrace/client-schemas";
 import { ClosedSchema } from "./closed-schema.js";
 import { jsonSchemaOf } from "./json-schema.js";
 import {

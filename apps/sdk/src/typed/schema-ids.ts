@@ -10,10 +10,10 @@ import {
 } from "@millrace/client-core";
 import type { ProducerRecord } from "@millrace/client-producer";
 import type { IdPlace, SchemaRegistry, SchemaVersion } from "@millrace/client-schemas";
-import { findVersion, SchemaLease, SchemaStamp } from "@millrace/client-schemas/internal";
+import { findVersion, SchemaLease, SchemaStamp } from "@millrace/client-schemas";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
-import { contextsOf } from "@millrace/runtime/internal";
+import { contextsOf } from "@millrace/runtime";
 import type { PendingWork } from "../pending-work.js";
 import type { PartSchema, TopicPart } from "./registered-serde.js";
 

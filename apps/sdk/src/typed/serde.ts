@@ -1,8 +1,16 @@
 // How keys and values become bytes and bytes become keys and values. A serde is synchronous, so
 // that records keep the order of their `send` calls.
 
-import { isBytes, kindOf, readArgument, rule } from "@millrace/client-core";
-import { JsonLoss, losslessJson, parseJson, synchronous } from "@millrace/client-core/internal";
+import {
+  isBytes,
+  JsonLoss,
+  kindOf,
+  losslessJson,
+  parseJson,
+  readArgument,
+  rule,
+  synchronous,
+} from "@millrace/client-core";
 import type { SchemaSerde } from "@millrace/client-schemas";
 import { createTextDecoder } from "@millrace/runtime";
 import type { AsJson } from "./as-json.js";

@@ -15,8 +15,8 @@ import {
   refusal,
   rule,
   textOf,
+  warnerOf,
 } from "@millrace/client-core";
-import { warnerOf } from "@millrace/client-core/internal";
 import type {
   Producer,
   ProducerOptions,

@@ -22,7 +22,7 @@ import type {
   StartPosition,
   TransactionalRunOptions,
 } from "@millrace/client-consumer";
-import { LoopConsumer } from "@millrace/client-consumer/internal";
+import { LoopConsumer } from "@millrace/client-consumer";
 import {
   copyOptions,
   integerFrom,
@@ -30,9 +30,9 @@ import {
   optional,
   refusal,
   rule,
+  watchCallback,
   withDefault,
 } from "@millrace/client-core";
-import { watchCallback } from "@millrace/client-core/internal";
 import type { Offset, TopicPartition } from "@millrace/protocol";
 import type { ClientRuntime } from "@millrace/runtime";
 import { SchemaNeeded } from "./registered-serde.js";

@@ -1,6 +1,6 @@
 // The stored bytes of a typed key, by which a broker finds its records.
 
-import { keyRule } from "@millrace/client-consumer/internal";
+import { keyRule } from "@millrace/client-consumer";
 import { readArgument, refusal } from "@millrace/client-core";
 import type { SchemaIds } from "./schema-ids.js";
 import { serialize, type TopicSerdes, type TypedProducerRecord } from "./typed-record.js";

@@ -1,8 +1,7 @@
 // Records of a typed topic: what is sent, what is read, and the error for what does not fit.
 
 import type { ConsumerRecord } from "@millrace/client-consumer";
-import { copyOptions, readArgument } from "@millrace/client-core";
-import { describeCauses } from "@millrace/client-core/internal";
+import { copyOptions, describeCauses, readArgument } from "@millrace/client-core";
 import type { ProducerRecord } from "@millrace/client-producer";
 import type { SchemaRegistry } from "@millrace/client-schemas";
 import {

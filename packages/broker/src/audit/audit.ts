@@ -11,8 +11,13 @@ import {
   RecordBatchBuilder,
   type WireErrorName,
 } from "@millrace/protocol";
-import { createAbortController, createTextEncoder, type Logger } from "@millrace/runtime";
-import { retry, stallReport } from "@millrace/runtime/internal";
+import {
+  createAbortController,
+  createTextEncoder,
+  type Logger,
+  retry,
+  stallReport,
+} from "@millrace/runtime";
 import type { InternalTopicServices } from "../partitions/internal-topic.js";
 import { InternalProducer } from "../partitions/producers/internal-producer.js";
 import { hostOf } from "../security/host.js";

@@ -1,4 +1,4 @@
-import { emptyImage } from "@millrace/controller/internal";
+import { emptyImage } from "@millrace/controller";
 import { groupsConfigDefaults } from "@millrace/groups";
 import { transactionsConfigDefaults } from "@millrace/transactions";
 import { expect, it } from "vitest";

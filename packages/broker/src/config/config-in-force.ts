@@ -10,7 +10,7 @@ import {
   storedSettings,
   valuesInForce,
   withDepartures,
-} from "@millrace/controller/internal";
+} from "@millrace/controller";
 import {
   type BrokerConfig,
   type BrokerConfigKeyName,

@@ -1,6 +1,6 @@
 // `remote.storage.url`, the only broker key whose value is free text.
 
-import { REMOTE_STORAGE_URL } from "@millrace/controller/internal";
+import { REMOTE_STORAGE_URL } from "@millrace/controller";
 
 export { REMOTE_STORAGE_URL };
 

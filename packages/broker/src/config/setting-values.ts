@@ -5,7 +5,7 @@ import {
   clusterSetting,
   clusterSettingKeys,
   storedSettings,
-} from "@millrace/controller/internal";
+} from "@millrace/controller";
 import type { NodeId } from "@millrace/protocol";
 import type { Needs } from "../broker-services.js";
 

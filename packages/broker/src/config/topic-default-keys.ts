@@ -2,11 +2,7 @@
 // no broker has.
 
 import { nearestOf } from "@millrace/client-core";
-import {
-  isClusterSetting,
-  topicDefaultKeys,
-  topicDefaultMeaning,
-} from "@millrace/controller/internal";
+import { isClusterSetting, topicDefaultKeys, topicDefaultMeaning } from "@millrace/controller";
 import { isTopicConfigKey } from "@millrace/storage";
 
 export { topicDefaultKeys, topicDefaultMeaning };

@@ -1,10 +1,15 @@
 // How long ago the oldest record was written that a group has not processed. Repeated calls read
 // each record only once.
 
-import { batchHeaders, type ResponseOf } from "@millrace/protocol";
-import { currentWaits, knownWaits, type Wait } from "@millrace/protocol/internal";
+import {
+  batchHeaders,
+  currentWaits,
+  knownWaits,
+  type ResponseOf,
+  type Wait,
+} from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
-import { groupBy } from "@millrace/runtime/internal";
+import { groupBy } from "@millrace/runtime";
 import type { Needs } from "../broker-services.js";
 import { Arrivals } from "../partitions/arrivals.js";
 import type { Partition } from "../partitions/partition.js";

@@ -3,8 +3,7 @@
 
 import { CONSUMER_OFFSETS_TOPIC } from "@millrace/controller";
 import type { Shard } from "@millrace/coordinator";
-import { GroupCoordinator, groupPartition } from "@millrace/groups";
-import { CROWDED_SHARE } from "@millrace/groups/internal";
+import { CROWDED_SHARE, GroupCoordinator, groupPartition } from "@millrace/groups";
 import type { LeaderEpoch, NodeId, ProducerId } from "@millrace/protocol";
 import { TransactionCoordinator } from "@millrace/transactions";
 import type { BrokerConfig } from "../config/broker-config.js";

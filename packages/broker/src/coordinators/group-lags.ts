@@ -1,8 +1,7 @@
 // How far the groups of this node are behind: committed offsets beside the ends of the partitions.
 
 import type { GroupOverview } from "@millrace/groups";
-import { checkedItem } from "@millrace/protocol";
-import { queueProgress } from "@millrace/protocol/internal";
+import { checkedItem, queueProgress } from "@millrace/protocol";
 import type { Partition } from "../partitions/partition.js";
 
 export interface GroupLag

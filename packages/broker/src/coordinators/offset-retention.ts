@@ -1,10 +1,10 @@
 // The broker's part in the expiry of idle groups' offsets: it chooses the rule, and asks the
 // partitions' leaders which records are left.
 
-import { storedSettings } from "@millrace/controller/internal";
+import { storedSettings } from "@millrace/controller";
 import { groupsConfigDefaults } from "@millrace/groups";
 import { EARLIEST_TIMESTAMP, type TopicId } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime/internal";
+import { groupBy } from "@millrace/runtime";
 import type { BrokerConfig } from "../config/broker-config.js";
 import type { InternalTopicServices } from "../partitions/internal-topic.js";
 

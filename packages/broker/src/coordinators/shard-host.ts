@@ -12,7 +12,7 @@ import {
   type TopicId,
   wireErrors,
 } from "@millrace/protocol";
-import type { Work } from "@millrace/runtime/internal";
+import type { Work } from "@millrace/runtime";
 import { decodeChecked } from "../nodes/command-codec.js";
 import {
   createInternalTopic,

@@ -2,7 +2,7 @@
 // the metadata.
 
 import type { ClusterMetadata, MetadataRecord, TopicImage } from "@millrace/controller";
-import { isHidden, revealedTopicOf } from "@millrace/controller/internal";
+import { isHidden, revealedTopicOf } from "@millrace/controller";
 import type { GroupTopic, GroupTopics } from "@millrace/groups";
 import type { TopicId } from "@millrace/protocol";
 

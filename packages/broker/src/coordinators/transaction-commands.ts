@@ -16,8 +16,8 @@ import {
   type Schema,
   sparse,
   text,
+  variant,
 } from "@millrace/protocol";
-import { variant } from "@millrace/protocol/internal";
 import type { AnswerOf, CommandOf, TransactionCoordinator } from "@millrace/transactions";
 import type { ShardCommands } from "./shard-definition.js";
 import type { ShardHost } from "./shard-host.js";

@@ -1,10 +1,8 @@
 // Transactions across the nodes: commands go to the producer's coordinator, and markers go to the
 // leader of each partition that the transaction wrote to.
 
-import { CONSUMER_OFFSETS_TOPIC } from "@millrace/controller";
-import { readBarrier, takesMarkers } from "@millrace/controller/internal";
-import { MillraceError, type ProducerId } from "@millrace/protocol";
-import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
+import { CONSUMER_OFFSETS_TOPIC, readBarrier, takesMarkers } from "@millrace/controller";
+import { MillraceError, type ProducerId, SCHEDULED_TOPIC } from "@millrace/protocol";
 import type { AnswerOf, CommandOf } from "@millrace/transactions";
 import type { InternalTopicServices } from "../partitions/internal-topic.js";
 import { writeMarker } from "../partitions/producers/transaction-records.js";

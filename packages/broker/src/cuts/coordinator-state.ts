@@ -1,7 +1,8 @@
 // The positions of groups and the outcomes of transactions at a cut, from the records of
 // `__consumer_offsets` before the cut.
 
-import { positionEpochOf, setOrDelete } from "@millrace/groups/internal";
+import { positionEpochOf, setOrDelete } from "@millrace/groups";
+import type { QueuePage } from "@millrace/protocol";
 import {
   batchHeaders,
   decodeGroupRecord,
@@ -12,7 +13,6 @@ import {
   type ProducerId,
   RECORD_BATCH_HEADER_BYTES,
 } from "@millrace/protocol";
-import type { QueuePage } from "@millrace/protocol/internal";
 import { hasTrueEpochs } from "../history/epoch-ends.js";
 
 type Stored<Kind extends GroupRecord["kind"]> = Extract<GroupRecord, { kind: Kind }> & {

@@ -1,7 +1,7 @@
 // The newest cut of its source that a mirror has whole. Topic ids are this cluster's.
 
 import type { MetadataImage } from "@millrace/controller";
-import { type Mirror, mirroredTopics } from "@millrace/controller/internal";
+import { type Mirror, mirroredTopics } from "@millrace/controller";
 import {
   array,
   boolean,
@@ -10,11 +10,12 @@ import {
   map,
   nullable,
   oneOf,
+  scheduleEnd,
+  sourceCutPosition,
   text,
   tuple,
   uuid,
 } from "@millrace/protocol";
-import { scheduleEnd, sourceCutPosition } from "@millrace/protocol/internal";
 
 const ITEMS_MAX = 20_000_000;
 

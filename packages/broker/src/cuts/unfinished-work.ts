@@ -2,7 +2,7 @@
 // mirror has only some of those logs, so its source notes them during the pause.
 
 import type { Offset, ResponseOf } from "@millrace/protocol";
-import { LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
+import { LASTING_PRODUCER_EPOCH } from "@millrace/storage";
 import type { Partition } from "../partitions/partition.js";
 
 type Reading = ResponseOf<"readMirrorCut">;

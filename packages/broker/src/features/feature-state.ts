@@ -2,8 +2,13 @@
 // with state declares all three in its `state.ts`. No step overwrites state that the receiving
 // cluster owns, and every step can be repeated after a crash.
 
-import type { MetadataImage, TopicImage } from "@millrace/controller";
-import type { Mirror, MirroredTopic, TopicRestore } from "@millrace/controller/internal";
+import type {
+  MetadataImage,
+  Mirror,
+  MirroredTopic,
+  TopicImage,
+  TopicRestore,
+} from "@millrace/controller";
 import type { GroupRecordBody, Offset, ProducerId, RecordInput, TopicId } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
 import type { Log, LogConfig } from "@millrace/storage";

@@ -3,7 +3,7 @@
 // read is the fetch handler's.
 
 import { errorCode, type MillraceError, type WireErrorName, wireErrors } from "@millrace/protocol";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import type { EpochEnd, LogSlice } from "@millrace/storage";
 import type { Needs } from "../broker-services.js";
 import { ensureDownload, type ReadPosition } from "../partitions/ensure-download.js";

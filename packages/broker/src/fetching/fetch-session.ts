@@ -3,7 +3,7 @@
 // request means for its session; reading and waiting are the fetch handler's.
 
 import type { RequestOf, ResponseOf, WireErrorName } from "@millrace/protocol";
-import { YoungMap, YoungSet } from "@millrace/runtime/internal";
+import { YoungMap, YoungSet } from "@millrace/runtime";
 import { PartitionMap, type PartitionName } from "../util/partition-map.js";
 import { IdlePartitions } from "./idle-partitions.js";
 

@@ -1,7 +1,7 @@
 // Ends a response early, for consumers and followers alike: when little room is left, trying every
 // further partition for a batch that fits would cost a disk read for each.
 
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 
 const MISFITS_MAX = new Budget("fetch.misfits", 4);
 /** With more room than this share, small batches of later partitions still get their chance. */

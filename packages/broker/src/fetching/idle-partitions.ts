@@ -2,7 +2,7 @@
 // so its cost depends on the partitions with records.
 
 import type { RequestOf } from "@millrace/protocol";
-import { YoungMap, YoungSet } from "@millrace/runtime/internal";
+import { YoungMap, YoungSet } from "@millrace/runtime";
 import type { Isolation, Partition } from "../partitions/partition.js";
 
 type Entry = RequestOf<"fetch">["partitions"][number];

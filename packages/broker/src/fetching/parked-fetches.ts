@@ -5,7 +5,7 @@
 // first, however many consumers wait for the same.
 
 import type { Clock, DiagnosticsChannel } from "@millrace/runtime";
-import { YoungSet } from "@millrace/runtime/internal";
+import { YoungSet } from "@millrace/runtime";
 import type { Isolation, Partition } from "../partitions/partition.js";
 import type { FetchSession } from "./fetch-session.js";
 

@@ -1,7 +1,7 @@
 // A reader's offsets in its partitions, and the push that follows them. Readers at the same offsets
 // share that push, and with it their next position.
 
-import { encodePushTail } from "@millrace/protocol/internal";
+import { encodePushTail } from "@millrace/protocol";
 import type { LogSlice } from "@millrace/storage";
 import type { Isolation, Partition } from "../partitions/partition.js";
 import { found } from "./fetch-reader.js";

@@ -1,5 +1,5 @@
 import { createModelRuntime } from "@millrace/coordinator/testing";
-import { withBudgets } from "@millrace/runtime/internal";
+import { withBudgets } from "@millrace/runtime";
 import { describe, expect, it, vi } from "vitest";
 import { STORED } from "../partitions/partition.js";
 import { PushPosition } from "./push-position.js";

@@ -4,7 +4,7 @@
 
 import type { ClusterMetadata } from "@millrace/controller";
 import type { ServerRuntime, Timer } from "@millrace/runtime";
-import { Budget, yieldToEventLoop } from "@millrace/runtime/internal";
+import { Budget, yieldToEventLoop } from "@millrace/runtime";
 import type { Partition } from "../partitions/partition.js";
 import { setNewest } from "../util/set-newest.js";
 

@@ -18,7 +18,7 @@ import {
   type WireErrorName,
   wireErrors,
 } from "@millrace/protocol";
-import { assertInvariant, YoungSet } from "@millrace/runtime/internal";
+import { assertInvariant, YoungSet } from "@millrace/runtime";
 import type { LogSlice } from "@millrace/storage";
 import type { Partition } from "../partitions/partition.js";
 import type { PartitionSet } from "../partitions/partition-set.js";

@@ -2,7 +2,7 @@
 
 import type { ClusterProblem } from "@millrace/controller";
 import type { NodeId } from "@millrace/protocol";
-import { describeSkew } from "@millrace/runtime/internal";
+import { describeSkew } from "@millrace/runtime";
 import { areNear, type ClockReport } from "./cluster-clock.js";
 
 const REMEDY = "check the time service (NTP)";

@@ -7,12 +7,7 @@
 
 import type { NodeId } from "@millrace/protocol";
 import type { AbortSignalLike, Clock, Timer, TimerOptions } from "@millrace/runtime";
-import {
-  type CheckedClock,
-  type ClockWithJobs,
-  type JobClock,
-  jobClock,
-} from "@millrace/runtime/internal";
+import { type CheckedClock, type ClockWithJobs, type JobClock, jobClock } from "@millrace/runtime";
 
 /** Clocks that differ by no more than this agree. */
 export const FAR_MS = 60_000;

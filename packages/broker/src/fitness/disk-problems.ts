@@ -2,9 +2,8 @@
 // is alone, because the other disks are no better, or because the controller has not acted yet. Pure.
 
 import type { ClusterProblem } from "@millrace/controller";
-import { faultCode, faultText, SLOW_DISK_MS } from "@millrace/controller/internal";
-import type { NodeId } from "@millrace/protocol";
-import type { DiskCondition } from "@millrace/protocol/internal";
+import { faultCode, faultText, SLOW_DISK_MS } from "@millrace/controller";
+import type { DiskCondition, NodeId } from "@millrace/protocol";
 
 const seconds = (durationMs: number): string => `${(durationMs / 1000).toFixed(1)} s`;
 

@@ -1,4 +1,4 @@
-import { StallMonitor } from "@millrace/runtime/internal";
+import { StallMonitor } from "@millrace/runtime";
 import { createSimRuntime } from "@millrace/runtime/sim";
 import { expect, it } from "vitest";
 import { DiskTrial } from "./disk-trial.js";

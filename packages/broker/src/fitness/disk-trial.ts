@@ -8,9 +8,9 @@
 // the cluster, and just refuses records. It fails only when even the metadata log has no room.
 
 import { METADATA_TOPIC } from "@millrace/controller";
-import { DISK_ERROR_BYTES_MAX, type DiskCondition } from "@millrace/protocol/internal";
+import { DISK_ERROR_BYTES_MAX, type DiskCondition } from "@millrace/protocol";
 import { FileError, type FileErrorCode, type FileSystem } from "@millrace/runtime";
-import { TRIAL_DIRECTORY } from "@millrace/storage/internal";
+import { TRIAL_DIRECTORY } from "@millrace/storage";
 import type { DiskListener, DiskWatch, ReadRange } from "./disk-watch.js";
 import { FreedSpace, type FullLogs } from "./freed-space.js";
 import { runTrialSteps } from "./trial-steps.js";

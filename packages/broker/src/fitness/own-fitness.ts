@@ -7,15 +7,8 @@
 // client connections, which makes the clients of every protocol ask for the leaders again.
 
 import type { ClusterMetadata } from "@millrace/controller";
-import {
-  brokerNames,
-  faultText,
-  faultTimeoutOf,
-  isFault,
-  isSound,
-} from "@millrace/controller/internal";
-import type { NodeId } from "@millrace/protocol";
-import type { BrokerCondition, BrokerFault, DiskCondition } from "@millrace/protocol/internal";
+import { brokerNames, faultText, faultTimeoutOf, isFault, isSound } from "@millrace/controller";
+import type { BrokerCondition, BrokerFault, DiskCondition, NodeId } from "@millrace/protocol";
 import type { Logger } from "@millrace/runtime";
 import type { Capacity } from "../nodes/capacity.js";
 import type { NodeRequests } from "../nodes/node-requests.js";

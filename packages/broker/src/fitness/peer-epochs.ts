@@ -2,7 +2,7 @@
 // a request, so readers cannot crowd out the heartbeats on the same connection.
 
 import type { LeaderEpoch, NodeId, TopicId } from "@millrace/protocol";
-import { SharedRun } from "@millrace/runtime/internal";
+import { SharedRun } from "@millrace/runtime";
 import type { NodeRequests } from "../nodes/node-requests.js";
 
 const REQUEST_OPTIONS = { channel: "control", timeoutMs: 1_000 } as const;

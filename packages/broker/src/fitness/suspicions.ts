@@ -1,9 +1,8 @@
 // The faults that this broker sees by itself, and that its metadata does not show.
 
 import type { ClusterMetadata, ClusterProblem } from "@millrace/controller";
-import { faultCode, isFault, isSound } from "@millrace/controller/internal";
-import type { NodeId } from "@millrace/protocol";
-import type { DiskCondition } from "@millrace/protocol/internal";
+import { faultCode, isFault, isSound } from "@millrace/controller";
+import type { DiskCondition, NodeId } from "@millrace/protocol";
 import { diskProblem, isImpaired } from "./disk-problems.js";
 import type { OwnFitness } from "./own-fitness.js";
 

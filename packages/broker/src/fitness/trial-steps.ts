@@ -1,7 +1,7 @@
 // The work of a disk's trial: every operation that a running broker uses, on one small file.
 
 import { type FileSystem, joinPath } from "@millrace/runtime";
-import { removeIfPresent, TRIAL_DIRECTORY, writeFully } from "@millrace/storage/internal";
+import { removeIfPresent, TRIAL_DIRECTORY, writeFully } from "@millrace/storage";
 import type { TimedStep } from "./disk-watch.js";
 
 const TRIAL_BYTES = 4096;

@@ -2,9 +2,8 @@
 // meanwhile the log and health name it. One damaged file is a fault of its partition only. Unreadable
 // files in several partitions are a fault of the disk, even if a new file reads well from the cache.
 
-import { type Clock, FileError, type FileSystem } from "@millrace/runtime";
-import type { StallMonitor } from "@millrace/runtime/internal";
-import { splitPath } from "@millrace/runtime/internal";
+import type { StallMonitor } from "@millrace/runtime";
+import { type Clock, FileError, type FileSystem, splitPath } from "@millrace/runtime";
 import type { ReadRange } from "./disk-watch.js";
 
 const FILES_MAX = 16;

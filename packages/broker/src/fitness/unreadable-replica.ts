@@ -3,9 +3,9 @@
 
 import { type ClusterMetadata, minInsyncReplicas } from "@millrace/controller";
 import type { FileError } from "@millrace/runtime";
-import { splitPath } from "@millrace/runtime/internal";
+import { splitPath } from "@millrace/runtime";
 import type { LogManager } from "@millrace/storage";
-import { parsePartitionDirectory } from "@millrace/storage/internal";
+import { parsePartitionDirectory } from "@millrace/storage";
 
 export interface ReplicaOwner {
   readonly controller: Pick<ClusterMetadata, "image" | "nodeId">;

@@ -1,5 +1,5 @@
 import { encodeRequest } from "@millrace/protocol";
-import { joined } from "@millrace/runtime/internal";
+import { joined } from "@millrace/runtime";
 import { describe, expect, it } from "vitest";
 import { Door } from "../testing/door.js";
 import { createTopic, fetchRequest, World, wanted, withWork } from "../testing/simulated-broker.js";

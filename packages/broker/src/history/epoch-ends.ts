@@ -7,11 +7,11 @@ import {
   type LeaderEpoch,
   type NodeId,
   type Offset,
+  plainFetch,
   type RequestOf,
   type ResponseOf,
 } from "@millrace/protocol";
-import { plainFetch } from "@millrace/protocol/internal";
-import { groupBy } from "@millrace/runtime/internal";
+import { groupBy } from "@millrace/runtime";
 import type { Needs } from "../broker-services.js";
 import { inParallel } from "../partitions/in-parallel.js";
 import { UNCOMMITTED } from "../partitions/partition.js";

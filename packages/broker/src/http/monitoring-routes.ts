@@ -1,7 +1,7 @@
 // Health probes and metrics. The probes are public. Metrics name topics and groups, so they require
 // the permission to describe the cluster.
 
-import { brokerNames } from "@millrace/controller/internal";
+import { brokerNames } from "@millrace/controller";
 import type { HttpResponse } from "@millrace/runtime";
 import type { Needs } from "../broker-services.js";
 import type { Health } from "../monitoring/health.js";

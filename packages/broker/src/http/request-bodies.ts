@@ -1,8 +1,13 @@
 // Reads request bodies, and decompresses those that come with gzip. The listener bounds only the
 // bytes that were sent, so the decompressed bodies have a budget of their own.
 
-import { type Compute, ComputeError, HttpBodyError, type HttpRequest } from "@millrace/runtime";
-import { Mutex } from "@millrace/runtime/internal";
+import {
+  type Compute,
+  ComputeError,
+  HttpBodyError,
+  type HttpRequest,
+  Mutex,
+} from "@millrace/runtime";
 
 const HELD_BYTES_MAX = 32 * 1024 * 1024;
 const GZIP_HEADER_BYTES = 10;

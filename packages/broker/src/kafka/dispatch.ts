@@ -5,9 +5,9 @@ import {
   apis,
   decodeRequest,
   encodeResponse,
+  encodeResponseSliced,
   type RequestHeader,
 } from "@millrace/kafka-protocol";
-import { encodeResponseSliced } from "@millrace/kafka-protocol/internal";
 import { errorCode, isMillraceError } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
 import { sizeOf } from "../network/reply.js";

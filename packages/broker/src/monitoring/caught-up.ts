@@ -2,7 +2,7 @@
 // for before it stops the next broker.
 
 import type { ClusterMetadata } from "@millrace/controller";
-import { takesRecords } from "@millrace/controller/internal";
+import { takesRecords } from "@millrace/controller";
 import type { Clock } from "@millrace/runtime";
 import { partitionKey } from "../util/partition-map.js";
 

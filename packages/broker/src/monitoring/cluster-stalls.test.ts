@@ -1,4 +1,4 @@
-import { CERTIFICATE_RENEWAL } from "@millrace/runtime/internal";
+import { CERTIFICATE_RENEWAL } from "@millrace/runtime";
 import { expect, it } from "vitest";
 import { ClusterStalls } from "./cluster-stalls.js";
 

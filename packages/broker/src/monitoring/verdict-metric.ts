@@ -1,4 +1,4 @@
-import { verdictsOf, type Wait } from "@millrace/protocol/internal";
+import { verdictsOf, type Wait } from "@millrace/protocol";
 import type { MetricsText } from "./metrics-text.js";
 
 /** Adds the verdict on a group or a queue, unless nothing is wrong with it. */

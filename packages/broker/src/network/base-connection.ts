@@ -9,7 +9,7 @@ import type {
   ConnectionSecurity,
   Logger,
 } from "@millrace/runtime";
-import { YoungSet } from "@millrace/runtime/internal";
+import { YoungSet } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
 import type { CallConnection } from "../handlers/base/handler.js";
 import type { NativeOperations } from "../handlers/native-operations.js";

@@ -7,6 +7,7 @@ import {
   type ApiName,
   apiName,
   apis,
+  BROKER_SOFTWARE,
   type CborItem,
   correlationIdOf,
   decodeRequestFrame,
@@ -19,7 +20,6 @@ import {
   type RequestOf,
   type ResponseOf,
 } from "@millrace/protocol";
-import { BROKER_SOFTWARE } from "@millrace/protocol/internal";
 import type { AcceptedConnection, ConnectionEvents, ServerRuntime, Timer } from "@millrace/runtime";
 import type { HandlerResponse } from "../handlers/base/handler.js";
 import {

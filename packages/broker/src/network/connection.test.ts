@@ -1,5 +1,5 @@
 import { encodeCbor, encodeRequest, PRE_HELLO_FRAME_BYTES_MAX } from "@millrace/protocol";
-import { joined } from "@millrace/runtime/internal";
+import { joined } from "@millrace/runtime";
 import { describe, expect, it } from "vitest";
 import { Door } from "../testing/door.js";
 import {

@@ -7,13 +7,14 @@ import {
   apis,
   encodeErrorResponse,
   encodeResponse,
+  encodeResponseSliced,
   encodeResponseWithItems,
   isMillraceError,
   type RequestFrame,
   type RequestOf,
+  readRequestSliced,
   reasonOf,
 } from "@millrace/protocol";
-import { encodeResponseSliced, readRequestSliced } from "@millrace/protocol/internal";
 import { type Logger, printable } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
 import type {

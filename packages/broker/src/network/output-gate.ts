@@ -3,9 +3,9 @@
 // given up. Looks at the connection's own count of buffered bytes; a timer stands in for drain
 // events that never come.
 
-import { encodePieces, PIECE_BYTES } from "@millrace/protocol/internal";
+import { encodePieces, PIECE_BYTES } from "@millrace/protocol";
 import type { Clock, Connection, Timer } from "@millrace/runtime";
-import { totalBytes } from "@millrace/runtime/internal";
+import { totalBytes } from "@millrace/runtime";
 import type { ByteBudget } from "../requests/byte-budget.js";
 import type { Reply } from "./reply.js";
 

@@ -10,7 +10,7 @@ import {
   type RequestOf,
   reasonOf,
 } from "@millrace/protocol";
-import { joined } from "@millrace/runtime/internal";
+import { joined } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
 import type {
   CallConnection,

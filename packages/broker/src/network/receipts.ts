@@ -1,7 +1,7 @@
 // The broker's end of a connection's receipts: it tells the client that requests are still arriving,
 // and hears that the client is still receiving a response.
 
-import { decodeReceipt, encodeReceipt, RECEIPT_INTERVAL_MS } from "@millrace/protocol/internal";
+import { decodeReceipt, encodeReceipt, RECEIPT_INTERVAL_MS } from "@millrace/protocol";
 
 export class Receipts {
   /** Whether the client has asked for receipts. */

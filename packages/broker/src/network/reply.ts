@@ -1,6 +1,6 @@
 // An encoded response, on its way to the socket.
 
-import { totalBytes } from "@millrace/runtime/internal";
+import { totalBytes } from "@millrace/runtime";
 
 export interface Reply {
   readonly chunks: readonly Uint8Array[];

@@ -1,7 +1,7 @@
 // Asks brokers for the space on their disks and the sizes of their logs.
 
 import type { MetadataImage } from "@millrace/controller";
-import { brokersInService, type PlainDiskReport } from "@millrace/controller/internal";
+import { brokersInService, type PlainDiskReport } from "@millrace/controller";
 import type { NodeId } from "@millrace/protocol";
 import type { NodeRequests } from "./node-requests.js";
 

@@ -1,7 +1,7 @@
 // The room that this broker has left, by the limits of its process: open files and the heap. It refuses
 // more while it still has enough of both to serve what it has, and to start again with it.
 
-import type { BrokerRoom } from "@millrace/protocol/internal";
+import type { BrokerRoom } from "@millrace/protocol";
 
 export interface HeapReading {
   /** The heap's size after the last full garbage collection. */

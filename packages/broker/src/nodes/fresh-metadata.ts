@@ -2,9 +2,9 @@
 // reports an unknown topic, it makes sure that its metadata is current.
 
 import type { ClusterMetadata } from "@millrace/controller";
-import { readBarrier } from "@millrace/controller/internal";
+import { readBarrier } from "@millrace/controller";
 import type { Clock } from "@millrace/runtime";
-import { SharedRun } from "@millrace/runtime/internal";
+import { SharedRun } from "@millrace/runtime";
 import { within } from "../util/within.js";
 
 /** Without the controller the response is what this node knows. */

@@ -12,9 +12,9 @@ import {
   isMillraceError,
   MillraceError,
   type NodeId,
+  OLDEST_PEER_RELEASE,
   reasonOf,
 } from "@millrace/protocol";
-import { OLDEST_PEER_RELEASE } from "@millrace/protocol/internal";
 import type { AbortSignalLike, Logger, ServerRuntime } from "@millrace/runtime";
 import type { ClusterSecret } from "../security/cluster-secret.js";
 import { isLoopbackHost } from "../security/origin.js";

@@ -18,11 +18,11 @@ import {
   MillraceError,
   type NodeId,
   type Offset,
+  plainFetch,
   reasonOf,
 } from "@millrace/protocol";
-import { plainFetch } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import type { SnapshotId } from "@millrace/storage";
 import { decodePlain } from "./command-codec.js";
 import type { FoundController, FoundLog } from "./find-controller.js";

@@ -1,5 +1,9 @@
-import { MillraceError, type RequestOf } from "@millrace/protocol";
-import { isOutdatedPeer, OLDEST_PEER_RELEASE } from "@millrace/protocol/internal";
+import {
+  isOutdatedPeer,
+  MillraceError,
+  OLDEST_PEER_RELEASE,
+  type RequestOf,
+} from "@millrace/protocol";
 
 /** @throws MillraceError `UNSUPPORTED_VERSION` for the `hello` of a release that would misread this one */
 export function refuseOutdatedPeer(hello: RequestOf<"hello">): void {

@@ -2,11 +2,12 @@
 
 import {
   type ClusterMetadata,
+  isStrandedOn,
+  type LogEndsOfTopic,
   METADATA_TOPIC,
   type PartitionImage,
   type PartitionsOfTopic,
 } from "@millrace/controller";
-import { isStrandedOn, type LogEndsOfTopic } from "@millrace/controller/internal";
 import type { LogManager } from "@millrace/storage";
 
 /** Returns the partitions that the controller assigns to this node and whose logs are missing. */

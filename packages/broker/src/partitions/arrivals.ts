@@ -2,7 +2,7 @@
 // the time of an old event. The broker therefore notes a partition's end whenever it looks at its readers.
 
 import type { Clock } from "@millrace/runtime";
-import { jobClock } from "@millrace/runtime/internal";
+import { jobClock } from "@millrace/runtime";
 import type { Partition } from "./partition.js";
 
 /** No record from `end` on was readable at `atMs`. */

@@ -13,7 +13,7 @@ import {
   readBatch,
 } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
-import { firstIndexWhere } from "@millrace/runtime/internal";
+import { firstIndexWhere } from "@millrace/runtime";
 import { DECOMPRESSED_BYTES_MAX } from "./appending/compressed-contents.js";
 import { type Isolation, type Partition, UNCOMMITTED } from "./partition.js";
 

@@ -1,7 +1,7 @@
 // Topics that only brokers write to.
 
 import type { ClusterMetadata, TopicImage } from "@millrace/controller";
-import { replayBoundsOf } from "@millrace/controller/internal";
+import { replayBoundsOf } from "@millrace/controller";
 import { MillraceError } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
 import type { NodeRequests } from "../nodes/node-requests.js";

@@ -1,7 +1,7 @@
 // A set of a partition's offsets, which is known only for the ranges that were read. The class is pure.
 
 import type { Offset } from "@millrace/protocol";
-import { firstIndexWhere } from "@millrace/runtime/internal";
+import { firstIndexWhere } from "@millrace/runtime";
 
 /** Neighbouring ranges are joined up to this size, or to any size if they lack no offset. */
 const JOINED_OFFSETS_MAX = 8_192;

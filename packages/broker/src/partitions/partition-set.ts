@@ -4,36 +4,34 @@
 
 import {
   type ClusterMetadata,
-  type MetadataRecord,
-  type PartitionImage,
-  type TopicImage,
-  topicConfig,
-} from "@millrace/controller";
-import {
   clusterTopicDefaults,
   copiedPartition,
   groupConfigs,
   isTopicDefaultRecord,
+  type MetadataRecord,
+  type PartitionImage,
   queueObjects,
   readOnlyReason,
   segmentsFollowRetention,
-} from "@millrace/controller/internal";
+  type TopicImage,
+  topicConfig,
+} from "@millrace/controller";
 import {
   type LeaderEpoch,
   MillraceError,
   type NodeId,
+  SCHEDULED_TOPIC,
   type WireErrorName,
 } from "@millrace/protocol";
-import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import type { Logger, ServerRuntime } from "@millrace/runtime";
 import {
   type Log,
   type LogConfig,
   type LogManager,
   parseLogConfig,
+  retentionRolls,
   topicConfigKeys,
 } from "@millrace/storage";
-import { retentionRolls } from "@millrace/storage/internal";
 import type { MoveLimits } from "../replication/move-limits.js";
 import type { Replication } from "../replication/replication.js";
 import type { AppendServices } from "./appending/appender.js";

@@ -5,7 +5,7 @@
 import type { PartitionImage } from "@millrace/controller";
 import { MillraceError, type WireErrorName } from "@millrace/protocol";
 import type { DiagnosticsChannel } from "@millrace/runtime";
-import { YoungSet } from "@millrace/runtime/internal";
+import { YoungSet } from "@millrace/runtime";
 import type { FlushWaiter, Log, LogConfig, LogSlice } from "@millrace/storage";
 import type { ReplicaLeader } from "../replication/replica-leader.js";
 import type { Replication } from "../replication/replication.js";

@@ -2,7 +2,7 @@
 // markers or aborted records, so the batch headers of such a log are read, each of them once.
 
 import { batchHeaders } from "@millrace/protocol";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import type { Log } from "@millrace/storage";
 
 const READ_BYTES = new Budget("count.read.bytes", 256 * 1024);

@@ -3,8 +3,8 @@
 
 import type { ClusterMetadata, PartitionImage } from "@millrace/controller";
 import type { NodeId, RequestOf, ResponseOf } from "@millrace/protocol";
+import type { OtherReplicas } from "@millrace/storage";
 import { isCompacted, type Log, type LogManager } from "@millrace/storage";
-import type { OtherReplicas } from "@millrace/storage/internal";
 import type { NodeRequests } from "../nodes/node-requests.js";
 import type { Partition } from "./partition.js";
 

@@ -1,7 +1,7 @@
 // The leader epochs of a tiered log. The disk forgets an epoch with its segments, so the tier keeps
 // it for the readers that ask where their log ends (KIP-320).
 
-import type { PartitionCopy, Tier } from "@millrace/controller/internal";
+import type { PartitionCopy, Tier } from "@millrace/controller";
 import type { Log } from "@millrace/storage";
 
 /** This bounds the metadata. An earlier epoch counts as ending where the oldest known one begins. */

@@ -1,7 +1,6 @@
 // A topic's configuration as operators see it: every key with its value, and where that comes from.
 
-import { topicConfig } from "@millrace/controller";
-import { clusterTopicDefaults } from "@millrace/controller/internal";
+import { clusterTopicDefaults, topicConfig } from "@millrace/controller";
 import { type TopicConfigKeyName, topicConfigKeys } from "@millrace/storage";
 import type { Needs } from "../broker-services.js";
 

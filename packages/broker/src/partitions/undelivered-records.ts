@@ -1,7 +1,6 @@
 // Counts the acknowledged records that a rule has kept from their readers, since this broker's start.
 
-import type { Offset, TopicId } from "@millrace/protocol";
-import type { UndeliveredReason } from "@millrace/protocol/internal";
+import type { Offset, TopicId, UndeliveredReason } from "@millrace/protocol";
 
 export type UndeliveredCounts = ReadonlyMap<UndeliveredReason, number>;
 

@@ -3,7 +3,7 @@
 // uploads, so every replica knows both from the metadata.
 
 import type { ClusterMetadata } from "@millrace/controller";
-import { copyOf, isTiered, type TieredCopy } from "@millrace/controller/internal";
+import { copyOf, isTiered, type TieredCopy } from "@millrace/controller";
 import { isMillraceError, type LeaderEpoch, MillraceError, type Offset } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
 import {

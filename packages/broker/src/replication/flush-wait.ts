@@ -2,7 +2,7 @@
 // flushed offsets, which saves a report and its response, and the leader gathers records meanwhile.
 
 import type { Clock, Timer } from "@millrace/runtime";
-import { YoungSet } from "@millrace/runtime/internal";
+import { YoungSet } from "@millrace/runtime";
 import type { Log } from "@millrace/storage";
 
 /** One slow log delays the acknowledgements of the others by at most this long. */

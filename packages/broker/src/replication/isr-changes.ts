@@ -6,11 +6,10 @@ import type {
   MetadataImage,
   IsrProposal as WireProposal,
 } from "@millrace/controller";
-import { mayJoinIsr } from "@millrace/controller/internal";
+import { mayJoinIsr } from "@millrace/controller";
 import { MillraceError } from "@millrace/protocol";
-import type { Clock, Logger, Timer } from "@millrace/runtime";
-import type { StallMonitor, Work } from "@millrace/runtime/internal";
-import { RETRY_PAUSE_MS } from "@millrace/runtime/internal";
+import type { Clock, Logger, StallMonitor, Timer, Work } from "@millrace/runtime";
+import { RETRY_PAUSE_MS } from "@millrace/runtime";
 import { within } from "../util/within.js";
 import type { IsrMember } from "./leadership.js";
 import type { ReplicaLeader } from "./replica-leader.js";

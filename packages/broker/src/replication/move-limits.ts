@@ -2,11 +2,7 @@
 // is not in sync. A replica that catches up after a restart has no limit.
 
 import type { ClusterMetadata } from "@millrace/controller";
-import {
-  type ClusterSettingName,
-  clusterSetting,
-  givenSetting,
-} from "@millrace/controller/internal";
+import { type ClusterSettingName, clusterSetting, givenSetting } from "@millrace/controller";
 import type { NodeId, Offset } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
 import type { PartitionName } from "../util/partition-map.js";

@@ -13,9 +13,8 @@ import {
   type ResponseOf,
   readBatchHeader,
 } from "@millrace/protocol";
-import { Budget } from "@millrace/runtime/internal";
-import type { Log } from "@millrace/storage";
-import type { ProducerEntries } from "@millrace/storage/internal";
+import { Budget } from "@millrace/runtime";
+import type { Log, ProducerEntries } from "@millrace/storage";
 import type { Truncation, TruncationGuard } from "./comparing/truncation-guard.js";
 import { followerStep } from "./follower-step.js";
 import type { MoveGate } from "./move-gate.js";

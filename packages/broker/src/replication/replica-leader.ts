@@ -10,7 +10,7 @@
 //   3. After `end`, every waiting request has failed, and the producer retries at the new leader.
 
 import { type LeaderEpoch, MillraceError, type NodeId, type Offset } from "@millrace/protocol";
-import { assertInvariant } from "@millrace/runtime/internal";
+import { assertInvariant } from "@millrace/runtime";
 import { type EpochEnd, type FlushWaiter, FlushWaiters, type Log } from "@millrace/storage";
 import { FollowerStarts } from "./follower-starts.js";
 import { divergence, type FollowerEnd, mustStartAgain } from "./follower-step.js";

@@ -1,13 +1,17 @@
 // All replicas of this node that have others elsewhere: which of them lead, and from which nodes
 // the others fetch.
 
-import { type ClusterMetadata, minInsyncReplicas, type PartitionImage } from "@millrace/controller";
-import { readBarrier } from "@millrace/controller/internal";
+import {
+  type ClusterMetadata,
+  minInsyncReplicas,
+  type PartitionImage,
+  readBarrier,
+} from "@millrace/controller";
 import { MillraceError, type NodeId, type Offset } from "@millrace/protocol";
 import type { Logger, ServerRuntime, Timer } from "@millrace/runtime";
-import { SharedRun } from "@millrace/runtime/internal";
+import { SharedRun } from "@millrace/runtime";
 import type { Log, LogManager } from "@millrace/storage";
-import { decodeProducerSnapshot } from "@millrace/storage/internal";
+import { decodeProducerSnapshot } from "@millrace/storage";
 import type { NodeRequests } from "../nodes/node-requests.js";
 import type { CheckedRestartsFile } from "./comparing/checked-restarts-file.js";
 import { Comparisons } from "./comparing/comparisons.js";

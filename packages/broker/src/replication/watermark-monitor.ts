@@ -2,8 +2,7 @@
 // at the offsets, so it also finds a cause that no other part of the broker has noticed.
 
 import type { Offset } from "@millrace/protocol";
-import type { Clock, Timer } from "@millrace/runtime";
-import type { StallMonitor, Work } from "@millrace/runtime/internal";
+import type { Clock, StallMonitor, Timer, Work } from "@millrace/runtime";
 import type { Log } from "@millrace/storage";
 import type { ReplicaLeader } from "./replica-leader.js";
 

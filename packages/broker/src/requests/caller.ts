@@ -3,7 +3,7 @@
 
 import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ConnectionSecurity, ServerRuntime } from "@millrace/runtime";
-import { timeSlices, YoungSet } from "@millrace/runtime/internal";
+import { timeSlices, YoungSet } from "@millrace/runtime";
 import { Sender } from "../partitions/appending/sender.js";
 import type { User } from "../security/login.js";
 import type { Logins } from "../security/logins.js";

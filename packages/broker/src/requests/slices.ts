@@ -4,8 +4,8 @@
 // These functions stay synchronous until the work has used up its turn. Ordinary requests therefore
 // allocate no promise, and take effect before the next request of their connection.
 
-import type { Sliced } from "@millrace/protocol/internal";
-import { Budget } from "@millrace/runtime/internal";
+import type { Sliced } from "@millrace/protocol";
+import { Budget } from "@millrace/runtime";
 import type { Caller, Steps } from "./caller.js";
 
 /** The list entries between two looks at the clock. */

@@ -2,23 +2,26 @@
 
 import {
   ANONYMOUS,
+  aclDecision,
   type ClusterMetadata,
   EVERYONE,
+  isHidden,
   type MetadataImage,
   parseAcls,
+  SCHEMAS_TOPIC,
   storedAcls,
 } from "@millrace/controller";
-import { aclDecision, isHidden, SCHEMAS_TOPIC } from "@millrace/controller/internal";
 import {
   type AclOperation,
   type AclResourceType,
   type AclRule,
+  aclCommand,
   MillraceError,
+  SCHEDULED_TOPIC,
   type TokenRight,
   type TopicId,
   type WireErrorName,
 } from "@millrace/protocol";
-import { aclCommand, SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import { printable } from "@millrace/runtime";
 import { sameBytes } from "../util/same-bytes.js";
 import type { User } from "./login.js";

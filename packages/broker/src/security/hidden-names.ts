@@ -2,7 +2,7 @@
 // cluster as a whole. The facts stay, so that such a caller still learns that something is wrong.
 
 import type { MetadataImage, TopicImage } from "@millrace/controller";
-import { configResourceKey } from "@millrace/controller/internal";
+import { configResourceKey } from "@millrace/controller";
 import type { Access } from "./access.js";
 
 const WITHHELD = "the details name a topic or group that this user may not describe";

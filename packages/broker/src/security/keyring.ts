@@ -10,7 +10,7 @@ import {
   joinPath,
   type ServerRuntime,
 } from "@millrace/runtime";
-import { replaceFile } from "@millrace/storage/internal";
+import { replaceFile } from "@millrace/storage";
 import type { ClusterSecret } from "./cluster-secret.js";
 
 export const KEYRING_FILE = "keyring";

@@ -1,9 +1,8 @@
 // One connection's login, step by step. It has one try.
 
-import { BEARER_MECHANISM } from "@millrace/client-core";
-import { LINK_MECHANISM } from "@millrace/client-core/internal";
+import { BEARER_MECHANISM, LINK_MECHANISM } from "@millrace/client-core";
+import type { ForwardedUser } from "@millrace/protocol";
 import { MillraceError, type TokenRight } from "@millrace/protocol";
-import type { ForwardedUser } from "@millrace/protocol/internal";
 import type { ScramExchange } from "./scram-exchange.js";
 import { isScram } from "./scram-hashes.js";
 

@@ -7,11 +7,11 @@ import {
   BEARER_MECHANISM,
   fromBase64,
   isSame,
+  LINK_MECHANISM,
   SCRAM_MECHANISM,
   textBytes,
   toBase64,
 } from "@millrace/client-core";
-import { LINK_MECHANISM } from "@millrace/client-core/internal";
 import {
   type ClusterMetadata,
   findToken,
@@ -25,10 +25,10 @@ import { isMillraceError, isTokenId, MillraceError, type TokenRight } from "@mil
 import {
   type ConnectionSecurity,
   createTextDecoder,
+  machineTime,
   printable,
   type ServerRuntime,
 } from "@millrace/runtime";
-import { machineTime } from "@millrace/runtime/internal";
 import { type BearerMessage, readBearerMessage, type TokenChecker } from "./bearer.js";
 import { certificateUser } from "./certificate-user.js";
 import { FailedLogins } from "./failed-logins.js";

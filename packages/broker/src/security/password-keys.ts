@@ -3,7 +3,7 @@
 
 import { fromBase64, scramKeys, textBytes, toBase64 } from "@millrace/client-core";
 import type { ServerRuntime } from "@millrace/runtime";
-import { Mutex } from "@millrace/runtime/internal";
+import { Mutex } from "@millrace/runtime";
 import type { Verifier } from "./scram-exchange.js";
 
 const REMEMBERED_MS = 60_000;

@@ -10,8 +10,8 @@ import {
   type AclRule,
   aclOperations,
   type TokenRight,
+  wholeOperation,
 } from "@millrace/protocol";
-import { wholeOperation } from "@millrace/protocol/internal";
 
 /** Kafka's number of "all", the first operation. */
 const FIRST_OPERATION = 2;

@@ -1,7 +1,7 @@
 // Walks every operation of both protocols, and the native ones also without a connection: without a
 // login, without permissions, with the declared permissions, and with each of them denied.
 
-import { LINK_MECHANISM, LinkLogin } from "@millrace/client-core/internal";
+import { LINK_MECHANISM, LinkLogin } from "@millrace/client-core";
 import {
   type ApiName as KafkaApiName,
   apis as kafkaApis,
@@ -18,7 +18,7 @@ import {
   type RequestOf,
   type WireErrorName,
 } from "@millrace/protocol";
-import { StallMonitor } from "@millrace/runtime/internal";
+import { StallMonitor } from "@millrace/runtime";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { loadMirrors } from "../features/mirrors/feature.js";
 import type { Route } from "../http/route.js";

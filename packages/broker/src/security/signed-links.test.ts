@@ -1,7 +1,6 @@
 // The limits of links and of `readKeys` that no request of the SDK reaches.
 
-import { isSame, textBytes } from "@millrace/client-core";
-import { splitLink } from "@millrace/client-core/internal";
+import { isSame, splitLink, textBytes } from "@millrace/client-core";
 import { expect, it } from "vitest";
 import { World } from "../testing/simulated-broker.js";
 import { createUsers, verifierOf } from "../testing/users.js";

@@ -10,7 +10,7 @@ import {
   type ResponseOf,
 } from "@millrace/kafka-protocol";
 import type { CloseReason, Connection, Network } from "@millrace/runtime";
-import { joined } from "@millrace/runtime/internal";
+import { joined } from "@millrace/runtime";
 
 interface Expected {
   /** Undefined for a bare SASL token. */

@@ -2,7 +2,7 @@
 
 import { MillraceError } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
-import { raceTimeout } from "@millrace/runtime/internal";
+import { raceTimeout } from "@millrace/runtime";
 
 /**
  * The outcome of `work`, if it comes within `timeoutMs`. The work is not stopped; an outcome that

@@ -1,6 +1,6 @@
 // Client connections: the sweep of idle ones, and the metrics of connections and requests.
 
-import { changesAcls } from "@millrace/controller/internal";
+import { changesAcls } from "@millrace/controller";
 import { apis } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
 import type { BrokerMetrics } from "../monitoring/broker-metrics.js";

@@ -1,6 +1,6 @@
 // Connects the broker's fitness with its connections, its log and its metrics.
 
-import { isFault } from "@millrace/controller/internal";
+import { isFault } from "@millrace/controller";
 import { MillraceError, type NodeId } from "@millrace/protocol";
 import type { Part, PartContext } from "./part.js";
 

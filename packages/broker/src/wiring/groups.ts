@@ -1,6 +1,6 @@
 // Consumer groups and transactions: their metrics, and the shutdown of their coordinators.
 
-import { DEAD_LETTER_MARKS_PREFIX, marksSupersededLetters } from "@millrace/protocol/internal";
+import { DEAD_LETTER_MARKS_PREFIX, marksSupersededLetters } from "@millrace/protocol";
 import { type GroupAge, GroupAges } from "../coordinators/group-ages.js";
 import type { MetricsText } from "../monitoring/metrics-text.js";
 import { addVerdict } from "../monitoring/verdict-metric.js";

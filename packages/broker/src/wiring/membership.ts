@@ -1,7 +1,7 @@
 // The broker's membership in its cluster: its registration, and the metrics of the quorum.
 
 import type { ClusterMetadata } from "@millrace/controller";
-import { ConfigurationKeeper } from "@millrace/controller/internal";
+import { ConfigurationKeeper } from "@millrace/controller";
 import type { MetricsText } from "../monitoring/metrics-text.js";
 import type { Part, PartContext } from "./part.js";
 

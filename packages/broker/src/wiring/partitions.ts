@@ -1,7 +1,7 @@
 // Topics and their replicas: retries for logs that could not be created, and their metrics.
 
 import { minInsyncReplicas, type TopicImage } from "@millrace/controller";
-import { deletionTime } from "@millrace/runtime/internal";
+import { deletionTime } from "@millrace/runtime";
 import { logFaultReporter } from "../monitoring/log-faults.js";
 import type { MetricsText } from "../monitoring/metrics-text.js";
 import type { PartitionSet } from "../partitions/partition-set.js";

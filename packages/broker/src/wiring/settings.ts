@@ -1,6 +1,6 @@
 // The cluster settings that act on the node itself: its log level, and the bandwidth of moves.
 
-import { givenSetting, isSettingRecord } from "@millrace/controller/internal";
+import { givenSetting, isSettingRecord } from "@millrace/controller";
 import type { LogLevel } from "@millrace/runtime";
 import type { Part, PartContext } from "./part.js";
 

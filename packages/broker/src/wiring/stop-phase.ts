@@ -1,7 +1,7 @@
 // The bound on the steps of a broker's stop. Any step may wait for brokers that are down.
 
 import type { Clock, Logger } from "@millrace/runtime";
-import { raceTimeout } from "@millrace/runtime/internal";
+import { raceTimeout } from "@millrace/runtime";
 import type { WaitFor } from "./housekeeping.js";
 
 /** A step gets this time even if an earlier one has used up the phase, so that it can do its local work. */

@@ -1,6 +1,6 @@
 // Retention, compaction and the metrics of the data directory.
 
-import { deletionTime, jobClock, Mutex } from "@millrace/runtime/internal";
+import { deletionTime, jobClock, Mutex } from "@millrace/runtime";
 import type { CompactionReport, Log } from "@millrace/storage";
 import type { MetricsText } from "../monitoring/metrics-text.js";
 import type { Partition } from "../partitions/partition.js";

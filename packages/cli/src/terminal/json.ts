@@ -1,7 +1,7 @@
 // JSON output: one line per object where objects stream (`consume`, `bench`), indented where one
 // result is read by people as well. Bytes that are not UTF-8 text become `{ "base64": ... }`.
 
-import { stringifyJson } from "@millrace/client-core/internal";
+import { stringifyJson } from "@millrace/client-core";
 import { escapeJson } from "./text.js";
 
 /** One object, one line. */
@@ -19,4 +19,4 @@ export function jsonText(value: unknown): string {
   return escapeJson(stringifyJson(value, 2));
 }
 
-export { type JsonBytes, jsonBytes } from "@millrace/client-core/internal";
+export { type JsonBytes, jsonBytes } from "@millrace/client-core";

@@ -2,7 +2,7 @@
 
 import { execFileSync } from "node:child_process";
 import { PassThrough } from "node:stream";
-import { aclCommand, pasteable } from "@millrace/protocol/internal";
+import { aclCommand, pasteable } from "@millrace/protocol";
 import { printable } from "@millrace/runtime";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";

@@ -1,6 +1,6 @@
 // How `consume` prints a record: its value, a template in the manner of kcat, or JSON. Pure.
 
-import { encodeRecordLine, type StoredRecord } from "@millrace/client-core/internal";
+import { encodeRecordLine, type StoredRecord } from "@millrace/client-core";
 import { usageError } from "../cli-error.js";
 import { unescapeText } from "../parse.js";
 import { formatTimestamp } from "./numbers.js";

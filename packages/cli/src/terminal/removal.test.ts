@@ -3,7 +3,7 @@ import { expect, it, vi } from "vitest";
 import { isRemovalAccepted } from "./removal.js";
 import { Terminal } from "./terminal.js";
 
-vi.mock("@millrace/client-admin/internal", () => ({
+vi.mock("@millrace/client-admin", () => ({
   planRemoval: async () => ({ lines: [], losesRecords: true }),
 }));
 

@@ -1,6 +1,6 @@
 // Shows what a command would remove, before it acts.
 
-import { planRemoval, type Removal, type RemovalPlan } from "@millrace/client-admin/internal";
+import { planRemoval, type Removal, type RemovalPlan } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
 import type { CommandContext } from "../context.js";
 import { isConfirmed } from "./confirm.js";

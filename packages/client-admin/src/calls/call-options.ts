@@ -1,7 +1,13 @@
 // Reads the options of an admin call. Warnings about unknown options go to the client's log.
 
-import { type ConfigOf, type OptionHints, readOptions, refusal } from "@millrace/client-core";
-import { type Warn, warnerOf } from "@millrace/client-core/internal";
+import {
+  type ConfigOf,
+  type OptionHints,
+  readOptions,
+  refusal,
+  type Warn,
+  warnerOf,
+} from "@millrace/client-core";
 import type { AdminContext, StepOptions } from "./call.js";
 
 export const warnIn = ({ client }: AdminContext): Warn => warnerOf(client.runtime.logger);

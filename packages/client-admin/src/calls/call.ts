@@ -1,7 +1,7 @@
 // One step of an admin call: its time, its retries, and the requests and look-ups of an attempt.
 
 import type { Duration, TopicMetadata } from "@millrace/client-core";
-import { IdleTimer, millisecondsOf } from "@millrace/client-core/internal";
+import { IdleTimer, millisecondsOf } from "@millrace/client-core";
 import {
   type ApiName,
   isMillraceError,
@@ -10,7 +10,7 @@ import {
   type ResponseOf,
 } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
-import { settlesWithin } from "@millrace/runtime/internal";
+import { settlesWithin } from "@millrace/runtime";
 import type { ClusterPort } from "../cluster-port.js";
 
 /** The options of every call. */

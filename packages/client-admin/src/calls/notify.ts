@@ -1,6 +1,6 @@
 // Calls the listeners that a user passes to a long admin call.
 
-import { describeError } from "@millrace/client-core/internal";
+import { describeError } from "@millrace/client-core";
 import type { AdminContext } from "./call.js";
 
 /**

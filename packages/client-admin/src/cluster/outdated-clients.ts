@@ -1,7 +1,12 @@
 // Brokers of the previous release still serve clients and mirrors that an upgraded broker refuses.
 
-import { isMillraceError, type NodeId, type ResponseOf } from "@millrace/protocol";
-import { isOutdatedPeer, OLDEST_PEER_RELEASE } from "@millrace/protocol/internal";
+import {
+  isMillraceError,
+  isOutdatedPeer,
+  type NodeId,
+  OLDEST_PEER_RELEASE,
+  type ResponseOf,
+} from "@millrace/protocol";
 import type { AdminContext, Attempt } from "../calls/call.js";
 
 /** A broker that stays silent this long serves no client. */

@@ -1,20 +1,18 @@
 // Lists the jobs of a queue. The leaders of their partitions know their states.
 
-import { parseJson } from "@millrace/client-core/internal";
+import { parseJson } from "@millrace/client-core";
 import {
   isMillraceError,
-  MillraceError,
-  type NodeId,
-  type Offset,
-  type RequestOf,
-  type ResponseOf,
-} from "@millrace/protocol";
-import {
   jobIdAt,
   jobStates,
   LISTED_JOBS_MAX,
+  MillraceError,
+  type NodeId,
+  type Offset,
   parseDelayedJobId,
-} from "@millrace/protocol/internal";
+  type RequestOf,
+  type ResponseOf,
+} from "@millrace/protocol";
 import {
   type AdminContext,
   type Attempt,

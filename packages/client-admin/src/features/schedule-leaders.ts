@@ -1,8 +1,13 @@
 // Reaches the leaders of `__millrace_scheduled`, which keep delayed records and schedules.
 
 import { errorFromItem, type Rule, refusal, textBytes, textOf } from "@millrace/client-core";
-import { MillraceError, type NodeId, partitionForKey } from "@millrace/protocol";
-import { recordIdProblem, SCHEDULED_TOPIC } from "@millrace/protocol/internal";
+import {
+  MillraceError,
+  type NodeId,
+  partitionForKey,
+  recordIdProblem,
+  SCHEDULED_TOPIC,
+} from "@millrace/protocol";
 import type { AdminContext, Attempt } from "../calls/call.js";
 
 /** A record id, or the id of a schedule. */

@@ -2,7 +2,7 @@
 // partitions.
 
 import type { Offset } from "@millrace/protocol";
-import { countMove } from "@millrace/protocol/internal";
+import { countMove } from "@millrace/protocol";
 import {
   type AdminContext,
   type CallOptions,

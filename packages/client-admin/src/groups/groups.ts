@@ -3,13 +3,15 @@
 
 import { errorFromItem } from "@millrace/client-core";
 import {
+  firstPassOf,
   isMillraceError,
   type NodeId,
   type Offset,
+  progressAfterMove,
   type ResponseOf,
   type TimestampMs,
+  withFirstPass,
 } from "@millrace/protocol";
-import { firstPassOf, progressAfterMove, withFirstPass } from "@millrace/protocol/internal";
 import {
   type AdminContext,
   type Attempt,

@@ -1,9 +1,8 @@
 // The requests that health checks send to brokers, and for which `Admin` has no method.
 
-import { isMillraceError } from "@millrace/protocol";
-import { knownWaits } from "@millrace/protocol/internal";
+import { isMillraceError, knownWaits } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
-import { groupBy } from "@millrace/runtime/internal";
+import { groupBy } from "@millrace/runtime";
 import type { AdminContext } from "../calls/call.js";
 import { mapBounded } from "../calls/map-bounded.js";
 import { atCoordinator, fetchCommits } from "../groups/groups.js";

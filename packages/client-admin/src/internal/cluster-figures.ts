@@ -1,6 +1,6 @@
 // The headline figures and problems of a cluster, as `millrace top` and the dashboard show them.
 
-import { DEAD_LETTER_MARKS_PREFIX } from "@millrace/protocol/internal";
+import { DEAD_LETTER_MARKS_PREFIX } from "@millrace/protocol";
 import type { ClusterProblem } from "../cluster/cluster.js";
 import type { GroupStats, TopicStats } from "../cluster/stats.js";
 import type { ClusterTraffic } from "../cluster-watch.js";

@@ -1,7 +1,6 @@
 // Finds the dead-letter topics of a cluster, and counts their open letters.
 
-import { isMillraceError, reasonOf } from "@millrace/protocol";
-import { DEAD_LETTER_MARKS_PREFIX } from "@millrace/protocol/internal";
+import { DEAD_LETTER_MARKS_PREFIX, isMillraceError, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { mapBounded } from "../calls/map-bounded.js";
 import type { TopicStats } from "../cluster/stats.js";

@@ -1,7 +1,6 @@
 // The lag of a consumer group in records and in time, and whether the group has stalled.
 
-import { MillraceError } from "@millrace/protocol";
-import { STUCK_AFTER_MS, type WaitReason } from "@millrace/protocol/internal";
+import { MillraceError, STUCK_AFTER_MS, type WaitReason } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { GroupDescription, GroupListing } from "../groups/groups.js";
 import {

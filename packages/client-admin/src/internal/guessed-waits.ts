@@ -1,7 +1,7 @@
 // The only place that guesses why work waits. It does so from counts and offsets, where no owner states
 // a reason: for Kafka's clients, and for a member that is absent or new.
 
-import { queueWaits, STUCK_AFTER_MS, type Wait } from "@millrace/protocol/internal";
+import { queueWaits, STUCK_AFTER_MS, type Wait } from "@millrace/protocol";
 import type { QueueSettings } from "../features/queue-types.js";
 import type { PartitionLag, RecordWait } from "./partition-lag.js";
 import { nameOf, type PartitionReport, type QueueFacts } from "./work-sources.js";

@@ -1,7 +1,7 @@
 // Names the unfinished jobs that hold retention back in queues with `keepUnfinished`.
 
-import { pasteable } from "@millrace/protocol/internal";
-import { counted, groupBy } from "@millrace/runtime/internal";
+import { pasteable } from "@millrace/protocol";
+import { counted, groupBy } from "@millrace/runtime";
 import type { ClusterTraffic } from "../cluster-watch.js";
 import { sumOf } from "./removal-losses.js";
 import type { WorkProblem } from "./work-problems.js";

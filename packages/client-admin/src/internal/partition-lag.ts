@@ -1,6 +1,6 @@
 // A group's lag in one partition, and the reasons why its records wait.
 
-import type { Wait } from "@millrace/protocol/internal";
+import type { Wait } from "@millrace/protocol";
 import type { GroupLag } from "../groups/group-progress.js";
 
 export interface RecordWait extends Wait {

@@ -6,7 +6,7 @@ import {
   type Verdict,
   verdictsOf,
   type Wait,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { GroupLag } from "../groups/group-progress.js";
 import type { Commit } from "../groups/groups.js";

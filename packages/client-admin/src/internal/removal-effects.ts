@@ -1,6 +1,6 @@
 // The plans of the actions that remove something other than a topic's oldest records.
 
-import { counted } from "@millrace/runtime/internal";
+import { counted } from "@millrace/runtime";
 import {
   NO_LOSS,
   type Planner,

@@ -2,7 +2,7 @@
 
 import type { ClusterClient } from "@millrace/client-core";
 import type { AbortSignalLike } from "@millrace/runtime";
-import { counted } from "@millrace/runtime/internal";
+import { counted } from "@millrace/runtime";
 import type { Admin } from "../admin.js";
 import { mapBounded } from "../calls/map-bounded.js";
 import type { GroupListing } from "../groups/groups.js";

@@ -7,10 +7,9 @@ import {
   linkSignals,
   throwIfAborted,
 } from "@millrace/client-core";
-import { reasonOf } from "@millrace/protocol";
-import { LISTED_SCHEDULED_MAX } from "@millrace/protocol/internal";
+import { LISTED_SCHEDULED_MAX, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
-import { counted } from "@millrace/runtime/internal";
+import { counted } from "@millrace/runtime";
 import { Admin } from "../admin.js";
 import type { ConfigChange, ConfigResource } from "../topics/configs.js";
 import {

@@ -1,8 +1,7 @@
 // Plans a change of settings by which topics keep less.
 
-import { errorFromItem } from "@millrace/client-core";
-import { plainSetting } from "@millrace/client-core/internal";
-import { counted } from "@millrace/runtime/internal";
+import { errorFromItem, plainSetting } from "@millrace/client-core";
+import { counted } from "@millrace/runtime";
 import { mapBounded } from "../calls/map-bounded.js";
 import type { ConfigChange, ConfigResource } from "../topics/configs.js";
 import type { PartitionDescription, TopicDescription } from "../topics/topics.js";

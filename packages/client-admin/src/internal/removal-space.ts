@@ -1,7 +1,7 @@
 // Says how much space a stricter retention frees, and what stays because it deletes whole segments.
 
 import type { RequestOf, ResponseOf } from "@millrace/protocol";
-import { counted } from "@millrace/runtime/internal";
+import { counted } from "@millrace/runtime";
 import type { TopicDescription } from "../topics/topics.js";
 import { type Planner, sumOf, type TopicLoss } from "./removal-losses.js";
 

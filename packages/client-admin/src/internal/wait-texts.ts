@@ -1,7 +1,7 @@
 // The words for each reason of a wait: a short explanation, and health's line with its remedy.
 
-import { pasteable, type WaitReason } from "@millrace/protocol/internal";
-import { counted } from "@millrace/runtime/internal";
+import { pasteable, type WaitReason } from "@millrace/protocol";
+import { counted } from "@millrace/runtime";
 import { type PartitionVerdict, verdictsOn } from "./partition-waits.js";
 import { nameOf } from "./work-sources.js";
 

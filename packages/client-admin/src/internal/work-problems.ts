@@ -1,7 +1,7 @@
 // Describes what the checks on groups, dead letters and histories have found, with the remedies.
 
-import { pasteable } from "@millrace/protocol/internal";
-import { counted } from "@millrace/runtime/internal";
+import { pasteable } from "@millrace/protocol";
+import { counted } from "@millrace/runtime";
 import type { TopicStats } from "../cluster/stats.js";
 import type { ClusterTraffic } from "../cluster-watch.js";
 import type { DeadLetterCount } from "./dead-letter-counts.js";

@@ -1,6 +1,6 @@
 // The sources of the checks on groups and dead letters.
 
-import type { QueueActivity, Wait } from "@millrace/protocol/internal";
+import type { QueueActivity, Wait } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { Admin } from "../admin.js";
 import type { GroupLag } from "../groups/group-progress.js";

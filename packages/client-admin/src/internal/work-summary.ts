@@ -1,7 +1,7 @@
 // Prepares the problems of the work for people: the worst first, each with a severity and a title.
 // Programs get the whole list instead.
 
-import { counted } from "@millrace/runtime/internal";
+import { counted } from "@millrace/runtime";
 import type { GroupHealth } from "./group-health.js";
 import { ageText } from "./wait-texts.js";
 import type { WorkProblem } from "./work-problems.js";

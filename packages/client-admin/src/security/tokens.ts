@@ -3,6 +3,7 @@
 
 import {
   type Duration,
+  duration,
   isBytes,
   listOf,
   numberFrom,
@@ -18,21 +19,18 @@ import {
   trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
-import { duration } from "@millrace/client-core/internal";
 import {
   isMillraceError,
+  LINK_KEY_BYTES_MAX,
+  LINK_KEYS_MAX,
+  LINK_LIFETIME_MS_DEFAULT,
+  LINK_LIFETIME_MS_MAX,
   MillraceError,
   TOKEN_BYTES,
   type TokenRight,
   tokenFrom,
 } from "@millrace/protocol";
-import {
-  LINK_KEY_BYTES_MAX,
-  LINK_KEYS_MAX,
-  LINK_LIFETIME_MS_DEFAULT,
-  LINK_LIFETIME_MS_MAX,
-} from "@millrace/protocol/internal";
-import { totalBytes } from "@millrace/runtime/internal";
+import { totalBytes } from "@millrace/runtime";
 import { callOptions, tokenRight } from "../arguments.js";
 import { type AdminContext, askAny, type CallOptions, call } from "../calls/call.js";
 import { readCallOptions, refuseUnknown, warnIn } from "../calls/call-options.js";

@@ -3,13 +3,13 @@
 
 import {
   errorFromItem,
+  passwordKeys,
   passwordProblem,
   type Rule,
   readArgument,
   refusal,
   textOf,
 } from "@millrace/client-core";
-import { passwordKeys } from "@millrace/client-core/internal";
 import { isMillraceError, type RequestOf } from "@millrace/protocol";
 import { callOptions } from "../arguments.js";
 import { type AdminContext, askAny, type CallOptions, call } from "../calls/call.js";

@@ -1,7 +1,6 @@
 // Finds a record by its id. A key may have placed the record anywhere, so every partition is asked.
 
-import { MillraceError, type Offset, type TimestampMs } from "@millrace/protocol";
-import { recordIdProblem } from "@millrace/protocol/internal";
+import { MillraceError, type Offset, recordIdProblem, type TimestampMs } from "@millrace/protocol";
 import { type AdminContext, type CallOptions, call, currentTopic } from "../calls/call.js";
 
 /** The place of the record that has an id. */

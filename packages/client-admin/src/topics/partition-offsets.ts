@@ -1,9 +1,9 @@
 // Offsets of partitions: finding them by time, and deleting what lies before them. Each partition
 // is asked at its leader; leaders that moved are found again.
 
-import type { TopicMetadata } from "@millrace/client-core";
-import type { Moment } from "@millrace/client-core/internal";
+import type { Moment, TopicMetadata } from "@millrace/client-core";
 import {
+  BY_OFFSET_TIMESTAMP,
   EARLIEST_TIMESTAMP,
   LATEST_TIMESTAMP,
   type LeaderEpoch,
@@ -14,7 +14,6 @@ import {
   type ResponseOf,
   type TimestampMs,
 } from "@millrace/protocol";
-import { BY_OFFSET_TIMESTAMP } from "@millrace/protocol/internal";
 import {
   type AdminContext,
   type Attempt,

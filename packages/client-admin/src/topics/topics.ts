@@ -12,8 +12,7 @@ import type {
   TopicId,
 } from "@millrace/protocol";
 import { MillraceError, reasonOf, topicNameProblem } from "@millrace/protocol";
-import { printable } from "@millrace/runtime";
-import { settlesWithin } from "@millrace/runtime/internal";
+import { printable, settlesWithin } from "@millrace/runtime";
 import {
   type AdminContext,
   type Attempt,

@@ -17,11 +17,10 @@
 // The other files of this folder have the remaining rules for users' code: time-slicer.ts and pacer.ts
 // share the event loop, and supervisor.ts says how long `close` waits.
 
-import { onAbort } from "@millrace/client-core";
-import { isThenable, SLOW_CALLBACK_WARNING_MS, slowCallback } from "@millrace/client-core/internal";
+import { isThenable, onAbort, SLOW_CALLBACK_WARNING_MS, slowCallback } from "@millrace/client-core";
 import { isMillraceError } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
-import { contextsOf, type InContext } from "@millrace/runtime/internal";
+import { contextsOf, type InContext } from "@millrace/runtime";
 import { Attempt, type AttemptOptions } from "./attempt.js";
 import { OverdueHandlers } from "./overdue-handlers.js";
 import type { AroundAttempt, ListHandler, RecordHandler } from "./record-handler.js";

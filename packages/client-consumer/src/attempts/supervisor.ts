@@ -7,8 +7,7 @@
 //   or a loop's body    `loopTimeoutMs`, within `timeoutMs`   leaves its record unprocessed
 //   the last requests   the rest of `timeoutMs`, or 2 s       warns that records may repeat
 
-import { AbortSource } from "@millrace/client-core";
-import { Closing, GRACE_MS, warnerOf } from "@millrace/client-core/internal";
+import { AbortSource, Closing, GRACE_MS, warnerOf } from "@millrace/client-core";
 import type { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime, Timer } from "@millrace/runtime";
 import type { OverdueHandlers } from "./overdue-handlers.js";

@@ -1,7 +1,7 @@
 // Turns `until` into one offset for each partition of the consumer's topics. A member of a group looks
 // up the partitions of the others too, so a rebalance does not move the bound.
 
-import { warnOfReplacedTopic } from "@millrace/client-core/internal";
+import { warnOfReplacedTopic } from "@millrace/client-core";
 import { MillraceError, type Offset } from "@millrace/protocol";
 import type { ClusterPort } from "../cluster-port.js";
 import type { ConsumerConfig } from "../consumer-config.js";

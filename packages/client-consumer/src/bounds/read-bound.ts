@@ -6,7 +6,7 @@
 
 import { AbortSource, type Backoff } from "@millrace/client-core";
 import { isMillraceError } from "@millrace/protocol";
-import { retry } from "@millrace/runtime/internal";
+import { retry } from "@millrace/runtime";
 import type { ClusterPort } from "../cluster-port.js";
 import type { ConsumerConfig } from "../consumer-config.js";
 import type { Group } from "../groups/group.js";

@@ -3,16 +3,17 @@
 import {
   integerFrom,
   listOf,
+  type Moment,
   mismatch,
   type OptionTable,
   objectOf,
   optional,
   type Rule,
   refusal,
+  searchedMoment,
   textOf,
   trueOrFalse,
 } from "@millrace/client-core";
-import { type Moment, searchedMoment } from "@millrace/client-core/internal";
 import type { Offset } from "@millrace/protocol";
 import type { EndOffset, PartitionOffset } from "../partitions/offset-query.js";
 import type { IterationOptions } from "../reading/delivery.js";

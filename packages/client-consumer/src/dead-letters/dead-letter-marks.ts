@@ -2,7 +2,6 @@
 // members, which the broker never expires. The broker merges each commit with the stored marks.
 
 import { type ClusterClient, errorFromItem } from "@millrace/client-core";
-import { MillraceError, type Offset, type ResponseOf } from "@millrace/protocol";
 import {
   deadLetterMarksGroup,
   encodeMarks,
@@ -10,11 +9,14 @@ import {
   groupBesideMarks,
   HAS_RETRIES,
   type LetterSpan,
+  MillraceError,
   mergeSpans,
+  type Offset,
+  type ResponseOf,
   TOO_MANY_MARKS,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
-import { firstIndexWhere, Mutex } from "@millrace/runtime/internal";
+import { firstIndexWhere, Mutex } from "@millrace/runtime";
 import { entryOf, inRequests } from "../groups/committer.js";
 import { CoordinatorLink } from "../groups/coordinator-link.js";
 import { withGroupLock } from "../groups/group-lock.js";

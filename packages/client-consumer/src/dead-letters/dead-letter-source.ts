@@ -2,7 +2,7 @@
 
 import { type ClusterClient, throwIfAborted, underSignal } from "@millrace/client-core";
 import type { Offset } from "@millrace/protocol";
-import { contentChecksum } from "@millrace/protocol/internal";
+import { contentChecksum } from "@millrace/protocol";
 import { type AbortSignalLike, createTextDecoder } from "@millrace/runtime";
 import { Consumer } from "../consumer.js";
 import type { ConsumerRecord } from "../consumer-record.js";

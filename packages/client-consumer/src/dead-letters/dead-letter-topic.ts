@@ -11,25 +11,23 @@ import {
   textOf,
   throwIfAborted,
   trueOrFalse,
+  warnerOf,
   withDefault,
 } from "@millrace/client-core";
-import { warnerOf } from "@millrace/client-core/internal";
 import {
   isMillraceError,
+  JOB_TOKEN_HEADER,
   MillraceError,
   type Offset,
+  RECORD_ID_HEADER,
   RecordBatchBuilder,
   reasonOf,
-} from "@millrace/protocol";
-import {
-  JOB_TOKEN_HEADER,
-  RECORD_ID_HEADER,
   replayOriginHeader,
   replaySealHeader,
   replayTargetHeader,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
-import { Budget, counted } from "@millrace/runtime/internal";
+import { Budget, counted } from "@millrace/runtime";
 import { firstRecordHeader } from "../job-age.js";
 import { type DeadLetter, originalHeaders } from "../processing/dead-letters.js";
 import { carriedJobId } from "../queue/job-names.js";

@@ -2,9 +2,8 @@
 // the work ends even if the jobs fail again.
 
 import { throwIfAborted } from "@millrace/client-core";
-import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
-import { deadLetterTopicOf } from "@millrace/protocol/internal";
-import { counted } from "@millrace/runtime/internal";
+import { deadLetterTopicOf, isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
+import { counted } from "@millrace/runtime";
 import { DeadLetterTopic, type FailedRecord } from "./dead-letter-topic.js";
 import { findLettersOfJobs } from "./find-letters.js";
 import { jobIdOfLetter } from "./job-letters.js";

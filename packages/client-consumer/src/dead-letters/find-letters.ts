@@ -3,15 +3,17 @@
 import { errorFromItem, type TopicMetadata } from "@millrace/client-core";
 import {
   EARLIEST_TIMESTAMP,
+  LETTER_OFFSET_HEADER,
   MillraceError,
   type Offset,
+  parseJobRecord,
   RecordWalker,
   type RequestOf,
   type ResponseOf,
   readBatch,
+  recordIdProblem,
 } from "@millrace/protocol";
-import { LETTER_OFFSET_HEADER, parseJobRecord, recordIdProblem } from "@millrace/protocol/internal";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import { ConsumerRecord } from "../consumer-record.js";
 import type { Source } from "./replay-evidence.js";
 

@@ -13,7 +13,7 @@ import {
   RECORD_ID_HEADER,
   REPLAY_FIRST_HEADER,
   withoutRecordId,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import { printable } from "@millrace/runtime";
 import { CoordinatorLink } from "../groups/coordinator-link.js";
 import { parseFirstRecord } from "../job-age.js";

@@ -1,16 +1,17 @@
 // Applies the rule for superseded jobs to dead letters. Every way to retry a queue's letters asks here.
 
 import type { ClusterClient } from "@millrace/client-core";
-import { isMillraceError, reasonOf } from "@millrace/protocol";
 import {
   deadLetterHeaders,
+  isMillraceError,
   parseIdMark,
   pasteable,
   RECORD_MARK_HEADER,
+  reasonOf,
   recordIdProblem,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
-import { counted, groupBy } from "@millrace/runtime/internal";
+import { counted, groupBy } from "@millrace/runtime";
 import type { DeadLetterMarks } from "./dead-letter-marks.js";
 import { subjectOf } from "./dead-letter-source.js";
 import type { DeadLetterTopic, FailedRecord, ReplayGuard } from "./dead-letter-topic.js";

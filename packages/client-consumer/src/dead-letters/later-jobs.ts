@@ -2,10 +2,11 @@
 // caller may not ask, or that a broker does not know, leaves a gap in that history.
 
 import { textBytes } from "@millrace/client-core";
-import { isMillraceError, type Offset } from "@millrace/protocol";
 import {
+  isMillraceError,
   JOB_ERROR_HEADER,
   JOB_RECORD_HEADER,
+  type Offset,
   parseJobRecord,
   RECORD_COPY_HEADER,
   REPLAY_FIRST_HEADER,
@@ -14,8 +15,8 @@ import {
   replayOriginIn,
   resultsTopicOf,
   SEARCHED_NAMES_MAX,
-} from "@millrace/protocol/internal";
-import { groupBy } from "@millrace/runtime/internal";
+} from "@millrace/protocol";
+import { groupBy } from "@millrace/runtime";
 import { type JobPlace, parseFirstRecord, placeName } from "../job-age.js";
 import { type FoundRecord, logStartOf, partitionsOf, search, searchAll } from "./find-letters.js";
 import type { Source } from "./replay-evidence.js";

@@ -2,12 +2,12 @@
 
 import {
   AbortSource,
+  base64Of,
   type ClusterClient,
   linkSignals,
   throwIfAborted,
   underSignal,
 } from "@millrace/client-core";
-import { base64Of } from "@millrace/client-core/internal";
 import { MillraceError, type RequestOf, type TokenRight } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { confirmedEnds } from "../confirmed-ends.js";

@@ -2,7 +2,7 @@
 
 import { type ClusterClient, throwIfAborted } from "@millrace/client-core";
 import { isMillraceError } from "@millrace/protocol";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import type { LockOptions } from "./dead-letter-marks.js";
 import type {
   DeadLetterTopic,

@@ -1,8 +1,7 @@
 // Chooses the partition of a replay, so that it reaches the member which has the other records of its key.
 
 import type { TopicMetadata } from "@millrace/client-core";
-import { partitionForKey } from "@millrace/protocol";
-import { deadLetterHeaders } from "@millrace/protocol/internal";
+import { deadLetterHeaders, partitionForKey } from "@millrace/protocol";
 import type { FailedRecord } from "./failed-record.js";
 
 /** A producer notices added partitions within this time. */

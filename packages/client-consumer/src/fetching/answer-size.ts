@@ -4,7 +4,7 @@
 // full one showed: a reader that is fast gets much; one behind a slow network, or busy with what it
 // has, little. Pure.
 
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 
 /** A response may always have this size. */
 const LEAST_BYTES = 1024 * 1024;

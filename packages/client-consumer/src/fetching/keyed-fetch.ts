@@ -3,17 +3,17 @@
 // the consumer see an ordinary response.
 
 import type { Answer, RequestOptions } from "@millrace/client-core";
-import { KEY_POLL_SESSION_ID, keyReportsIn } from "@millrace/client-core/internal";
+import { KEY_POLL_SESSION_ID, keyReportsIn } from "@millrace/client-core";
 import {
   errorCode,
   isMillraceError,
   type NodeId,
   type Offset,
+  placeholderBatches,
   type RequestOf,
   type WireErrorName,
 } from "@millrace/protocol";
-import { placeholderBatches } from "@millrace/protocol/internal";
-import { joined } from "@millrace/runtime/internal";
+import { joined } from "@millrace/runtime";
 import type { ClusterPort } from "../cluster-port.js";
 import type { FetchedPartition } from "./fetch-answer.js";
 import type { FetchPartition } from "./fetch-session.js";

@@ -3,14 +3,16 @@
 
 import { errorFromItem } from "@millrace/client-core";
 import {
+  type FirstPass,
+  firstPassOf,
   isMillraceError,
   type LeaderEpoch,
   MillraceError,
   type Offset,
   type RequestOf,
+  withFirstPass,
 } from "@millrace/protocol";
-import { type FirstPass, firstPassOf, withFirstPass } from "@millrace/protocol/internal";
-import { Budget, Mutex } from "@millrace/runtime/internal";
+import { Budget, Mutex } from "@millrace/runtime";
 import type { Result } from "../partitions/held-results.js";
 import { partitionKey } from "../partitions/partition-state.js";
 import { ResultsChanged, type ResultsOutlet } from "../processing/results-outlet.js";

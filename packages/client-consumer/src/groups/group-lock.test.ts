@@ -1,4 +1,4 @@
-import { createSimRuntime } from "@millrace/simulation";
+import { createSimRuntime } from "@millrace/runtime/sim";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { CoordinatorLink } from "./coordinator-link.js";
 import { withGroupLock } from "./group-lock.js";

@@ -1,8 +1,7 @@
 // A consumer's group: joins it, and admits the assigned partitions for delivery once their start is
 // known and committed. Partition ownership is tracked in member.ts.
 
-import { Backoff, type TopicMetadata } from "@millrace/client-core";
-import { GRACE_MS } from "@millrace/client-core/internal";
+import { Backoff, GRACE_MS, type TopicMetadata } from "@millrace/client-core";
 import type { MillraceError } from "@millrace/protocol";
 import { randomUuid } from "@millrace/runtime";
 import type { Supervisor } from "../attempts/supervisor.js";

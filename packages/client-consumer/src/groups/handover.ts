@@ -1,8 +1,8 @@
 // Gives up the partitions that go to other members of the group.
 
-import { GRACE_MS } from "@millrace/client-core/internal";
+import { GRACE_MS } from "@millrace/client-core";
 import type { Clock } from "@millrace/runtime";
-import { settlesWithin } from "@millrace/runtime/internal";
+import { settlesWithin } from "@millrace/runtime";
 import { stopReasons } from "../attempts/stop-reasons.js";
 import type { Supervisor } from "../attempts/supervisor.js";
 import { type PartitionState, partitionKey } from "../partitions/partition-state.js";

@@ -4,7 +4,7 @@
 import { AbortSource, Backoff } from "@millrace/client-core";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
-import { jobClock } from "@millrace/runtime/internal";
+import { jobClock } from "@millrace/runtime";
 import type { ClusterPort } from "../cluster-port.js";
 import { FetchHealth } from "../partitions/contact.js";
 import { asMillraceError } from "../partitions/partition-failure.js";

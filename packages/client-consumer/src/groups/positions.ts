@@ -2,7 +2,8 @@
 // and at the end.
 
 import type { Backoff } from "@millrace/client-core";
-import { LASTING_MS } from "@millrace/client-core/internal";
+import { LASTING_MS } from "@millrace/client-core";
+import type { FirstPass } from "@millrace/protocol";
 import {
   type ErrorName,
   encodeOffsetProgress,
@@ -12,9 +13,8 @@ import {
   type Offset,
   type TopicPartition,
 } from "@millrace/protocol";
-import type { FirstPass } from "@millrace/protocol/internal";
 import type { ClientRuntime, Timer } from "@millrace/runtime";
-import { retry } from "@millrace/runtime/internal";
+import { retry } from "@millrace/runtime";
 import type { GroupConfig } from "../group-options.js";
 import { FetchHealth, type FetchProblem, isRetriable } from "../partitions/contact.js";
 import { type PartitionState, partitionKey } from "../partitions/partition-state.js";

@@ -4,9 +4,9 @@
 // A listener and the code between two polls take turns. Both may call `commit()`, which must include
 // the poll's list only if that code calls it, and the SDK cannot see who does.
 
-import { describeError, watchCallback } from "@millrace/client-core/internal";
+import { describeError, watchCallback } from "@millrace/client-core";
 import type { ClientRuntime } from "@millrace/runtime";
-import { contextsOf, type InContext, Mutex, settlesWithin } from "@millrace/runtime/internal";
+import { contextsOf, type InContext, Mutex, settlesWithin } from "@millrace/runtime";
 import type { GroupConfig } from "../group-options.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 import type { Delivery } from "../reading/delivery.js";

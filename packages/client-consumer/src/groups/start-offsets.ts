@@ -3,7 +3,7 @@
 
 import type { Backoff } from "@millrace/client-core";
 import { decodeOffsetProgress, MillraceError, type ResponseOf } from "@millrace/protocol";
-import { counted, retry } from "@millrace/runtime/internal";
+import { counted, retry } from "@millrace/runtime";
 import type { ClusterPort } from "../cluster-port.js";
 import type { ConsumerConfig } from "../consumer-config.js";
 import type { GroupConfig } from "../group-options.js";

@@ -1,8 +1,7 @@
 // A member states in its heartbeats why its pending records do not finish. An unmoving offset
 // does not show whether its partition is paused, waits for its turn, or has a handler that hangs.
 
-import type { Offset, RequestOf } from "@millrace/protocol";
-import type { WaitReason } from "@millrace/protocol/internal";
+import type { Offset, RequestOf, WaitReason } from "@millrace/protocol";
 import type { PartitionActivity, PausedPartition } from "../partitions/consumer-health.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 import type { RunUnderWay, RunWait } from "../processing/group-journal.js";

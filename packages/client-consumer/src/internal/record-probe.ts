@@ -6,7 +6,7 @@ import { readDeadLetters } from "../dead-letters/dead-letter-topic.js";
 import { type FirstRecordPlace, firstRecords } from "../first-records.js";
 import { deadLetterHeaders } from "../processing/dead-letters.js";
 
-/** Returns the `RecordProbe` that the health checks of `@millrace/client-admin/internal` take. */
+/** Returns the `RecordProbe` that the health checks of `@millrace/client-admin` take. */
 export function recordProbeOf(client: ClusterClient) {
   return {
     async firstRecords(places: readonly FirstRecordPlace[], signal: AbortSignalLike) {

@@ -1,8 +1,7 @@
 // Whether what was asked for comes: since when it does not, and why. For a broker that refuses or
 // breaks off, and for one that keeps silent. `health()` and the log both draw on it.
 
-import { Backoff } from "@millrace/client-core";
-import { logRetry, type RetriedWork } from "@millrace/client-core/internal";
+import { Backoff, logRetry, type RetriedWork } from "@millrace/client-core";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { ClientRuntime } from "@millrace/runtime";
 import type { ClusterPort } from "../cluster-port.js";

@@ -1,7 +1,7 @@
 // Where reading begins in a partition: what to ask its leader, and what follows from the responses.
 // Pure.
 
-import type { Moment } from "@millrace/client-core/internal";
+import type { Moment } from "@millrace/client-core";
 import {
   EARLIEST_TIMESTAMP,
   LATEST_TIMESTAMP,

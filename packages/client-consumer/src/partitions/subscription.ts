@@ -4,7 +4,7 @@
 // group later.
 
 import type { Backoff, TopicMetadata } from "@millrace/client-core";
-import { warnOfReplacedTopic } from "@millrace/client-core/internal";
+import { warnOfReplacedTopic } from "@millrace/client-core";
 import {
   isMillraceError,
   MillraceError,

@@ -3,7 +3,7 @@
 import { type Backoff, underSignal } from "@millrace/client-core";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
-import { retry } from "@millrace/runtime/internal";
+import { retry } from "@millrace/runtime";
 import type { ConsumerRecord } from "../consumer-record.js";
 import { FetchHealth, type FetchProblem } from "../partitions/contact.js";
 import type { PartitionState } from "../partitions/partition-state.js";

@@ -1,17 +1,18 @@
 // Records that could not be processed go to a topic of their own, whole, with their story in
 // headers. The names follow Kafka's for share groups (KIP-1191).
 
-import { describeCauses, describeError } from "@millrace/client-core/internal";
-import { MillraceError, type RecordHeader } from "@millrace/protocol";
+import { describeCauses, describeError } from "@millrace/client-core";
 import {
   deadLetterHeaders,
   EXPIRY_HEADER,
   headersOfCopy,
+  MillraceError,
   REPLAY_FIRST_HEADER,
   REPLAY_ORIGIN_HEADER,
   REPLAY_SEAL_HEADER,
   REPLAY_TARGET_HEADER,
-} from "@millrace/protocol/internal";
+  type RecordHeader,
+} from "@millrace/protocol";
 import { createTextEncoder } from "@millrace/runtime";
 import type { ConsumerRecord } from "../consumer-record.js";
 import { ageHeadersOf } from "../job-age.js";

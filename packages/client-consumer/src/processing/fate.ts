@@ -20,8 +20,7 @@
 // "Dead" means a dead letter. A run without a dead-letter topic keeps the record, and ends if the
 // handler threw.
 
-import { Backoff, integerFrom } from "@millrace/client-core";
-import { describeError, duration, synchronous } from "@millrace/client-core/internal";
+import { Backoff, describeError, duration, integerFrom, synchronous } from "@millrace/client-core";
 import { isMillraceError } from "@millrace/protocol";
 import type { Random } from "@millrace/runtime";
 import type { ConsumerRecord } from "../consumer-record.js";

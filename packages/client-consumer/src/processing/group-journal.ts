@@ -1,5 +1,4 @@
-import type { Offset } from "@millrace/protocol";
-import type { WaitReason } from "@millrace/protocol/internal";
+import type { Offset, WaitReason } from "@millrace/protocol";
 import type { PartitionState } from "../partitions/partition-state.js";
 import type { ResultsOutlet } from "./results-outlet.js";
 import type { FoundProgress, RunProgress } from "./run-progress.js";

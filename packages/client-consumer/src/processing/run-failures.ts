@@ -2,7 +2,7 @@
 // tries it again, splits its list, writes a dead letter, or ends the run.
 
 import type { AbortSignalLike, Timer } from "@millrace/runtime";
-import { type InContext, jobClock } from "@millrace/runtime/internal";
+import { type InContext, jobClock } from "@millrace/runtime";
 import { AttemptStopped } from "../attempts/handler-calls.js";
 import { isHung } from "../attempts/stop-reasons.js";
 import { matchesPattern } from "../group-options.js";

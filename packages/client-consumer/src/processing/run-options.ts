@@ -3,6 +3,7 @@
 import {
   type ConfigOf,
   type Duration,
+  duration,
   integerFrom,
   type OptionHints,
   type OptionTable,
@@ -14,9 +15,9 @@ import {
   refusal,
   rule,
   trueOrFalse,
+  type Warn,
   withDefault,
 } from "@millrace/client-core";
-import { duration, type Warn } from "@millrace/client-core/internal";
 import type { AbortSignalLike, CompressionCodec } from "@millrace/runtime";
 import { type LoopBound, signalOption } from "../reading/delivery.js";
 import { workerHints } from "./run-hints.js";

@@ -4,7 +4,7 @@
 import { linkSignals, onAbort } from "@millrace/client-core";
 import { isMillraceError, MillraceError, type Offset } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime, Clock } from "@millrace/runtime";
-import { Budget, yieldToEventLoop } from "@millrace/runtime/internal";
+import { Budget, yieldToEventLoop } from "@millrace/runtime";
 import { AttemptStopped } from "../attempts/handler-calls.js";
 import type { Append, Cancel, Send } from "../attempts/record-handler.js";
 import type { ConsumerConfig } from "../consumer-config.js";

@@ -13,7 +13,7 @@
 //      record that has not run.
 
 import type { Offset } from "@millrace/protocol";
-import { assertInvariant, YoungMap, YoungSet } from "@millrace/runtime/internal";
+import { assertInvariant, YoungMap, YoungSet } from "@millrace/runtime";
 import { ConsumerRecord } from "../consumer-record.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 import type { ListParts } from "./failed-lists.js";

@@ -1,6 +1,6 @@
 // The id of a job, as its record gives it.
 
-import { asJobToken, JOB_TOKEN_HEADER, jobIdAt } from "@millrace/protocol/internal";
+import { asJobToken, JOB_TOKEN_HEADER, jobIdAt } from "@millrace/protocol";
 import type { ConsumerRecord } from "../consumer-record.js";
 
 /** Returns the id in the record's headers. */

@@ -1,9 +1,7 @@
 // The texts that a worker sends to the leader beside a job's lock: its progress and its last error.
 
-import { kindOf, textBytes } from "@millrace/client-core";
-import { describeError, losslessJson } from "@millrace/client-core/internal";
-import { MillraceError, reasonOf } from "@millrace/protocol";
-import { JOB_NOTE_BYTES_MAX } from "@millrace/protocol/internal";
+import { describeError, kindOf, losslessJson, textBytes } from "@millrace/client-core";
+import { JOB_NOTE_BYTES_MAX, MillraceError, reasonOf } from "@millrace/protocol";
 import { createTextDecoder } from "@millrace/runtime";
 
 /** A character that is cut in half becomes U+FFFD, which takes three bytes. */

@@ -1,7 +1,6 @@
 // The retry options of one job, which a defined queue's `retryFor` lays over the queue's own.
 
-import { copyOptions, readOptions, refusal } from "@millrace/client-core";
-import { synchronous, type Warn } from "@millrace/client-core/internal";
+import { copyOptions, readOptions, refusal, synchronous, type Warn } from "@millrace/client-core";
 import { NOT_SYNCHRONOUS } from "../processing/fate.js";
 import { backoffProblem, type RetryConfig, retryTable } from "../processing/run-options.js";
 import type { QueueRecord } from "./queue-record.js";

@@ -1,6 +1,6 @@
 // Warns of a job whose retry or postponement ends after retention may have deleted it.
 
-import { pasteable } from "@millrace/protocol/internal";
+import { pasteable } from "@millrace/protocol";
 import type { QueueLink } from "./queue-link.js";
 import type { Job } from "./queue-record.js";
 

@@ -1,10 +1,9 @@
 // A consumer in queue mode. It connects the membership, the fetcher and the locks with a run or a
 // loop, and closes them in order.
 
-import { readOptions, refusal } from "@millrace/client-core";
-import { warnerOf } from "@millrace/client-core/internal";
+import { readOptions, refusal, warnerOf } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
-import { contextsOf, groupBy, settlesWithin } from "@millrace/runtime/internal";
+import { contextsOf, groupBy, settlesWithin } from "@millrace/runtime";
 import type { ReaderCloseOptions } from "../attempts/close-options.js";
 import { stopReasons } from "../attempts/stop-reasons.js";
 import { refuseStream } from "../attempts/stream-check.js";

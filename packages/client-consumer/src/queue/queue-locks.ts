@@ -9,10 +9,9 @@
 // fails that request at once, even while all handlers are busy.
 
 import { errorFromItem } from "@millrace/client-core";
-import { MillraceError, type NodeId } from "@millrace/protocol";
-import { queueActions } from "@millrace/protocol/internal";
+import { MillraceError, type NodeId, queueActions } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
-import { groupBy, YoungMap, YoungSet } from "@millrace/runtime/internal";
+import { groupBy, YoungMap, YoungSet } from "@millrace/runtime";
 import { asMillraceError } from "../partitions/partition-failure.js";
 import { LongWaits } from "./long-waits.js";
 import type { QueueLink } from "./queue-link.js";

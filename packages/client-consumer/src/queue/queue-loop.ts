@@ -2,7 +2,7 @@
 // is requested.
 
 import { onAbort } from "@millrace/client-core";
-import { queueActions } from "@millrace/protocol/internal";
+import { queueActions } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { JobSink } from "./queue-fetcher.js";
 import type { Job, QueueRecord } from "./queue-record.js";

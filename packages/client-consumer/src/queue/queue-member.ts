@@ -3,7 +3,7 @@
 
 import { AbortSource } from "@millrace/client-core";
 import type { MillraceError, ResponseOf } from "@millrace/protocol";
-import { retry } from "@millrace/runtime/internal";
+import { retry } from "@millrace/runtime";
 import { isolationLevels } from "../consumer-config.js";
 import { CoordinatorLink } from "../groups/coordinator-link.js";
 import { FetchHealth } from "../partitions/contact.js";

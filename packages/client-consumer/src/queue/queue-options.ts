@@ -1,5 +1,6 @@
 // The options of a consumer in queue mode: what they mean, and their check.
 
+import type { Moment } from "@millrace/client-core";
 import {
   type ClusterClient,
   type ConfigOf,
@@ -11,7 +12,6 @@ import {
   trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
-import type { Moment } from "@millrace/client-core/internal";
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "@millrace/protocol";
 import {
   type ConsumerOptions,

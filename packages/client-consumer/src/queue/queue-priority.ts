@@ -2,7 +2,7 @@
 // leaders the worker keeps the order: it asks no leader for a rank while another has a better one.
 
 import type { NodeId } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime/internal";
+import { groupBy } from "@millrace/runtime";
 import type { QueueLink } from "./queue-link.js";
 import type { QueuePartition } from "./queue-record.js";
 

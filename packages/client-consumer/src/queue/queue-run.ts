@@ -2,10 +2,15 @@
 // it. A job that is retried goes back to the broker with its delay, so any worker makes the next
 // attempt. A dead job is rejected only after its dead letter is durable.
 
-import { AbortSource, onAbort, refusal, underSignal } from "@millrace/client-core";
-import { describeError, warnerOf } from "@millrace/client-core/internal";
-import { MillraceError } from "@millrace/protocol";
-import { queueActions, SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal";
+import {
+  AbortSource,
+  describeError,
+  onAbort,
+  refusal,
+  underSignal,
+  warnerOf,
+} from "@millrace/client-core";
+import { MillraceError, queueActions, SUSPECT_INTERRUPTIONS } from "@millrace/protocol";
 import { AttemptStopped, HandlerCalls } from "../attempts/handler-calls.js";
 import { Pacer } from "../attempts/pacer.js";
 import { handlerOption, type RecordContext } from "../attempts/record-handler.js";

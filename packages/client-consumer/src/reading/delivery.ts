@@ -5,7 +5,7 @@
 import { AbortSource, abortSignal, onAbort, optional } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, Clock } from "@millrace/runtime";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import type { RunningWork } from "../attempts/running-work.js";
 import type { TimeSlicer } from "../attempts/time-slicer.js";
 import type { ConsumerRecord } from "../consumer-record.js";

@@ -3,13 +3,14 @@
 
 import {
   type Duration,
+  duration,
   integerFrom,
   numberFrom,
   type OptionTable,
   readOptions,
+  warnerOf,
   withDefault,
 } from "@millrace/client-core";
-import { duration, warnerOf } from "@millrace/client-core/internal";
 import { MillraceError, type Offset } from "@millrace/protocol";
 import type { ClientRuntime } from "@millrace/runtime";
 import type { ConsumerRecord } from "../consumer-record.js";

@@ -1,6 +1,6 @@
 // Listeners are called while a batch is read, and that batch must not undo their seek.
 
-import { EXPIRY_HEADER } from "@millrace/protocol/internal";
+import { EXPIRY_HEADER } from "@millrace/protocol";
 import { expect, it } from "vitest";
 import { inTime } from "../test-support/in-time.js";
 

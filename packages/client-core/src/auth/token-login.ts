@@ -4,7 +4,7 @@
 
 import { isMillraceError, MillraceError, parseToken } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
-import { contextsOf, type InContext } from "@millrace/runtime/internal";
+import { contextsOf, type InContext } from "@millrace/runtime";
 import { underSignal } from "../abort.js";
 import type { AuthenticationStep, UnknownPeer } from "../connection/connection-login.js";
 import { describeError } from "../error-text.js";

@@ -2,7 +2,7 @@
 // request for any node goes to one that is connected, else a search finds the first.
 
 import type { MillraceError, NodeId } from "@millrace/protocol";
-import { bundledApis } from "@millrace/protocol/internal";
+import { bundledApis } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { Backoff } from "../backoff.js";
 import type { BrokerConnection, ConnectionSettings } from "./broker-connection.js";

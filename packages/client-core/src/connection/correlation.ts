@@ -2,7 +2,7 @@
 // yet. A request that its caller gave up stays in the table: its response will come, and the broker
 // counts it until then. Pure.
 
-import { YoungMap } from "@millrace/runtime/internal";
+import { YoungMap } from "@millrace/runtime";
 
 const CORRELATION_ID_MAX = 0x7fffffff;
 

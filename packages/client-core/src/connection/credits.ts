@@ -4,7 +4,7 @@
 // is a promise. Pure.
 
 import { NODE_FRAME_BYTES_MAX } from "@millrace/protocol";
-import { YoungSet } from "@millrace/runtime/internal";
+import { YoungSet } from "@millrace/runtime";
 
 export interface CreditLimits {
   /** Requests without a response. */

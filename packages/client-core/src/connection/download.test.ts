@@ -1,4 +1,4 @@
-import { encodePieces, encodeReceipt, PIECE_BYTES } from "@millrace/protocol/internal";
+import { encodePieces, encodeReceipt, PIECE_BYTES } from "@millrace/protocol";
 import { expect, it } from "vitest";
 import { Download } from "./download.js";
 

@@ -1,12 +1,12 @@
 // The response that a connection is receiving: its pieces, and whether it is slow. Pure.
 
-import { MillraceError } from "@millrace/protocol";
 import {
   decodePiece,
   encodeReceipt,
+  MillraceError,
   PIECE_BYTES,
   RECEIPT_INTERVAL_MS,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 
 export class Download {
   #pieces: Uint8Array[] = [];

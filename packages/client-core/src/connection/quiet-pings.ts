@@ -2,7 +2,7 @@
 // with 300 waiting workers pings as often as a client with one.
 
 import type { Clock, Timer } from "@millrace/runtime";
-import { YoungSet } from "@millrace/runtime/internal";
+import { YoungSet } from "@millrace/runtime";
 import { IDLE_QUIET_MS } from "./silence-watch.js";
 
 export interface QuietChannel {

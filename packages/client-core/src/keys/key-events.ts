@@ -6,8 +6,8 @@ import {
   MillraceError,
   RECORD_BATCH_HEADER_BYTES,
   RecordWalker,
+  versionOfRecord,
 } from "@millrace/protocol";
-import { versionOfRecord } from "@millrace/protocol/internal";
 import type { Compute } from "@millrace/runtime";
 
 export interface KeySource {

@@ -3,7 +3,7 @@
 
 import type { RequestOf, ResponseOf } from "@millrace/protocol";
 import type { AbortSignalLike, Clock } from "@millrace/runtime";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import { underSignal } from "../abort.js";
 import { errorFromItem } from "../connection/connection-errors.js";
 import type { Answer } from "../request.js";

@@ -1,5 +1,9 @@
-import { isMillraceError, MillraceError, TOPIC_NAME_LENGTH_MAX } from "@millrace/protocol";
-import { pasteable } from "@millrace/protocol/internal";
+import {
+  isMillraceError,
+  MillraceError,
+  pasteable,
+  TOPIC_NAME_LENGTH_MAX,
+} from "@millrace/protocol";
 import { printable } from "@millrace/runtime";
 
 /**

@@ -1,7 +1,6 @@
 // Readers that wait for the same key send one request at a time, however many they are.
 
-import { isMillraceError } from "@millrace/protocol";
-import { keyName } from "@millrace/protocol/internal";
+import { isMillraceError, keyName } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { underSignal } from "../abort.js";
 

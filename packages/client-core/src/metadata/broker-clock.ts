@@ -1,7 +1,7 @@
 // The brokers' clock, as a client knows it from their metadata. Without a reading, it equals the client's own.
 
 import type { AbortSignalLike, Clock } from "@millrace/runtime";
-import { jobClock } from "@millrace/runtime/internal";
+import { jobClock } from "@millrace/runtime";
 import { underSignal } from "../abort.js";
 
 /** A smaller difference is the rounding of two clocks. */

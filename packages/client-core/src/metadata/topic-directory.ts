@@ -5,11 +5,11 @@ import {
   errorCode,
   MillraceError,
   type NodeId,
+  pasteable,
   type ResponseOf,
   TOPIC_NAME_LENGTH_MAX,
   type TopicId,
 } from "@millrace/protocol";
-import { pasteable } from "@millrace/protocol/internal";
 import { printable } from "@millrace/runtime";
 import { errorFromItem } from "../connection/connection-errors.js";
 import type {

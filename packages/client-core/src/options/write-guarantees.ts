@@ -1,8 +1,7 @@
 // A write that is given a transaction or an expected version, and cannot honour it, is refused. Programs
 // also pass their own objects, so a database's `transaction` or some other `expect` only warns.
 
-import { MillraceError } from "@millrace/protocol";
-import { NO_VERSION, parseVersion } from "@millrace/protocol/internal";
+import { MillraceError, NO_VERSION, parseVersion } from "@millrace/protocol";
 
 /** Marks the `send` of a transaction, which every form of its scope has. */
 export const TRANSACTION_SEND: unique symbol = Symbol.for("millrace.transactionSend");

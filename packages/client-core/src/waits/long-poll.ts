@@ -3,7 +3,7 @@
 // wait of the one before it.
 
 import type { Clock } from "@millrace/runtime";
-import { YoungMap, YoungSet } from "@millrace/runtime/internal";
+import { YoungMap, YoungSet } from "@millrace/runtime";
 
 /** One request waits, and the next one ends it. Further changes gather meanwhile. */
 const OPEN_REQUESTS = 2;

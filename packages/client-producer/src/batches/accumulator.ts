@@ -6,7 +6,7 @@ import {
   type MillraceError,
   type RecordInput,
 } from "@millrace/protocol";
-import { YoungMap, YoungSet } from "@millrace/runtime/internal";
+import { YoungMap, YoungSet } from "@millrace/runtime";
 import type { BatchAcknowledgement } from "../producer-record.js";
 import type { BatchBuffers } from "./batch-buffers.js";
 import { expiryError } from "./batch-expiry.js";

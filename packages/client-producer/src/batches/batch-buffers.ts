@@ -4,7 +4,7 @@
 // collector: with a thousand partitions that is one for each record or two. Kept by size, so that
 // taking one is quick however many there are. Pure.
 
-import { YoungMap } from "@millrace/runtime/internal";
+import { YoungMap } from "@millrace/runtime";
 
 /** Smaller buffers are of no batch: its header alone takes 61 bytes. */
 const WORTH_KEEPING_BYTES = 96;

@@ -1,7 +1,7 @@
 // The latest times in which the process was frozen, which a producer's default timeouts leave out.
 // Pure.
 
-import { FROZEN_FROM_MS } from "@millrace/client-core/internal";
+import { FROZEN_FROM_MS } from "@millrace/client-core";
 
 /** Older freezes count as waiting, so that timeouts end even where every timer is late. */
 const KEPT_MAX = 64;

@@ -14,10 +14,11 @@
 import {
   type ErrorName,
   type ProducerId,
+  provesNotAppended,
   RECORD_BATCH_HEADER_BYTES,
   type RecordInput,
+  SCHEDULED_TOPIC,
 } from "@millrace/protocol";
-import { provesNotAppended, SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import type { BatchBuffers } from "./batch-buffers.js";
 import { ProducerBatch } from "./producer-batch.js";
 import { judgeFailure, SequenceCounter, type Verdict } from "./sequence.js";

@@ -1,8 +1,8 @@
 // A replay for one group is hidden from other readers only while its seal fits its key and value.
 
-import type { Warn } from "@millrace/client-core/internal";
+import type { Warn } from "@millrace/client-core";
 import type { RecordInput } from "@millrace/protocol";
-import { isSealed, REPLAY_SEAL_HEADER, replayGroupIn } from "@millrace/protocol/internal";
+import { isSealed, REPLAY_SEAL_HEADER, replayGroupIn } from "@millrace/protocol";
 import { createTextEncoder } from "@millrace/runtime";
 
 const encoder = createTextEncoder();

@@ -1,8 +1,13 @@
 // Asks the schedule's leaders which record has a record id, after the id's envelope is stored. The
 // ids that arrive during one request share the next.
 
-import { MillraceError, type ResponseOf, type TopicId } from "@millrace/protocol";
-import { LISTED_SCHEDULED_MAX, SCHEDULED_TOPIC } from "@millrace/protocol/internal";
+import {
+  LISTED_SCHEDULED_MAX,
+  MillraceError,
+  type ResponseOf,
+  SCHEDULED_TOPIC,
+  type TopicId,
+} from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { ClusterPort } from "../cluster-port.js";
 

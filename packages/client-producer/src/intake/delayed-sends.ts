@@ -2,8 +2,13 @@
 // `__millrace_scheduled`, its envelope, which is then sent like any other record.
 // The envelope of a unique job goes to its queue's leader instead.
 
-import { isMillraceError, type MillraceError, reasonOf } from "@millrace/protocol";
-import { scheduleIdOf, tokenOf } from "@millrace/protocol/internal";
+import {
+  isMillraceError,
+  type MillraceError,
+  reasonOf,
+  scheduleIdOf,
+  tokenOf,
+} from "@millrace/protocol";
 import { argumentError, deliveryError } from "../batches/delivery-errors.js";
 import type { RecordMetadata } from "../producer-record.js";
 import type { Enclosed, Envelopes } from "./envelopes.js";

@@ -2,8 +2,7 @@
 // lands on the same partition whichever client sends it. A record id stands in for a missing key.
 
 import type { TopicMetadata } from "@millrace/client-core";
-import { MillraceError, partitionForKey } from "@millrace/protocol";
-import { partitionForText } from "@millrace/protocol/internal";
+import { MillraceError, partitionForKey, partitionForText } from "@millrace/protocol";
 import type { Random } from "@millrace/runtime";
 import type { ProducerRecord } from "../producer-record.js";
 

@@ -10,7 +10,7 @@ import {
   printableName,
   type Warn,
   writeHints,
-} from "@millrace/client-core/internal";
+} from "@millrace/client-core";
 import type { ProducerRecord } from "../producer-record.js";
 import { Misfit } from "./misfit.js";
 

@@ -1,8 +1,7 @@
 // A record's `recordId`: its check, and its header. An id that arrives among the headers belongs to
 // a record that was read, so the new record is marked as a copy and is never dropped for that id.
 
-import { kindOf } from "@millrace/client-core";
-import { ownRecordId, type Warn } from "@millrace/client-core/internal";
+import { kindOf, ownRecordId, type Warn } from "@millrace/client-core";
 import type { RecordInput } from "@millrace/protocol";
 import {
   formatIdMark,
@@ -12,7 +11,7 @@ import {
   RECORD_MARK_HEADER,
   recordIdProblem,
   withoutRecordId,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import type { ProducerRecord } from "../producer-record.js";
 import { Misfit } from "./misfit.js";
 

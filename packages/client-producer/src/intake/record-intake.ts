@@ -11,7 +11,7 @@ import {
   reasonOf,
 } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime, Clock, Timer } from "@millrace/runtime";
-import { type InContext, YoungMap } from "@millrace/runtime/internal";
+import { type InContext, YoungMap } from "@millrace/runtime";
 import type { Accumulator, Destination } from "../batches/accumulator.js";
 import { deliveryError } from "../batches/delivery-errors.js";
 import type { Freezes } from "../batches/freezes.js";

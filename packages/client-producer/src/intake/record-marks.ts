@@ -7,7 +7,7 @@ import {
   hasCopiedAppendId,
   isAppendHeader,
   RECORD_MARK_HEADER,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import { createTextDecoder } from "@millrace/runtime";
 import { sizeProblem } from "../batches/record-size.js";
 import type { TakenRecord } from "./taken-record.js";

@@ -1,8 +1,7 @@
 // A record's `deliverAt`, `delayMs` and `ttlMs`: their checks, and what they become.
 
-import { kindOf } from "@millrace/client-core";
-import { deliveryMs, isBareNumber, parseDuration } from "@millrace/client-core/internal";
-import { DELAY_MS_MAX, type Envelope } from "@millrace/protocol/internal";
+import { deliveryMs, isBareNumber, kindOf, parseDuration } from "@millrace/client-core";
+import { DELAY_MS_MAX, type Envelope } from "@millrace/protocol";
 import type { ProducerRecord } from "../producer-record.js";
 import { Misfit } from "./misfit.js";
 

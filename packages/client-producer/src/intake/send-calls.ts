@@ -2,7 +2,7 @@
 // names several topics makes one call for each: order counts within a topic only, and topics do not
 // wait for each other.
 
-import type { Warn } from "@millrace/client-core/internal";
+import type { Warn } from "@millrace/client-core";
 import type { MillraceError } from "@millrace/protocol";
 import type { ProducerBatch } from "../batches/producer-batch.js";
 import type { ProducerRecord, RecordMetadata } from "../producer-record.js";

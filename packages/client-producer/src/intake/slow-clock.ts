@@ -1,7 +1,7 @@
 // Moves a record's times if the sender's clock is behind the brokers'. That is known only with the
 // topic's metadata, and so after the record was taken.
 
-import { EXPIRY_HEADER } from "@millrace/protocol/internal";
+import { EXPIRY_HEADER } from "@millrace/protocol";
 import type { ClusterPort } from "../cluster-port.js";
 import type { TakenRecord } from "./taken-record.js";
 

@@ -1,10 +1,16 @@
 // A record as `send` takes it: checked, also when plain JavaScript calls, and out of the caller's
 // reach. Everything behind this file relies on the types.
 
-import { isBytes, kindOf } from "@millrace/client-core";
-import { type Guarantees, type Warn, warnerOf } from "@millrace/client-core/internal";
-import { type MillraceError, NO_TIMESTAMP, type RecordInput, reasonOf } from "@millrace/protocol";
-import { EXPIRY_HEADER, withCopiedAppendId, withoutSteering } from "@millrace/protocol/internal";
+import { type Guarantees, isBytes, kindOf, type Warn, warnerOf } from "@millrace/client-core";
+import {
+  EXPIRY_HEADER,
+  type MillraceError,
+  NO_TIMESTAMP,
+  type RecordInput,
+  reasonOf,
+  withCopiedAppendId,
+  withoutSteering,
+} from "@millrace/protocol";
 import { argumentError } from "../batches/delivery-errors.js";
 import type { ProducerRecord } from "../producer-record.js";
 import { warnOfChangedReplay } from "./changed-replay.js";

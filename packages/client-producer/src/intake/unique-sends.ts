@@ -9,9 +9,9 @@ import {
   type ResponseOf,
   reasonOf,
   type TopicId,
+  UNIQUE_JOBS_MAX,
   wireErrors,
 } from "@millrace/protocol";
-import { UNIQUE_JOBS_MAX } from "@millrace/protocol/internal";
 import { deliveryError } from "../batches/delivery-errors.js";
 import type { Enclosed, EnvelopesOptions } from "./envelopes.js";
 import type { SingleCall } from "./send-calls.js";

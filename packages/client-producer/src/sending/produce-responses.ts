@@ -1,8 +1,7 @@
 // Reads a leader's response to a batch, for producers and for transactions.
 
 import { errorFromItem } from "@millrace/client-core";
-import { errorName, MillraceError, type ResponseOf } from "@millrace/protocol";
-import { decodeDuplicates } from "@millrace/protocol/internal";
+import { decodeDuplicates, errorName, MillraceError, type ResponseOf } from "@millrace/protocol";
 import { BrokerWarnings } from "../batches/broker-warnings.js";
 import type { ClusterPort } from "../cluster-port.js";
 import type { BatchAcknowledgement } from "../producer-record.js";

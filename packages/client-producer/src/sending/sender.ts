@@ -3,11 +3,10 @@
 // a new record, a response, new metadata, time - ends in `wake`, and one drain serves all that came
 // up meanwhile.
 
-import { Backoff, type TopicMetadata } from "@millrace/client-core";
-import { logRetry } from "@millrace/client-core/internal";
+import { Backoff, logRetry, type TopicMetadata } from "@millrace/client-core";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
-import { Budget, contextsOf, YoungSet } from "@millrace/runtime/internal";
+import { Budget, contextsOf, YoungSet } from "@millrace/runtime";
 import type { Accumulator, Leaders } from "../batches/accumulator.js";
 import { deliveryError } from "../batches/delivery-errors.js";
 import type { Freezes } from "../batches/freezes.js";

@@ -6,9 +6,8 @@ import {
   TRANSACTION_SEND,
   type Warn,
   warnerOf,
-} from "@millrace/client-core/internal";
-import { MillraceError, RecordBatchBuilder } from "@millrace/protocol";
-import { ANY_VERSION, keyLimits } from "@millrace/protocol/internal";
+} from "@millrace/client-core";
+import { ANY_VERSION, keyLimits, MillraceError, RecordBatchBuilder } from "@millrace/protocol";
 import { type ClientRuntime, type Clock, createTextEncoder } from "@millrace/runtime";
 import { argumentError } from "../batches/delivery-errors.js";
 import { copyOf, snapshotOf, withCopiedBytes } from "../intake/copied-bytes.js";

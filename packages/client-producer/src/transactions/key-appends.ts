@@ -2,7 +2,7 @@
 // its leader, which checks it before it stores that record's batch.
 
 import type { TransactionAppendOptions } from "@millrace/client-core";
-import { warnerOf } from "@millrace/client-core/internal";
+import { warnerOf } from "@millrace/client-core";
 import type { RequestOf, ResponseOf } from "@millrace/protocol";
 import {
   ANY_VERSION,
@@ -10,7 +10,7 @@ import {
   keyLimits,
   keyName,
   valueChecksum,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import type { Logger } from "@millrace/runtime";
 import { argumentError } from "../batches/delivery-errors.js";
 import type { TakenRecord } from "../intake/taken-record.js";

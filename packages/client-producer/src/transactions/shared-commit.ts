@@ -11,7 +11,7 @@
 import { AbortSource, abortedError, linkSignals } from "@millrace/client-core";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, Clock, Timer } from "@millrace/runtime";
-import { assertInvariant } from "@millrace/runtime/internal";
+import { assertInvariant } from "@millrace/runtime";
 import type { TakenRecord } from "../intake/taken-record.js";
 import type { CommitSemaphore } from "./commit-semaphore.js";
 import type { StoreOptions } from "./store-options.js";

@@ -7,8 +7,8 @@ import {
   type MillraceError,
   RECORD_BATCH_HEADER_BYTES,
   RecordBatchBuilder,
+  transactionalAppendHeaders,
 } from "@millrace/protocol";
-import { transactionalAppendHeaders } from "@millrace/protocol/internal";
 import type { Compute } from "@millrace/runtime";
 import { deliveryError } from "../batches/delivery-errors.js";
 import { excessiveBytes, tooLargeText } from "../batches/record-size.js";

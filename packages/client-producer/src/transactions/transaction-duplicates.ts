@@ -1,7 +1,7 @@
 // Collects the records of one transaction that were dropped for their ids.
 
+import type { Duplicates } from "@millrace/protocol";
 import { reasonOf } from "@millrace/protocol";
-import type { Duplicates } from "@millrace/protocol/internal";
 import type { Logger } from "@millrace/runtime";
 import type { Enclosed, Envelopes } from "../intake/envelopes.js";
 import type { TakenRecord } from "../intake/taken-record.js";

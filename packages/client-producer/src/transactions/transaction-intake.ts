@@ -1,8 +1,7 @@
 // Gets a transaction's records ready for their partitions: it looks up their topics, puts delayed
 // records into envelopes, and finds those that can never be stored.
 
-import { type TopicMetadata, underSignal } from "@millrace/client-core";
-import { throwForKeys } from "@millrace/client-core/internal";
+import { type TopicMetadata, throwForKeys, underSignal } from "@millrace/client-core";
 import type { MillraceError } from "@millrace/protocol";
 import type { ClusterPort } from "../cluster-port.js";
 import { type Enclosed, Envelopes } from "../intake/envelopes.js";

@@ -6,23 +6,21 @@ import {
   type AppendTarget,
   abortedError,
   abortSignal,
+  Closing,
   type Duration,
+  demandGuarantees,
+  duration,
+  IdleTimer,
   integerFrom,
   type OptionTable,
   optional,
   readOptions,
   rule,
   type TransactionAppendOptions,
-  withDefault,
-} from "@millrace/client-core";
-import {
-  Closing,
-  demandGuarantees,
-  duration,
-  IdleTimer,
   warnerOf,
   watchCallback,
-} from "@millrace/client-core/internal";
+  withDefault,
+} from "@millrace/client-core";
 import { isMillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, CompressionCodec } from "@millrace/runtime";
 import { argumentError } from "../batches/delivery-errors.js";

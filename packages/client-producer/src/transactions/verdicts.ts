@@ -1,7 +1,6 @@
 // Traces the failures of a commit to the writes that have caused them. Pure.
 
-import { MillraceError } from "@millrace/protocol";
-import { conflictError } from "@millrace/protocol/internal";
+import { conflictError, MillraceError } from "@millrace/protocol";
 import type { TakenRecord } from "../intake/taken-record.js";
 import { hasAppendId } from "./key-appends.js";
 import type { Write } from "./transaction-batches.js";

@@ -1,11 +1,6 @@
 // The Avro codec of one schema.
 
-import {
-  type AvroType,
-  finish,
-  type ParsedAvro,
-  parseAvro,
-} from "@millrace/schema-formats/internal";
+import { type AvroType, finish, type ParsedAvro, parseAvro } from "@millrace/schema-formats";
 import { parsing } from "../encoding/data-error.js";
 import type { Origin } from "../encoding/scalars.js";
 import { parseWithReferences, type SchemaCodec, type SchemaSource } from "../schema-serde.js";

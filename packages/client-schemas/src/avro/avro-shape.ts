@@ -1,6 +1,6 @@
 // The JSON types of an Avro type's values.
 
-import { type AvroType, typeName } from "@millrace/schema-formats/internal";
+import { type AvroType, typeName } from "@millrace/schema-formats";
 import type { ValueKind, ValueShape } from "../value-shape.js";
 import { isWrapped } from "./avro-values.js";
 

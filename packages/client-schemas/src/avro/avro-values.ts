@@ -7,7 +7,7 @@ import {
   printJson,
   typeName,
   type UnionType,
-} from "@millrace/schema-formats/internal";
+} from "@millrace/schema-formats";
 import { DataError, deeper } from "../encoding/data-error.js";
 import { parseExactJson } from "../encoding/exact-json.js";
 

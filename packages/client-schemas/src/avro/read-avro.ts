@@ -8,7 +8,7 @@ import {
   promotions,
   type RecordType,
   typeName,
-} from "@millrace/schema-formats/internal";
+} from "@millrace/schema-formats";
 import { ByteReader } from "../encoding/byte-reader.js";
 import { at, DataError, deeper } from "../encoding/data-error.js";
 import { defaultOf, wrap } from "./avro-values.js";

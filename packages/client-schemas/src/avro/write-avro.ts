@@ -1,11 +1,6 @@
 // Checks a value and writes it in Avro's binary encoding.
 
-import {
-  type AvroType,
-  type RecordType,
-  typeName,
-  type UnionType,
-} from "@millrace/schema-formats/internal";
+import { type AvroType, type RecordType, typeName, type UnionType } from "@millrace/schema-formats";
 import { ByteWriter } from "../encoding/byte-writer.js";
 import { at, DataError, deeper, mismatch } from "../encoding/data-error.js";
 import * as scalars from "../encoding/scalars.js";

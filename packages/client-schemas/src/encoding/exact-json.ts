@@ -1,7 +1,6 @@
 // JSON in which 64-bit integers keep all their digits.
 
-import { isBytes } from "@millrace/client-core";
-import { base64Of, parseJson } from "@millrace/client-core/internal";
+import { base64Of, isBytes, parseJson } from "@millrace/client-core";
 
 /** Parses JSON; an integer above 2^53 becomes a bigint. @throws SyntaxError */
 export const parseExactJson = (text: string): unknown =>

@@ -1,7 +1,11 @@
 // Decodes the registered keys and values of any topic to JSON, for the CLI and the dashboard.
 
-import { isMillraceError, type RecordHeader, reasonOf } from "@millrace/protocol";
-import { deadLetterHeaders } from "@millrace/protocol/internal";
+import {
+  deadLetterHeaders,
+  isMillraceError,
+  type RecordHeader,
+  reasonOf,
+} from "@millrace/protocol";
 import { type Clock, createTextDecoder } from "@millrace/runtime";
 import { DataError } from "../encoding/data-error.js";
 import type { SchemaType } from "../schema.js";

@@ -1,11 +1,6 @@
 // Turns linked messages into the descriptions that the codec interprets.
 
-import {
-  asMap,
-  type Definition,
-  type LinkedField,
-  type Option,
-} from "@millrace/schema-formats/internal";
+import { asMap, type Definition, type LinkedField, type Option } from "@millrace/schema-formats";
 import { DataError } from "../encoding/data-error.js";
 import type { Origin } from "../encoding/scalars.js";
 import { enumScalar, type Scalar, scalarTypes } from "./proto-scalars.js";

@@ -1,4 +1,4 @@
-import { builtInFiles, finish, parseProto } from "@millrace/schema-formats/internal";
+import { builtInFiles, finish, parseProto } from "@millrace/schema-formats";
 import { describe, expect, it } from "vitest";
 import { loadJsonCodec } from "../internal/json-codec.js";
 import { protobuf } from "./index.js";

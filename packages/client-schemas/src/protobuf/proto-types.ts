@@ -9,7 +9,7 @@ import {
   type LinkedFile,
   linkProto,
   parseProto,
-} from "@millrace/schema-formats/internal";
+} from "@millrace/schema-formats";
 import { DataError, parsing } from "../encoding/data-error.js";
 import { parseWithReferences, type SchemaSource } from "../schema-serde.js";
 

@@ -1,6 +1,6 @@
 // Reads a Protobuf message. Fields are matched by number, and unknown fields are skipped.
 
-import { joined } from "@millrace/runtime/internal";
+import { joined } from "@millrace/runtime";
 import { ByteReader } from "../encoding/byte-reader.js";
 import { at, DataError, deeper } from "../encoding/data-error.js";
 import type { Fields } from "../encoding/scalars.js";

@@ -3,7 +3,7 @@
 
 import { MillraceError, type NodeId, reasonOf } from "@millrace/protocol";
 import type { Clock, Logger } from "@millrace/runtime";
-import { Mutex, timeSlices } from "@millrace/runtime/internal";
+import { Mutex, timeSlices } from "@millrace/runtime";
 import type { ClusterMetadata } from "../cluster-metadata.js";
 import { BrokerHistory, type BrokerStates } from "../fitness/broker-history.js";
 import { isSettingRecord } from "../image/cluster-settings.js";

@@ -4,8 +4,7 @@
 // node's defaults.
 
 import type { TimerChange } from "@millrace/coordinator";
-import type { NodeId, Offset, WireErrorName } from "@millrace/protocol";
-import type { BrokerRoom } from "@millrace/protocol/internal";
+import type { BrokerRoom, NodeId, Offset, WireErrorName } from "@millrace/protocol";
 import type { LogFields } from "@millrace/runtime";
 import type { MetadataImage, PartitionImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";

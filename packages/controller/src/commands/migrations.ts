@@ -1,7 +1,7 @@
 // Brings the metadata of any earlier release up to date, at each registration. A restore brings old
 // metadata back, so the data decides each step, and a repeated step writes nothing.
 
-import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
+import { SCHEDULED_TOPIC } from "@millrace/protocol";
 import { type MetadataImage, topicConfig } from "../image/metadata-image.js";
 import { type MetadataRecord, topicConfigRecord } from "../image/metadata-record.js";
 import { CONSUMER_OFFSETS_TOPIC } from "../image/metadata-topic.js";

@@ -1,8 +1,7 @@
 // Refuses replicas for which a broker lacks the open files or the memory. Each broker reports how
 // many it can hold. One that has not reported, such as one of an earlier release, takes any number.
 
-import type { NodeId } from "@millrace/protocol";
-import type { BrokerRoom } from "@millrace/protocol/internal";
+import type { BrokerRoom, NodeId } from "@millrace/protocol";
 import type { MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { type CommandContext, failure, type ItemResult } from "./command.js";

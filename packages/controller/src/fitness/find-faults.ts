@@ -5,8 +5,7 @@
 // load that slows all brokers moves nothing. Of two brokers that cannot reach each other exactly
 // one is unfit, so the remaining brokers all reach each other.
 
-import type { NodeId } from "@millrace/protocol";
-import type { BrokerCondition, BrokerFault, DiskCondition } from "@millrace/protocol/internal";
+import type { BrokerCondition, BrokerFault, DiskCondition, NodeId } from "@millrace/protocol";
 import type { MetadataImage } from "../image/metadata-image.js";
 import { findLinkFaults, type LinkFacts } from "./link-faults.js";
 

@@ -4,8 +4,7 @@
 // failing links is taken out first, until none is left. A broker that no other reaches thus explains
 // all failures alone. For a single broken link either end would do, and the choice must be stable.
 
-import type { NodeId } from "@millrace/protocol";
-import type { BrokerCondition, BrokerFault, LinkState } from "@millrace/protocol/internal";
+import type { BrokerCondition, BrokerFault, LinkState, NodeId } from "@millrace/protocol";
 import type { BrokerImage, MetadataImage } from "../image/metadata-image.js";
 import { compareInOrder } from "../partitions/compare-in-order.js";
 

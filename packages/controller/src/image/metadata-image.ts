@@ -4,8 +4,7 @@
 // its maps across an `await` and expect them unchanged. Entries are replaced, never changed, and
 // may be kept; only a topic's list of partitions grows in place.
 
-import type { LeaderEpoch, NodeId, ProducerId, TopicId } from "@millrace/protocol";
-import type { BrokerFault } from "@millrace/protocol/internal";
+import type { BrokerFault, LeaderEpoch, NodeId, ProducerId, TopicId } from "@millrace/protocol";
 import type { Voter } from "@millrace/raft";
 import type { ConfigResourceType } from "./metadata-record.js";
 

@@ -4,7 +4,9 @@
 
 import {
   array,
+  type BrokerFault,
   boolean,
+  brokerFault,
   encodeRecordValue,
   type Infer,
   integer,
@@ -21,7 +23,6 @@ import {
   tuple,
   uuid,
 } from "@millrace/protocol";
-import { type BrokerFault, brokerFault } from "@millrace/protocol/internal";
 
 const int32 = integer(-0x80000000, 0x7fffffff);
 const count = integer(0, 0x7fffffff);

@@ -12,7 +12,7 @@ import {
 } from "@millrace/protocol";
 import type { LogEnd, LogState, SnapshotEnd, Voter } from "@millrace/raft";
 import type { ServerRuntime } from "@millrace/runtime";
-import { Budget, yieldToEventLoop } from "@millrace/runtime/internal";
+import { Budget, yieldToEventLoop } from "@millrace/runtime";
 import type { AppendOutcome, Log, LogManager } from "@millrace/storage";
 import { imageDifference } from "../image/image-difference.js";
 import type { MetadataImage } from "../image/metadata-image.js";

@@ -1,7 +1,7 @@
 // Reading a log from one offset to its end.
 
 import { MillraceError, type Offset } from "@millrace/protocol";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import type { Log } from "@millrace/storage";
 
 const READ_BYTES = new Budget("metadata.read.bytes", 1024 * 1024);

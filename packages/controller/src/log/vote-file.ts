@@ -12,9 +12,9 @@ import {
   FileError,
   type FileHandle,
   type FileSystem,
+  Mutex,
 } from "@millrace/runtime";
-import { Mutex } from "@millrace/runtime/internal";
-import { START_EMPTY } from "@millrace/storage/internal";
+import { START_EMPTY } from "@millrace/storage";
 
 export const VOTE_FILE = "quorum-state";
 /** No write of one slot touches a disk's block with the other. */

@@ -1,6 +1,6 @@
 // A planned promotion that could not block its source leaves two clusters that take writes. Pure.
 
-import { pasteable } from "@millrace/protocol/internal";
+import { pasteable } from "@millrace/protocol";
 import type { MetadataImage } from "../image/metadata-image.js";
 import type { Problem } from "../partitions/problem.js";
 import { mirrorsOf } from "./mirror-entries.js";

@@ -1,8 +1,7 @@
 // Describes the faults of brokers that still run, with their effects and remedies. Pure.
 
-import type { NodeId } from "@millrace/protocol";
-import type { BrokerFault } from "@millrace/protocol/internal";
-import { counted } from "@millrace/runtime/internal";
+import type { BrokerFault, NodeId } from "@millrace/protocol";
+import { counted } from "@millrace/runtime";
 import type { BrokerImage, MetadataImage } from "../image/metadata-image.js";
 import { brokerNames, examples, type Found } from "./health-text.js";
 import type { Problem } from "./problem.js";

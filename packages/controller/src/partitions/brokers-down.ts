@@ -1,7 +1,7 @@
 // Describes the brokers that are down, host by host. A remedy appears only if it can succeed. Pure.
 
 import type { NodeId } from "@millrace/protocol";
-import { counted } from "@millrace/runtime/internal";
+import { counted } from "@millrace/runtime";
 import { hostOf } from "../image/hosts.js";
 import type { BrokerImage, MetadataImage, PartitionImage } from "../image/metadata-image.js";
 import { isFault } from "./fitness.js";

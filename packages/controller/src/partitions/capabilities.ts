@@ -1,6 +1,6 @@
 // Which brokers can serve which partitions. No placement gives a broker one that it cannot serve.
 
-import { canonicalTopicConfigValue } from "@millrace/storage/internal";
+import { canonicalTopicConfigValue } from "@millrace/storage";
 import type { BrokerImage, MetadataImage } from "../image/metadata-image.js";
 import { inForceOf, reportOf } from "../image/start-up-values.js";
 import { REMOTE_STORAGE_URL } from "../keys/catalogue.js";

@@ -1,8 +1,8 @@
 // A cluster's problems and their remedies, as text, worst first. Pure.
 
 import type { NodeId } from "@millrace/protocol";
-import { pasteable } from "@millrace/protocol/internal";
-import { counted } from "@millrace/runtime/internal";
+import { pasteable } from "@millrace/protocol";
+import { counted } from "@millrace/runtime";
 import { hostCount, hostOf } from "../image/hosts.js";
 import {
   type BrokerImage,

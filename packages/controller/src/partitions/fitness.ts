@@ -2,8 +2,7 @@
 // voters, the balancer, `safe-to-stop`, readiness and health all ask these functions. The controller
 // writes the facts behind them: a session that has ended, or a fault (`fitness/find-faults.ts`). Pure.
 
-import type { NodeId } from "@millrace/protocol";
-import type { BrokerFault } from "@millrace/protocol/internal";
+import type { BrokerFault, NodeId } from "@millrace/protocol";
 import type { BrokerImage, MetadataImage } from "../image/metadata-image.js";
 
 /**

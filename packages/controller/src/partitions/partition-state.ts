@@ -7,7 +7,7 @@
 //   2. The replicas in sync and the eligible ones are replicas of the partition, and none is both.
 
 import type { NodeId } from "@millrace/protocol";
-import { assertInvariant } from "@millrace/runtime/internal";
+import { assertInvariant } from "@millrace/runtime";
 import {
   type BrokerImage,
   type MetadataImage,

@@ -2,8 +2,7 @@
 // two on one host, spread over racks, then even over the topic, then over the cluster. Leaders are
 // even, too, and so are those that take over when a broker dies. Pure.
 
-import type { NodeId } from "@millrace/protocol";
-import type { BrokerRoom } from "@millrace/protocol/internal";
+import type { BrokerRoom, NodeId } from "@millrace/protocol";
 import { hostCount, hostOf } from "../image/hosts.js";
 import type { BrokerImage, MetadataImage, PartitionImage } from "../image/metadata-image.js";
 import { canServe, hasStore, NO_NEEDS, type TopicNeeds } from "./capabilities.js";

@@ -13,7 +13,7 @@
 // Invariant, which `reportsAfterElection` asserts: a replica has at most one report.
 
 import type { NodeId } from "@millrace/protocol";
-import { assertInvariant } from "@millrace/runtime/internal";
+import { assertInvariant } from "@millrace/runtime";
 import type { MetadataImage, PartitionImage, ReportedLog } from "../image/metadata-image.js";
 import { isNewer } from "./log-ends.js";
 import { completeReplicas } from "./replica-sets.js";

@@ -2,7 +2,7 @@
 // all ask this function. Its answer describes the present state, and reserves nothing. Pure.
 
 import type { NodeId } from "@millrace/protocol";
-import { counted } from "@millrace/runtime/internal";
+import { counted } from "@millrace/runtime";
 import { type MetadataImage, minInsyncReplicas } from "../image/metadata-image.js";
 import { hasVoters } from "../image/metadata-version.js";
 import { isActive, isFault, isSound } from "./fitness.js";

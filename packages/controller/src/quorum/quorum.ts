@@ -37,11 +37,13 @@ import {
 import {
   type AbortSignalLike,
   afterInput,
+  Budget,
+  joined,
   type Logger,
+  RETRY_PAUSE_MS,
   type ServerRuntime,
   type Timer,
 } from "@millrace/runtime";
-import { Budget, joined, RETRY_PAUSE_MS } from "@millrace/runtime/internal";
 import type { OtherNodes, QuorumMessage } from "../cluster-metadata.js";
 import type { MetadataStore } from "../log/metadata-store.js";
 import { downloadSnapshot } from "./download.js";

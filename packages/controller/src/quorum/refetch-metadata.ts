@@ -3,7 +3,7 @@
 
 import { type MillraceError, type NodeId, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, Logger, ServerRuntime } from "@millrace/runtime";
-import { retry } from "@millrace/runtime/internal";
+import { retry } from "@millrace/runtime";
 import type { OtherNodes } from "../cluster-metadata.js";
 import { readBarrier } from "../commands/read-barrier.js";
 import type { MetadataStore } from "../log/metadata-store.js";

@@ -5,7 +5,7 @@
 import { reasonOf } from "@millrace/protocol";
 import { isUpToDate } from "@millrace/raft";
 import type { AbortSignalLike, Logger, ServerRuntime } from "@millrace/runtime";
-import { retry } from "@millrace/runtime/internal";
+import { retry } from "@millrace/runtime";
 import type { NewestLog, OtherNodes } from "../cluster-metadata.js";
 import type { MetadataStore } from "../log/metadata-store.js";
 import { downloadSnapshot } from "./download.js";

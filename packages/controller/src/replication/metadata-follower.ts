@@ -8,9 +8,9 @@ import {
   type AbortSignalLike,
   createAbortController,
   type Logger,
+  RETRY_PAUSE_MS,
   type ServerRuntime,
 } from "@millrace/runtime";
-import { RETRY_PAUSE_MS } from "@millrace/runtime/internal";
 import type { SnapshotId } from "@millrace/storage";
 import type { ControllerLink, OtherNodes } from "../cluster-metadata.js";
 import type { MetadataStore } from "../log/metadata-store.js";

@@ -11,7 +11,7 @@ import {
 } from "@millrace/protocol";
 import type { RoleChange, Voter } from "@millrace/raft";
 import type { Logger, Timer } from "@millrace/runtime";
-import { RETRY_PAUSE_MS } from "@millrace/runtime/internal";
+import { RETRY_PAUSE_MS } from "@millrace/runtime";
 import type { ControllerRuntime } from "../cluster-metadata.js";
 import type { Doubts, TopicPolicy } from "../commands/command.js";
 import { encodeMetadataRecord } from "../image/metadata-record.js";

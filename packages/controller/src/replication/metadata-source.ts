@@ -3,7 +3,7 @@
 
 import { MillraceError, type NodeId, type Offset } from "@millrace/protocol";
 import type { AbortSignalLike, Clock } from "@millrace/runtime";
-import { Budget, joined } from "@millrace/runtime/internal";
+import { Budget, joined } from "@millrace/runtime";
 import type { SnapshotId } from "@millrace/storage";
 import type {
   ControllerLink,

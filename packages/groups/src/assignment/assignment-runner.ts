@@ -2,7 +2,7 @@
 
 import type { Coordinator } from "@millrace/coordinator";
 import type { Clock, Logger } from "@millrace/runtime";
-import { Budget, retry, yieldToEventLoop } from "@millrace/runtime/internal";
+import { Budget, retry, yieldToEventLoop } from "@millrace/runtime";
 import type { Assignment, Assignor } from "../assignors/assignor.js";
 import { assignors } from "../assignors/index.js";
 import type { AnswerOf, GroupAnswer, GroupCommand } from "../command.js";

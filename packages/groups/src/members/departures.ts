@@ -2,7 +2,7 @@
 // that itself, and its successor looks like a sound member that has not reached the partition yet.
 
 import type { RequestOf, TimestampMs } from "@millrace/protocol";
-import { STUCK_AFTER_MS, type WaitReason } from "@millrace/protocol/internal";
+import { STUCK_AFTER_MS, type WaitReason } from "@millrace/protocol";
 import { common, PartitionMap } from "../partitions.js";
 import type { Group } from "../state/group-state.js";
 import { KEPT_MS } from "../state/kept-departures.js";

@@ -23,7 +23,7 @@
 //      changes. `assertStep` asserts both. `apply.ts` cannot, because it also reads compacted logs.
 
 import type { Moment, TimerChange } from "@millrace/coordinator";
-import { assertInvariant, Budget } from "@millrace/runtime/internal";
+import { assertInvariant, Budget } from "@millrace/runtime";
 import type { CommandOf, GroupCommand, GroupDecision, MemberName } from "../command.js";
 import {
   common,

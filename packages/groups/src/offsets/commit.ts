@@ -1,8 +1,7 @@
 // Commits of offsets. A member commits for partitions that are its own; while the group has no
 // members, every client may commit for all.
 
-import { errorCode, errorName } from "@millrace/protocol";
-import { progressAfterMove } from "@millrace/protocol/internal";
+import { errorCode, errorName, progressAfterMove } from "@millrace/protocol";
 import { classicCommitProblem } from "../classic/requests.js";
 import {
   type AnswerOf,

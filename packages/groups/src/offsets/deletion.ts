@@ -2,7 +2,7 @@
 // steps, since the records of each have to fit into one batch.
 
 import type { TopicId } from "@millrace/protocol";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import { type CommandOf, type GroupDecision, refused } from "../command.js";
 import type { StateRecord } from "../state/apply.js";
 import {

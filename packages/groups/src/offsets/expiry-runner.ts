@@ -3,7 +3,7 @@
 import type { Coordinator } from "@millrace/coordinator";
 import type { TopicId } from "@millrace/protocol";
 import type { Clock, Logger, Timer } from "@millrace/runtime";
-import { deletionTime } from "@millrace/runtime/internal";
+import { deletionTime } from "@millrace/runtime";
 import type { AnswerOf, GroupAnswer, GroupCommand, LogStarts } from "../command.js";
 import type { GroupState } from "../state/group-state.js";
 import { idlePartitions } from "./expiry.js";

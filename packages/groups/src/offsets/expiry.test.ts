@@ -1,4 +1,4 @@
-import { withBudgets } from "@millrace/runtime/internal";
+import { withBudgets } from "@millrace/runtime";
 import { describe, expect, it } from "vitest";
 import { brokerWith, topicIdOf } from "../test-support/model-broker.js";
 

@@ -11,7 +11,7 @@
 
 import type { Moment } from "@millrace/coordinator";
 import type { TopicId } from "@millrace/protocol";
-import { DEAD_LETTER_MARKS_PREFIX } from "@millrace/protocol/internal";
+import { DEAD_LETTER_MARKS_PREFIX } from "@millrace/protocol";
 import type { AnswerOf, CommandOf, GroupDecision, LogStarts } from "../command.js";
 import type { StateRecord } from "../state/apply.js";
 import { type Group, type GroupState, memberCountOf } from "../state/group-state.js";

@@ -1,4 +1,4 @@
-import { encodeMarks, finishedLetters, HAS_RETRIES } from "@millrace/protocol/internal";
+import { encodeMarks, finishedLetters, HAS_RETRIES } from "@millrace/protocol";
 import { expect, it } from "vitest";
 import { brokerWith, topicIdOf } from "../test-support/model-broker.js";
 

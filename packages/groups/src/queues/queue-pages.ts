@@ -2,8 +2,7 @@
 // coordinator reads neither. The progress has a checksum of its pages, and a leader that finds others
 // delivers all records from the offset on. Pages are therefore written before their offset.
 
-import type { GroupRecord } from "@millrace/protocol";
-import type { QueuePage } from "@millrace/protocol/internal";
+import type { GroupRecord, QueuePage } from "@millrace/protocol";
 import type { StateRecord } from "../state/apply.js";
 import { type GroupState, pagesKey, type QueuePlace } from "../state/group-state.js";
 import { freeBytes } from "../state/size.js";

@@ -1,4 +1,4 @@
-import { queueStateSteps as steps } from "@millrace/protocol/internal";
+import { queueStateSteps as steps } from "@millrace/protocol";
 import { expect, it } from "vitest";
 import { GROUP_BYTES } from "../state/size.js";
 import { brokerWith, topicIdOf } from "../test-support/model-broker.js";

@@ -4,8 +4,12 @@
 // a new leader's claim until the next write, a third number keeps the leader epoch of the position.
 
 import type { Moment } from "@millrace/coordinator";
-import { EARLIEST_TIMESTAMP, type GroupRecordBody } from "@millrace/protocol";
-import { progressEpochOf, queueStateSteps as steps } from "@millrace/protocol/internal";
+import {
+  EARLIEST_TIMESTAMP,
+  type GroupRecordBody,
+  progressEpochOf,
+  queueStateSteps as steps,
+} from "@millrace/protocol";
 import { type CommandOf, type GroupDecision, type Refusal, refused } from "../command.js";
 import { kindProblem } from "../members/membership.js";
 import { EMPTY_GROUP_ID, MEMORY_FULL, newGroupRefusal } from "../refusals.js";

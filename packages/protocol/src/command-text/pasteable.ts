@@ -1,8 +1,7 @@
 // Prints the commands that a user may paste into a shell. Names come from other users, so no name
 // may be run by the shell, or be taken for an option by the CLI.
 
-import { createTextEncoder } from "@millrace/runtime";
-import { isWindows } from "@millrace/runtime/internal";
+import { createTextEncoder, isWindows } from "@millrace/runtime";
 import { windowsWord } from "./windows-word.js";
 
 type Value = number | string;

@@ -1,8 +1,7 @@
 // A replay for one group names its topic. In a copy of that topic under another name it needs the new
 // name, or every reader would take it for a second event.
 
-import { createTextEncoder } from "@millrace/runtime";
-import { joined } from "@millrace/runtime/internal";
+import { createTextEncoder, joined } from "@millrace/runtime";
 import { type RecordBatch, readRecordHeaders } from "../record-batch/decode.js";
 import { RecordWalker } from "../record-batch/record-walker.js";
 import { VarintReader, varintSize, writeVarint } from "../record-batch/varint.js";

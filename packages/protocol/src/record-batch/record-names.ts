@@ -1,7 +1,6 @@
 // The names under which a broker's index finds a record (ADR 47).
 
-import { createTextEncoder } from "@millrace/runtime";
-import { joined } from "@millrace/runtime/internal";
+import { createTextEncoder, joined } from "@millrace/runtime";
 import {
   APPEND_ID_HEADER,
   JOB_TOKEN_HEADER,

@@ -1,6 +1,6 @@
 // Explains the refusal of a timestamp, whose usual cause is a wrong clock.
 
-import { describeSkew } from "@millrace/runtime/internal";
+import { describeSkew } from "@millrace/runtime";
 
 /** @param boundMs the latest or the earliest timestamp that the topic takes now */
 export function untimelyText(timestamp: number, boundMs: number): string {

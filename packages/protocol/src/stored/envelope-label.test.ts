@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { decodeEnvelope, encodeEnvelope, labelOf } from "../internal/index.js";
+import { decodeEnvelope, encodeEnvelope, labelOf } from "../index.js";
 
 const topicId = "0b1f2c3d-4e5f-4a6b-8c7d-9e0f1a2b3c4d";
 const envelope = { topicId, partition: 0, isDelay: false, timeMs: 7, key: null, value: null };

@@ -1,6 +1,6 @@
 // The registry's interface to a schema format.
 
-import { SchemaError, type Work } from "@millrace/schema-formats/internal";
+import { SchemaError, type Work } from "@millrace/schema-formats";
 import { abridged, invalidSchema } from "../registry-error.js";
 
 export const schemaTypes = ["AVRO", "JSON", "PROTOBUF"] as const;

@@ -1,4 +1,4 @@
-import { inSlices } from "@millrace/schema-formats/internal";
+import { inSlices } from "@millrace/schema-formats";
 import { describe, expect, it } from "vitest";
 import { incompatibilities } from "./format.js";
 import { loadFormat } from "./load-format.js";

@@ -1,7 +1,7 @@
 // The schema in a request's body, and the search for it among a subject's versions.
 
 import { createTextEncoder } from "@millrace/runtime";
-import { alphabetically, inSlices, type Work } from "@millrace/schema-formats/internal";
+import { alphabetically, inSlices, type Work } from "@millrace/schema-formats";
 import type { ParsedSchema } from "../formats/format.js";
 import { SCHEMA_BYTES_MAX } from "../limits.js";
 import { invalidSchema, RegistryError, refusal } from "../registry-error.js";

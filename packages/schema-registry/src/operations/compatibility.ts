@@ -1,6 +1,6 @@
 // Applies a subject's compatibility level to a new schema.
 
-import { inSlices } from "@millrace/schema-formats/internal";
+import { inSlices } from "@millrace/schema-formats";
 import { INCOMPATIBILITIES_MAX, incompatibilities, type ParsedSchema } from "../formats/format.js";
 import { loadFormat } from "../formats/load-format.js";
 import { RegistryError, refusal } from "../registry-error.js";

@@ -1,6 +1,6 @@
 // Parses schemas together with their references, for one request.
 
-import { inSlices } from "@millrace/schema-formats/internal";
+import { inSlices } from "@millrace/schema-formats";
 import { type ParsedSchema, parseSchema } from "../formats/format.js";
 import { loadFormat } from "../formats/load-format.js";
 import { DEPTH_MAX, REFERENCED_LENGTH_MAX } from "../limits.js";

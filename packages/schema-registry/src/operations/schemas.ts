@@ -1,6 +1,6 @@
 // Reads schemas by id or guid. An id is readable through any subject that the caller may read.
 
-import { alphabetically } from "@millrace/schema-formats/internal";
+import { alphabetically } from "@millrace/schema-formats";
 import { schemaTypes } from "../formats/format.js";
 import { abridged, refusal } from "../registry-error.js";
 import type { Version } from "../state/records.js";

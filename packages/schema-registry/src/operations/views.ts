@@ -1,6 +1,6 @@
 // Versions as responses show them.
 
-import { inSlices } from "@millrace/schema-formats/internal";
+import { inSlices } from "@millrace/schema-formats";
 import type { Fields, Version } from "../state/records.js";
 import type { Call } from "./call.js";
 import { SchemaLoader } from "./schema-loader.js";

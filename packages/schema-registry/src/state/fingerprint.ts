@@ -1,7 +1,7 @@
 // The identity of a schema: equal contents have equal fingerprints, in every cluster.
 
 import { createTextEncoder } from "@millrace/runtime";
-import { alphabetically } from "@millrace/schema-formats/internal";
+import { alphabetically } from "@millrace/schema-formats";
 import { isFields } from "./fields.js";
 import type { Content } from "./records.js";
 import { referencedSubject } from "./subject-names.js";

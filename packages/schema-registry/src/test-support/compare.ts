@@ -1,6 +1,6 @@
 // Compares two schema texts of one format.
 
-import { finish } from "@millrace/schema-formats/internal";
+import { finish } from "@millrace/schema-formats";
 import {
   type Format,
   incompatibilities,

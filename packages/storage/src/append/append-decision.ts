@@ -8,9 +8,9 @@ import {
   patchBatchPosition,
   patchLogAppendTime,
   readBatchHeader,
+  untimelyText,
   type WireErrorName,
 } from "@millrace/protocol";
-import { untimelyText } from "@millrace/protocol/internal";
 import type { AppendOptions, AppendOutcome, AppendRefused } from "../log-types.js";
 import { type HeldBytes, Hold } from "../state/hold.js";
 import type { LogState } from "../state/log-state.js";

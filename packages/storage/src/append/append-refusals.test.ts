@@ -1,4 +1,4 @@
-import { joined } from "@millrace/runtime/internal";
+import { joined } from "@millrace/runtime";
 import { expect, it } from "vitest";
 import { batchOf, createLog } from "../testdata/harness.js";
 import { appendBatches, BATCH_BYTES, withLog } from "../testdata/log-scene.js";

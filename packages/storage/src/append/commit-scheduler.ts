@@ -4,7 +4,7 @@
 // never wait. Knows nothing about files: a round is the log's own.
 
 import type { Clock } from "@millrace/runtime";
-import { Budget, YoungSet } from "@millrace/runtime/internal";
+import { Budget, YoungSet } from "@millrace/runtime";
 import { RecentLogs } from "./recent-logs.js";
 
 /** How a round becomes durable: by a sync of the log's own file, or in the commit journal. */

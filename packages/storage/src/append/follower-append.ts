@@ -3,8 +3,12 @@
 // a confused leader makes a hole in the log. All checks come before the first change. Writes
 // nothing.
 
-import { type BatchHeader, isBatchCrcValid } from "@millrace/protocol";
-import { isPlaceholder, placeholderBatches } from "@millrace/protocol/internal";
+import {
+  type BatchHeader,
+  isBatchCrcValid,
+  isPlaceholder,
+  placeholderBatches,
+} from "@millrace/protocol";
 import type { AppendOutcome, AppendRefused, FollowerAppendOptions } from "../log-types.js";
 import type { LogState } from "../state/log-state.js";
 import { appendObstacle, copyOf, refused, wholeBatches, withOutcome } from "./append-decision.js";

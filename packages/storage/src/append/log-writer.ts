@@ -3,7 +3,7 @@
 // operations of a group commit.
 
 import { MillraceError } from "@millrace/protocol";
-import { assertInvariant, Mutex } from "@millrace/runtime/internal";
+import { assertInvariant, Mutex } from "@millrace/runtime";
 import { isFileError } from "../files/files.js";
 import { RoundRefused } from "../files/write-faults.js";
 import type { JournaledLog } from "../journal/commit-journal.js";

@@ -2,10 +2,9 @@
 // placeholders for the offsets of those that went, so that offsets go on without a gap. Not part of
 // the log until it is swapped in (compaction-swap.ts).
 
-import { type BatchHeader, readBatchHeader } from "@millrace/protocol";
-import { placeholderBatches } from "@millrace/protocol/internal";
+import { type BatchHeader, placeholderBatches, readBatchHeader } from "@millrace/protocol";
 import type { FileHandle } from "@millrace/runtime";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import { removeIfPresent, writeFully } from "../files/files.js";
 import { CLEANED_SUFFIX, LOG_SUFFIX, segmentFileName } from "../files/segment-name.js";
 import { SegmentIndexes, type SegmentLocation } from "../segment/segment-indexes.js";

@@ -3,7 +3,7 @@
 // points.
 
 import type { Clock } from "@millrace/runtime";
-import { yieldToEventLoop } from "@millrace/runtime/internal";
+import { yieldToEventLoop } from "@millrace/runtime";
 
 /** Work between two turns of the event loop. */
 const SLICE_MS = 2;

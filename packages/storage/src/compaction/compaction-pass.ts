@@ -5,13 +5,15 @@
 import {
   type BatchHeader,
   compactedBatch,
+  countsFor,
   deleteHorizonMs,
   emptiedBatch,
   isMillraceError,
+  isPlaceholder,
   RecordWalker,
+  readers,
   rebaseTimestamps,
 } from "@millrace/protocol";
-import { countsFor, isPlaceholder, readers } from "@millrace/protocol/internal";
 import type { LogWriter } from "../append/log-writer.js";
 import { isCompacted } from "../log-config.js";
 import type { LogDamage } from "../read/log-damage.js";

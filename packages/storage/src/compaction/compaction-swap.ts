@@ -14,7 +14,7 @@
 // first rename.
 
 import type { FileSystem } from "@millrace/runtime";
-import { assertInvariant } from "@millrace/runtime/internal";
+import { assertInvariant } from "@millrace/runtime";
 import { removeIfPresent } from "../files/files.js";
 import {
   CLEANED_SUFFIX,

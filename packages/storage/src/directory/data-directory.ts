@@ -2,8 +2,7 @@
 // checkpoints. Knows nothing about logs.
 
 import { MillraceError } from "@millrace/protocol";
-import { type DirectoryLock, type FileSystem, randomUuid } from "@millrace/runtime";
-import { splitPath } from "@millrace/runtime/internal";
+import { type DirectoryLock, type FileSystem, randomUuid, splitPath } from "@millrace/runtime";
 import {
   emptyDirectory,
   exists,

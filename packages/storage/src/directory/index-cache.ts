@@ -2,7 +2,7 @@
 // are dropped and loaded again when needed. So are their file handles closed, which bounds the open
 // files as well.
 
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import type { Segment } from "../segment/segment.js";
 
 /** Sealed segments whose files and indexes are kept open at most. */

@@ -2,7 +2,7 @@
 // file for all logs. One store runs at a time, and callers that arrive meanwhile share the next.
 
 import type { Timer } from "@millrace/runtime";
-import { SharedRun } from "@millrace/runtime/internal";
+import { SharedRun } from "@millrace/runtime";
 import { partitionDirectoryName } from "../files/segment-name.js";
 import type { StoredOffsets } from "../files/stored-offsets.js";
 import type { OffsetCheckpoint } from "../files/text-checkpoints.js";

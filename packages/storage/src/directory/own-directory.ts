@@ -3,7 +3,7 @@
 
 import { MillraceError } from "@millrace/protocol";
 import type { FileSystem } from "@millrace/runtime";
-import { splitPath } from "@millrace/runtime/internal";
+import { splitPath } from "@millrace/runtime";
 import { exists } from "../files/files.js";
 
 /** Both by the names of their directories. */

@@ -4,7 +4,7 @@
 // that it has come to.
 
 import type { Timer } from "@millrace/runtime";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import { readTextIfPresent, replaceFile } from "../files/files.js";
 import { partitionDirectoryName } from "../files/segment-name.js";
 import type { Log } from "../log/log.js";

@@ -4,7 +4,7 @@
 // reserve.
 
 import type { FileHandle, Timer } from "@millrace/runtime";
-import { YoungMap } from "@millrace/runtime/internal";
+import { YoungMap } from "@millrace/runtime";
 import { isFileError, writeFully } from "../files/files.js";
 import type { SmallIo } from "../files/small-io.js";
 import type { DeferredWrite, DeferredWriter, WriteBehindFile } from "../files/write-behind-file.js";

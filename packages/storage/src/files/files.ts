@@ -7,8 +7,8 @@ import {
   FileError,
   type FileHandle,
   type FileSystem,
+  totalBytes,
 } from "@millrace/runtime";
-import { totalBytes } from "@millrace/runtime/internal";
 import { TEMPORARY_SUFFIX } from "./segment-name.js";
 
 /** The chunk size for reading or rewriting a whole file. */

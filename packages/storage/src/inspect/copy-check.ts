@@ -4,8 +4,13 @@
 // `log resend` sends has another producer, and carries its former identity in a header. Equal
 // content proves nothing, because a sender may mean two equal records.
 
-import { type BatchHeader, batchHeaders, type DecodedRecord, readBatch } from "@millrace/protocol";
-import { mayHaveHeader } from "@millrace/protocol/internal";
+import {
+  type BatchHeader,
+  batchHeaders,
+  type DecodedRecord,
+  mayHaveHeader,
+  readBatch,
+} from "@millrace/protocol";
 import { type Compute, createTextDecoder, createTextEncoder } from "@millrace/runtime";
 import { DECOMPRESSED_BYTES_MAX } from "./dump-segment.js";
 

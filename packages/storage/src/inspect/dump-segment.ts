@@ -9,7 +9,7 @@ import {
   readBatch,
 } from "@millrace/protocol";
 import type { Compute, FileSystem } from "@millrace/runtime";
-import { splitPath } from "@millrace/runtime/internal";
+import { splitPath } from "@millrace/runtime";
 import { parseSegmentFileName } from "../files/segment-name.js";
 import { type ScannedBatch, scanBatches } from "../segment/batch-scanner.js";
 import { nextBatch } from "../segment/next-batch.js";

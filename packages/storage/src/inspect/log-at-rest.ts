@@ -3,7 +3,7 @@
 // durable there.
 
 import type { Compute, FileSystem } from "@millrace/runtime";
-import { splitPath } from "@millrace/runtime/internal";
+import { splitPath } from "@millrace/runtime";
 import { hasFiles } from "../directory/found-log.js";
 import { readQuarantine } from "../files/quarantine-marker.js";
 import {

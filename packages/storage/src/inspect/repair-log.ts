@@ -3,8 +3,7 @@
 // so that all others stay what they are. The broker must be stopped. Each segment is replaced by
 // one rename: a crash leaves the old one or the new one.
 
-import { MillraceError } from "@millrace/protocol";
-import { placeholderBatches } from "@millrace/protocol/internal";
+import { MillraceError, placeholderBatches } from "@millrace/protocol";
 import { FileError, type FileHandle } from "@millrace/runtime";
 import { finishSwaps } from "../compaction/compaction-swap.js";
 import { assertKnownFormat } from "../directory/data-directory.js";

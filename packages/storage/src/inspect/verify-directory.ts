@@ -2,7 +2,7 @@
 // running broker changes the files under it: what one look finds counts when a second one finds it,
 // too.
 
-import { splitPath } from "@millrace/runtime/internal";
+import { splitPath } from "@millrace/runtime";
 import { isFileError } from "../files/files.js";
 import { parsePartitionDirectory, RECOVERY_POINT_FILE } from "../files/segment-name.js";
 import { loadStoredOffsets, type StoredOffsets } from "../files/stored-offsets.js";

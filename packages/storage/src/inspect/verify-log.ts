@@ -2,7 +2,7 @@
 // indexes, snapshots, and what belongs there and is gone.
 
 import { isMillraceError, readBatch } from "@millrace/protocol";
-import { splitPath } from "@millrace/runtime/internal";
+import { splitPath } from "@millrace/runtime";
 import { readTextIfPresent } from "../files/files.js";
 import {
   EPOCH_CHECKPOINT_FILE,

@@ -2,8 +2,8 @@
 // names, because records get deleted. It must lack none.
 
 import type { RecordBatch } from "@millrace/protocol";
-import { keyedRecordNames, recordNames } from "@millrace/protocol/internal";
-import { firstIndexWhere } from "@millrace/runtime/internal";
+import { keyedRecordNames, recordNames } from "@millrace/protocol";
+import { firstIndexWhere } from "@millrace/runtime";
 import { BatchEntries, FIELDS, HASH, NameHash, OFFSET } from "../names/entries.js";
 import { NameRun, type RunContext } from "../names/name-run.js";
 import type { NameScheme } from "../names/name-types.js";

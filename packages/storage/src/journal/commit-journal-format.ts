@@ -13,7 +13,7 @@
 //   entry    0 kind uint8 (1 extent, 2 forget, 3 epochs)   1 reserved uint8   2 name bytes uint16   4 extent bytes uint32
 //            8 segment's base offset int64      16 position in its log file int64     24 name, then the extent
 
-import { writeInt16, writeInt32, writeInt64 } from "@millrace/protocol/internal";
+import { writeInt16, writeInt32, writeInt64 } from "@millrace/protocol";
 import { type Compute, createTextDecoder } from "@millrace/runtime";
 
 export const JOURNAL_FILES = ["commit-journal-0", "commit-journal-1"] as const;

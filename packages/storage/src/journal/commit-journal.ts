@@ -31,8 +31,13 @@
 //
 // ADR 0007 has the alternatives.
 
-import { FileError, type FileHandle, type Timer } from "@millrace/runtime";
-import { assertInvariant, totalBytes } from "@millrace/runtime/internal";
+import {
+  assertInvariant,
+  FileError,
+  type FileHandle,
+  type Timer,
+  totalBytes,
+} from "@millrace/runtime";
 import { assertWhole, isFileError, removeIfPresent } from "../files/files.js";
 import type { SmallIo } from "../files/small-io.js";
 import { SyncFailed } from "../files/write-faults.js";

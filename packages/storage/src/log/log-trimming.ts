@@ -2,7 +2,7 @@
 // order of steps is what makes a crash at any point harmless: the new bound is stored first, the
 // files go after. Runs while the log does nothing else (`Log` sees to it).
 
-import { assertInvariant } from "@millrace/runtime/internal";
+import { assertInvariant } from "@millrace/runtime";
 import { leaveJournal, roll } from "../append/commit-round.js";
 import { removeIfPresent } from "../files/files.js";
 import { removeQuarantine } from "../files/quarantine-marker.js";

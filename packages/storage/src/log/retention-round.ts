@@ -1,8 +1,7 @@
 // Applies every log's retention once. A fault is one log's: the others go on, and the next round
 // tries again.
 
-import type { Logger } from "@millrace/runtime";
-import type { StallMonitor } from "@millrace/runtime/internal";
+import type { Logger, StallMonitor } from "@millrace/runtime";
 import type { Log } from "./log.js";
 
 /** Returns the bytes removed. */

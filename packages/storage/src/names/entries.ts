@@ -1,8 +1,7 @@
 // An index entry is three numbers: a name's hash, its record's offset, and its batch's time in
 // seconds. Lists of entries are flat, so that an entry is no object.
 
-import { type BatchHeader, type RecordBatch, RecordWalker } from "@millrace/protocol";
-import { lacksRecords } from "@millrace/protocol/internal";
+import { type BatchHeader, lacksRecords, type RecordBatch, RecordWalker } from "@millrace/protocol";
 import { KeyHash } from "../compaction/key-hash.js";
 import type { NameCollector, NameScheme } from "./name-types.js";
 

@@ -2,7 +2,7 @@
 // waits for older records, or for an object store that has them.
 
 import { batchHeaders, MillraceError, readBatch } from "@millrace/protocol";
-import { Budget, yieldToEventLoop } from "@millrace/runtime/internal";
+import { Budget, yieldToEventLoop } from "@millrace/runtime";
 import type { Log } from "../log/log.js";
 import { logName } from "../state/log-state.js";
 import { BatchEntries, FIELDS } from "./entries.js";

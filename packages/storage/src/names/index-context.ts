@@ -1,6 +1,6 @@
 // The limits, caches and locks that the name indexes of one data directory share.
 
-import type { Mutex } from "@millrace/runtime/internal";
+import type { Mutex } from "@millrace/runtime";
 import type { StorageRuntime } from "../storage-config.js";
 import type { NameHash } from "./entries.js";
 import type { RunContext } from "./name-run.js";

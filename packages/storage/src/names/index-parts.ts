@@ -1,7 +1,7 @@
 // The runs and tables of one index, in the order of their offsets. Their ranges do not overlap. A
 // part has every name of its range, and nothing is known about the gaps between parts.
 
-import { assertInvariant, Budget } from "@millrace/runtime/internal";
+import { assertInvariant, Budget } from "@millrace/runtime";
 import { FIELDS, HASH, OFFSET, SECOND } from "./entries.js";
 import { type IndexContext, randomWord } from "./index-context.js";
 import type { NameRun } from "./name-run.js";

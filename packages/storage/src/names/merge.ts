@@ -1,6 +1,6 @@
 // Chooses the runs that become one, and merges their entries. Pure.
 
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import { FIELDS, HASH, OFFSET, SECOND, type SortedEntries } from "./entries.js";
 import type { OffsetRange } from "./name-types.js";
 

@@ -2,7 +2,7 @@
 // its owner opens one.
 
 import { uuidToBytes } from "@millrace/protocol";
-import { Mutex } from "@millrace/runtime/internal";
+import { Mutex } from "@millrace/runtime";
 import type { Log } from "../log/log.js";
 import type { StorageRuntime } from "../storage-config.js";
 import { demandRoom } from "./derived-files.js";

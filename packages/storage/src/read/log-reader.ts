@@ -3,7 +3,7 @@
 // damaged.
 
 import { isMillraceError, MillraceError } from "@millrace/protocol";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import { CHUNK_BYTES } from "../files/files.js";
 import type { LogSlice, ReadOptions, TimestampOffset } from "../log-types.js";
 import { type Segment, SegmentClosed, type UndamagedRun } from "../segment/segment.js";

@@ -2,8 +2,7 @@
 // only to readers of uncommitted records. Batches without records take their place (ADR 6), so that
 // offsets have no gap and no client needs a filter.
 
-import { type BatchHeader, batchHeaders } from "@millrace/protocol";
-import { placeholderBatches } from "@millrace/protocol/internal";
+import { type BatchHeader, batchHeaders, placeholderBatches } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
 import type { LogSlice } from "../log-types.js";
 import type { AbortedRanges } from "../state/aborted-ranges.js";

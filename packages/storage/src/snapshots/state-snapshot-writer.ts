@@ -4,7 +4,7 @@
 
 import { RecordBatchBuilder } from "@millrace/protocol";
 import type { FileHandle } from "@millrace/runtime";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import { removeIfPresent, writeFully } from "../files/files.js";
 import type { StorageRuntime } from "../storage-config.js";
 import {

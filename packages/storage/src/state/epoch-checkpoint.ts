@@ -2,8 +2,7 @@
 // in the latter until it is stored. The first batch of an epoch is written when its entry is
 // durable: in the file, or in the commit journal, which a start replays into the file.
 
-import { createTextEncoder, type FileSystem } from "@millrace/runtime";
-import { assertInvariant } from "@millrace/runtime/internal";
+import { assertInvariant, createTextEncoder, type FileSystem } from "@millrace/runtime";
 import { readTextIfPresent, replaceFile } from "../files/files.js";
 import { EPOCH_CHECKPOINT_FILE } from "../files/segment-name.js";
 import { decodeEpochCheckpoint, encodeEpochCheckpoint } from "../files/text-checkpoints.js";

@@ -8,7 +8,7 @@
 // Every change asserts it all. The newest written bytes may still wait in the file's handle, so
 // that only the journal has them after a kill (write-behind-file.ts).
 
-import { assertInvariant } from "@millrace/runtime/internal";
+import { assertInvariant } from "@millrace/runtime";
 
 export class OffsetMarks {
   #start: number;

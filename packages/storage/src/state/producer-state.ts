@@ -2,8 +2,11 @@
 // gets its original offset and a gap is refused (Kafka's rules). Pure: time comes in with the
 // batches. Entries are immutable values, so taking a step back is putting the old one back.
 
-import { type BatchHeader, IN_FLIGHT_BATCHES_MAX } from "@millrace/protocol";
-import { LASTING_PRODUCER_EPOCH } from "@millrace/protocol/internal";
+import {
+  type BatchHeader,
+  IN_FLIGHT_BATCHES_MAX,
+  LASTING_PRODUCER_EPOCH,
+} from "@millrace/protocol";
 import {
   LogTransactions,
   type TransactionalBatch,

@@ -1,7 +1,7 @@
 // Which segments a log has. Every change goes through here, and must leave a log: never empty, no
 // gap and no overlap between neighbours. The last segment is active, the others are sealed.
 
-import { assertInvariant } from "@millrace/runtime/internal";
+import { assertInvariant } from "@millrace/runtime";
 import type { Segment } from "../segment/segment.js";
 
 export class SegmentList {

@@ -1,7 +1,7 @@
 // Tells a read, a sync or a cleaning whether the log was truncated while it ran. Its offsets may then
 // belong to other records.
 
-import { assertInvariant } from "@millrace/runtime/internal";
+import { assertInvariant } from "@millrace/runtime";
 
 export class Truncations {
   #underWay = 0;

@@ -1,6 +1,6 @@
 // The test harness of this package: batches, opening a directory, reading a log from end to end.
 
-import { joined } from "@millrace/runtime/internal";
+import { joined } from "@millrace/runtime";
 import { batchHeaders, decodeRecords, isBatchCrcValid, RecordBatchBuilder } from "@millrace/protocol";
 import { crc32c, type FileHandle, type FileSystem } from "@millrace/runtime";
 import { type Log, LogManager, type LogManagerOptions, parseLogConfig } from "../index.js";

@@ -1,8 +1,8 @@
 // One log on a simulated disk, for the tests of limits and failures.
 
 import { type ServerRuntime, silentLogger } from "@millrace/runtime";
-import { StallMonitor } from "@millrace/runtime/internal";
-import { createSimRuntime, type SimNode } from "@millrace/simulation";
+import { StallMonitor } from "@millrace/runtime";
+import { createSimRuntime, type SimNode } from "@millrace/runtime/sim";
 import { segmentFileName } from "../files/segment-name.js";
 import type { Log, LogManager, StorageConfig } from "../index.js";
 import { appendFlushed, batchOf, createLog, openManager } from "./harness.js";

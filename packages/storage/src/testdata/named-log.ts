@@ -1,7 +1,7 @@
 // Fixtures for the tests of the name index: a log with record ids, and the plain map that its index must equal.
 
 import { RecordBatchBuilder } from "@millrace/protocol";
-import { RECORD_ID_HEADER, recordNames } from "@millrace/protocol/internal";
+import { RECORD_ID_HEADER, recordNames } from "@millrace/protocol";
 import { crc32c, type ServerRuntime } from "@millrace/runtime";
 import { expect } from "vitest";
 import { LeaderEpochs, type Log, type LogManager } from "../index.js";

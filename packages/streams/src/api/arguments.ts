@@ -1,7 +1,13 @@
 // Validates the arguments of the operators when the application is built.
 
-import { mismatch, optional, type Rule, readArgument, refusal } from "@millrace/client-core";
-import { synchronous } from "@millrace/client-core/internal";
+import {
+  mismatch,
+  optional,
+  type Rule,
+  readArgument,
+  refusal,
+  synchronous,
+} from "@millrace/client-core";
 import type { Serde, SerdeLike } from "millrace";
 import { serdeLike, toSerde } from "millrace/internal";
 import { simpleName, topicName } from "../streams-options.js";

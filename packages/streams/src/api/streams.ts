@@ -1,16 +1,16 @@
 // An application: its topology, and the process that runs it.
 
-import { EventListeners, isTopicGone } from "@millrace/client-consumer/internal";
+import { EventListeners, isTopicGone } from "@millrace/client-consumer";
 import {
   AbortSource,
   abortSignal,
   onAbort,
   optional,
+  readCloseOptions,
   readOptions,
   refusal,
   trueOrFalse,
 } from "@millrace/client-core";
-import { readCloseOptions } from "@millrace/client-core/internal";
 import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, Clock } from "@millrace/runtime";
 import {

@@ -1,8 +1,7 @@
 // Runs an application's real operators as one task, without a broker and in virtual time.
 
-import { type Duration, integerFrom, isBytes, readArgument } from "@millrace/client-core";
-import { duration } from "@millrace/client-core/internal";
-import { type TakenRecord, takeRecord } from "@millrace/client-producer/internal";
+import { type Duration, duration, integerFrom, isBytes, readArgument } from "@millrace/client-core";
+import { type TakenRecord, takeRecord } from "@millrace/client-producer";
 import {
   MillraceError,
   RECORD_BATCH_HEADER_BYTES,

@@ -1,11 +1,10 @@
 // The manifest records an application's topics and stores at its first start. It is the first
 // record of the topic `NAME.topology`. A later record changes only its `encodings` and `edges`.
 
-import { topicDeletedError } from "@millrace/client-consumer/internal";
+import { topicDeletedError } from "@millrace/client-consumer";
 import { type ClusterClient, refusal } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
-import { isMillraceError } from "@millrace/protocol";
-import { pasteable } from "@millrace/protocol/internal";
+import { isMillraceError, pasteable } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { Edge } from "../topology/edges.js";
 import { readToEnd } from "./read-to-end.js";

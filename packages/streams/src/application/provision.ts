@@ -3,8 +3,7 @@
 
 import type { TopicDescription } from "@millrace/client-admin";
 import { type ClusterClient, refusal, throwIfAborted } from "@millrace/client-core";
-import { reasonOf } from "@millrace/protocol";
-import { pasteable } from "@millrace/protocol/internal";
+import { pasteable, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { StreamsConfig } from "../streams-options.js";
 import { INTERNAL_MESSAGE_BYTES } from "../task/pending-work.js";

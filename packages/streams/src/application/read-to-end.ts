@@ -1,7 +1,11 @@
 // Reads one partition of an internal topic up to its end.
 
-import { Consumer, type ConsumerBatch } from "@millrace/client-consumer";
-import { confirmedEnds, epochBefore } from "@millrace/client-consumer/internal";
+import {
+  Consumer,
+  type ConsumerBatch,
+  confirmedEnds,
+  epochBefore,
+} from "@millrace/client-consumer";
 import { type ClusterClient, throwIfAborted, underSignal } from "@millrace/client-core";
 import type { AbortSignalLike } from "@millrace/runtime";
 

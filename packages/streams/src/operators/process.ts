@@ -1,9 +1,8 @@
 // The general operator: a function with a value and a timer for each key. The value is the entry
 // `vKEY`, which is due when it expires, and the timer is the entry `tKEY`.
 
-import { type Duration, kindOf } from "@millrace/client-core";
-import { millisecondsOf } from "@millrace/client-core/internal";
-import { takeRecord } from "@millrace/client-producer/internal";
+import { type Duration, kindOf, millisecondsOf } from "@millrace/client-core";
+import { takeRecord } from "@millrace/client-producer";
 import type { ProducerRecord, SerdeLike } from "millrace";
 import { isSerialized } from "millrace/internal";
 import type { Codec } from "../state/codec.js";

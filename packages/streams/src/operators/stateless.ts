@@ -1,6 +1,6 @@
 // The building blocks of the operators without state.
 
-import { EXPIRY_HEADER } from "@millrace/protocol/internal";
+import { EXPIRY_HEADER } from "@millrace/protocol";
 import type { RecordHeader } from "millrace";
 import type { Node, Output, Push, StreamRecord } from "../topology/graph.js";
 

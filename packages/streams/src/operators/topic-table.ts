@@ -1,7 +1,7 @@
 // The table of a topic. It stores the topic's bytes, because a schema may read another type than
 // it writes.
 
-import { withPrefix } from "@millrace/client-schemas/internal";
+import { withPrefix } from "@millrace/client-schemas";
 import { MillraceError, partitionForKey, reasonOf } from "@millrace/protocol";
 import { SchemaNeeded } from "millrace/internal";
 import { describeKey, pack, reservedKey, unpackBytes } from "../state/packed.js";

@@ -1,8 +1,8 @@
 // The nodes that read and write topics.
 
 import { isBytes, kindOf, textBytes } from "@millrace/client-core";
-import type { TakenRecord } from "@millrace/client-producer/internal";
-import { idHeaderName, type SchemaStamp, withoutPrefix } from "@millrace/client-schemas/internal";
+import type { TakenRecord } from "@millrace/client-producer";
+import { idHeaderName, type SchemaStamp, withoutPrefix } from "@millrace/client-schemas";
 import { MillraceError, partitionForKey, reasonOf } from "@millrace/protocol";
 import { type ConsumerRecord, json, nullable, text } from "millrace";
 import { SchemaNeeded } from "millrace/internal";

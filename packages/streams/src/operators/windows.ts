@@ -2,12 +2,12 @@
 
 import {
   type Duration,
+  duration,
   integerFrom,
   readOptions,
   refusal,
   withDefault,
 } from "@millrace/client-core";
-import { duration } from "@millrace/client-core/internal";
 import type { Push, TaskContext } from "../topology/graph.js";
 import type { Aggregation } from "./tables.js";
 import { type Sink, writerOf } from "./topics.js";

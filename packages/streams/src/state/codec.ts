@@ -1,7 +1,7 @@
 // Converts the values of state to text. State is always stored serialized, so an operator that
 // changes a value and then throws leaves no trace, and a value is the same after a restart.
 
-import { exactInteger, parseJson, stringifyJson } from "@millrace/client-core/internal";
+import { exactInteger, parseJson, stringifyJson } from "@millrace/client-core";
 import { reasonOf } from "@millrace/protocol";
 import { InvalidDataError, type Serde } from "millrace";
 import { FatalError } from "./fatal-error.js";

@@ -1,7 +1,7 @@
 // The state of one operator in one task, in three layers: pending changes, the changes of the
 // commit in flight, and the committed store.
 
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import TinyQueue from "tinyqueue";
 import type { DueEntry } from "./store.js";
 import { dueAtOf, entryOf, type StateStore, valueIn } from "./store.js";

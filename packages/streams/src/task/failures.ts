@@ -6,11 +6,10 @@ import {
   deadLetter,
   fateOf,
   letterStack,
-} from "@millrace/client-consumer/internal";
-import { Backoff } from "@millrace/client-core";
-import { describeError } from "@millrace/client-core/internal";
-import type { TakenRecord } from "@millrace/client-producer/internal";
-import { LETTER_STORE_HEADER } from "@millrace/protocol/internal";
+} from "@millrace/client-consumer";
+import { Backoff, describeError } from "@millrace/client-core";
+import type { TakenRecord } from "@millrace/client-producer";
+import { LETTER_STORE_HEADER } from "@millrace/protocol";
 import type { ClientRuntime, Clock } from "@millrace/runtime";
 import { type ConsumerRecord, deadLetterHeaders } from "millrace";
 import { FatalError } from "../state/fatal-error.js";

@@ -2,9 +2,8 @@
 // rolled back until the next one begins.
 
 import { textBytes } from "@millrace/client-core";
-import { type TakenRecord, withCopiedBytes } from "@millrace/client-producer/internal";
-import { MillraceError, RecordBatchBuilder } from "@millrace/protocol";
-import { headersOfCopy } from "@millrace/protocol/internal";
+import { type TakenRecord, withCopiedBytes } from "@millrace/client-producer";
+import { headersOfCopy, MillraceError, RecordBatchBuilder } from "@millrace/protocol";
 import { type Changes, OperatorState, type StateJournal } from "../state/operator-state.js";
 import type { StateChanges, StateStore, StorePosition } from "../state/store.js";
 import { SizeTrials } from "./size-trials.js";

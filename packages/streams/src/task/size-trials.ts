@@ -2,7 +2,7 @@
 // is synchronous and compression is not, so the step is rolled back, and runs again with the answers.
 
 import { textBytes } from "@millrace/client-core";
-import type { TakenRecord } from "@millrace/client-producer/internal";
+import type { TakenRecord } from "@millrace/client-producer";
 import { murmur2 } from "@millrace/protocol";
 
 /** A step whose output differs at each run gets the answer for its last output after this many trials. */

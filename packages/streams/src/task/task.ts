@@ -1,8 +1,8 @@
 // A task runs the operators over one partition number of all inputs. It does no network I/O: the
 // worker and `testStreams` feed it records, and commit what it seals.
 
-import type { TakenRecord } from "@millrace/client-producer/internal";
-import type { InContext } from "@millrace/runtime/internal";
+import type { TakenRecord } from "@millrace/client-producer";
+import type { InContext } from "@millrace/runtime";
 import type { ConsumerRecord } from "millrace";
 import { SchemaNeeded } from "millrace/internal";
 import { undecodable } from "../operators/topics.js";

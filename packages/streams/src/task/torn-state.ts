@@ -1,7 +1,6 @@
 // The error for a state that does not fit the logs that it was built from.
 
-import { MillraceError } from "@millrace/protocol";
-import { pasteable } from "@millrace/protocol/internal";
+import { MillraceError, pasteable } from "@millrace/protocol";
 
 export const tornState = (application: string, problem: string, cause?: unknown): MillraceError =>
   new MillraceError(

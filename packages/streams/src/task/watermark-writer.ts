@@ -2,7 +2,7 @@
 // the checkpoint keeps the last one. A task that starts repeats that one as a link, so a reader
 // notices if the topic has more or fewer of the task's commits than the changelog.
 
-import type { TakenRecord } from "@millrace/client-producer/internal";
+import type { TakenRecord } from "@millrace/client-producer";
 import { topicsOf } from "../topology/graph.js";
 import type { Layout } from "../topology/layout.js";
 import type { Checkpoint } from "./checkpoint.js";

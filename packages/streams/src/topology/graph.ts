@@ -1,8 +1,8 @@
 // An application as a graph of nodes. Each task creates its own operators from these nodes.
 
 import { refusal } from "@millrace/client-core";
-import type { TakenRecord } from "@millrace/client-producer/internal";
-import type { SchemaStamp } from "@millrace/client-schemas/internal";
+import type { TakenRecord } from "@millrace/client-producer";
+import type { SchemaStamp } from "@millrace/client-schemas";
 import type { ConsumerRecord, RecordHeader } from "millrace";
 import type { OperatorState } from "../state/operator-state.js";
 import type { OutputSchemas, TopicSerde } from "./topic-serde.js";

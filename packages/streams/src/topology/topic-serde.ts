@@ -1,6 +1,6 @@
 // The serdes of a topic's keys and values, whose schemas may be in the registry.
 
-import type { RecordPart, SchemaStamp } from "@millrace/client-schemas/internal";
+import type { RecordPart, SchemaStamp } from "@millrace/client-schemas";
 import type { ConsumerRecord, RegistryOptions, Serde, SerdeLike } from "millrace";
 import { type PartSchema, type SchemaNeeded, topicPart } from "millrace/internal";
 

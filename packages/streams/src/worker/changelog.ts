@@ -1,7 +1,7 @@
 // Writes state changes as the records `STORE/KEY` of the changelog, and restores a store from them.
 
 import { type ClusterClient, throwIfAborted } from "@millrace/client-core";
-import type { TakenRecord } from "@millrace/client-producer/internal";
+import type { TakenRecord } from "@millrace/client-producer";
 import type { TopicPartition } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import {

@@ -1,8 +1,8 @@
 // Commits the output, the state changes and the positions of a process's tasks in one transaction.
 
 import type { ClusterClient } from "@millrace/client-core";
-import { describeError } from "@millrace/client-core/internal";
-import { type StoredPartition, TO_FIT, TransactionStore } from "@millrace/client-producer/internal";
+import { describeError } from "@millrace/client-core";
+import { type StoredPartition, TO_FIT, TransactionStore } from "@millrace/client-producer";
 import { isMillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { OwnedTask, TaskCommit } from "./owned-task.js";

@@ -3,12 +3,7 @@
 
 import { Admin, type TopicDescription } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
-import {
-  isOversized,
-  oversizeProblem,
-  type TakenRecord,
-  TO_FIT,
-} from "@millrace/client-producer/internal";
+import { isOversized, oversizeProblem, type TakenRecord, TO_FIT } from "@millrace/client-producer";
 import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { SizeTrial, SizeTrials } from "../task/size-trials.js";

@@ -3,11 +3,10 @@
 
 import { Admin } from "@millrace/client-admin";
 import type { Consumer, ConsumerBatch } from "@millrace/client-consumer";
-import { type Claim, claimOf, epochBefore } from "@millrace/client-consumer/internal";
+import { type Claim, claimOf, epochBefore } from "@millrace/client-consumer";
 import { AbortSource, type ClusterClient, throwIfAborted } from "@millrace/client-core";
-import type { StoredPartition, TakenRecord } from "@millrace/client-producer/internal";
-import { MillraceError, type RequestOf, type TopicPartition } from "@millrace/protocol";
-import { pasteable } from "@millrace/protocol/internal";
+import type { StoredPartition, TakenRecord } from "@millrace/client-producer";
+import { MillraceError, pasteable, type RequestOf, type TopicPartition } from "@millrace/protocol";
 import { changelogOf, changeRefusal } from "../application/manifest.js";
 import { checkPosition, hasBranches } from "../application/positions.js";
 import type { Deployment } from "../application/provision.js";

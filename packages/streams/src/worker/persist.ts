@@ -1,10 +1,9 @@
 // Repeats cluster operations through an outage of any length.
 
-import { abortedError } from "@millrace/client-core";
-import { retryLog } from "@millrace/client-core/internal";
+import { abortedError, retryLog } from "@millrace/client-core";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
-import { retry } from "@millrace/runtime/internal";
+import { retry } from "@millrace/runtime";
 
 /**
  * Decides by the code, because a call that has given up marks its own error as final. The errors of

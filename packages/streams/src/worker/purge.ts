@@ -2,7 +2,7 @@
 // the audit log, so a topic is purged only when it is large, or an hour after it has had records.
 
 import { Admin } from "@millrace/client-admin";
-import { describeError } from "@millrace/client-core/internal";
+import { describeError } from "@millrace/client-core";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { OwnedTask, WorkerParts } from "./owned-task.js";
 

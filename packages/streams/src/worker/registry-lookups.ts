@@ -2,7 +2,7 @@
 // needs a schema waits, and asks again when it is woken.
 
 import type { SchemaRegistry, SchemaVersion } from "@millrace/client-schemas";
-import { findVersion, SchemaLease, SchemaStamp } from "@millrace/client-schemas/internal";
+import { findVersion, SchemaLease, SchemaStamp } from "@millrace/client-schemas";
 import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 import type { SchemaNeeded } from "millrace/internal";

@@ -2,11 +2,11 @@
 // continue while a commit is in flight, until they have spent their budget.
 
 import type { Consumer, Gap } from "@millrace/client-consumer";
-import { TimeSlicer } from "@millrace/client-consumer/internal";
+import { TimeSlicer } from "@millrace/client-consumer";
 import { AbortSource, type ClusterClient, onAbort, underSignal } from "@millrace/client-core";
 import { isMillraceError, type TopicPartition } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
-import { Budget, contextsOf, Mutex } from "@millrace/runtime/internal";
+import { Budget, contextsOf, Mutex } from "@millrace/runtime";
 import type { Millrace } from "millrace";
 import { changeRefusal } from "../application/manifest.js";
 import { Placement } from "../task/placement.js";

@@ -2,8 +2,7 @@
 // of an hour, which takes seconds here.
 
 import { silentLogger } from "@millrace/runtime";
-import { SimObjectStore } from "@millrace/runtime/sim";
-import { Simulation } from "@millrace/simulation";
+import { SimObjectStore, Simulation } from "@millrace/runtime/sim";
 import { Millrace } from "millrace";
 import { type Flags, Machine } from "../sim/operator/machines.js";
 

@@ -2,7 +2,7 @@
 // filling is that of building the schedule's index from nothing.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Envelope, labelOf } from "@millrace/protocol/internal";
+import { type Envelope, labelOf } from "@millrace/protocol";
 import { defineQueue } from "millrace";
 import { untilPasses } from "../../support/process/until.js";
 import { expectCount, inBackground, PATIENCE, type Row } from "./row.js";

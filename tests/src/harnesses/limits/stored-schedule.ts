@@ -1,17 +1,18 @@
 // Writes delayed jobs and schedules straight into the schedule of stopped brokers, which is far quicker than sending them.
 
 import { randomFillSync } from "node:crypto";
-import { partitionForKey, RecordBatchBuilder } from "@millrace/protocol";
 import {
   delayedJobId,
   ENVELOPE_KEY_BYTES,
   type Envelope,
   encodeEnvelope,
   JOB_TOKEN_HEADER,
+  partitionForKey,
+  RecordBatchBuilder,
   SCHEDULED_TOPIC,
   sentKey,
   tokenOf,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import { silentLogger } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { type Log, LogManager } from "@millrace/storage";

@@ -1,7 +1,7 @@
 // Lets each seed draw the product's budgets, so that a few small records fill a response or a page.
 
 import { createHash } from "node:crypto";
-import { type Budget, withBudgets } from "@millrace/runtime/internal";
+import { type Budget, withBudgets } from "@millrace/runtime";
 import type { SeedOptions, SeedResult, Suite } from "./suite.js";
 
 /** The share of budgets that a seed shrinks. Seeds take these in turn, and seed 1 takes the second. */

@@ -3,7 +3,7 @@
 
 import { ClusterClient } from "@millrace/client-core";
 import type { ApiName, RequestOf } from "@millrace/protocol";
-import { queueActions } from "@millrace/protocol/internal";
+import { queueActions } from "@millrace/protocol";
 import { oneFurther } from "./cluster/planted-bugs.js";
 import { replacing } from "./queues/witness.js";
 import type { Suite } from "./suite.js";

@@ -3,10 +3,9 @@
 import { Admin, type MirrorDescription } from "@millrace/client-admin";
 import { ClusterClient, errorFromItem } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
-import { batchHeaders, MillraceError, readBatch } from "@millrace/protocol";
-import { SCHEDULE_TIME_HEADER } from "@millrace/protocol/internal";
+import { batchHeaders, MillraceError, readBatch, SCHEDULE_TIME_HEADER } from "@millrace/protocol";
 import type { Logger, ObjectStore } from "@millrace/runtime";
-import type { SimNode, Simulation } from "@millrace/simulation";
+import type { SimNode, Simulation } from "@millrace/runtime/sim";
 import { ClusterHost } from "./cluster/cluster-host.js";
 import type { Planted } from "./cluster/planted-bugs.js";
 

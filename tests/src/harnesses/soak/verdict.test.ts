@@ -1,4 +1,4 @@
-import { Prng } from "@millrace/simulation";
+import { Prng } from "@millrace/runtime/sim";
 import { expect, it } from "vitest";
 import { LIVE_MEMORY } from "./figures.js";
 import { verdictOn } from "./verdict.js";

@@ -1,7 +1,7 @@
 // The copies of docs/operate/erasing-records.md that Millrace keeps: a planted text must leave all
 // files in time.
 
-import { loadMirrors } from "@millrace/broker/internal";
+import { loadMirrors } from "@millrace/broker";
 import { Millrace, originalOf } from "millrace";
 import { expect, it } from "vitest";
 import { Site } from "../../harnesses/sim/site.js";

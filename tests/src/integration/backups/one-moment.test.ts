@@ -1,6 +1,6 @@
 // A backup is one moment of the whole cluster, so a restore equals a power cut.
 
-import { loadBackups } from "@millrace/broker/internal";
+import { loadBackups } from "@millrace/broker";
 import { expect, it } from "vitest";
 import { withMethod } from "../../harnesses/sim/cluster/planted-bugs.js";
 import { Site } from "../../harnesses/sim/site.js";

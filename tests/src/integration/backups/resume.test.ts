@@ -1,6 +1,6 @@
 // Restores that meet faults: of the store, of their own process, and of a manifest.
 
-import { loadBackups } from "@millrace/broker/internal";
+import { loadBackups } from "@millrace/broker";
 import { describe, expect, it } from "vitest";
 import { Site } from "../../harnesses/sim/site.js";
 import { evicted, quick, readValues, TOPIC, tiered, values } from "../tiering/fixtures.js";

@@ -1,7 +1,7 @@
 // The restore of one topic into its running cluster.
 
 import { readFileSync } from "node:fs";
-import { replaySealHeader, replayTargetHeader } from "@millrace/protocol/internal";
+import { replaySealHeader, replayTargetHeader } from "@millrace/protocol";
 import { defineQueue, Millrace } from "millrace";
 import { describe, expect, it } from "vitest";
 import { Site } from "../../harnesses/sim/site.js";

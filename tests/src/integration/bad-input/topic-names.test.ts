@@ -1,6 +1,6 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { TRIAL_DIRECTORY } from "@millrace/storage/internal";
+import { TRIAL_DIRECTORY } from "@millrace/storage";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { BrokerProcess } from "../../support/process/broker-process.js";
 import { Scene, withGreeted } from "./scene.js";

@@ -3,23 +3,21 @@
 
 import assert from "node:assert/strict";
 import {
-  type CommandName,
-  type CommandRequest,
-  type CommandResponse,
-  METADATA_VERSION_MAX,
-  type MetadataRecord,
-  type PartitionImage,
-} from "@millrace/controller";
-import {
   applyRecord,
   BALANCER_ROUND_MS,
   Balancer,
+  type CommandName,
+  type CommandRequest,
+  type CommandResponse,
   commands,
   type DiskReport,
   emptyImage,
+  METADATA_VERSION_MAX,
+  type MetadataRecord,
+  type PartitionImage,
   settingRecord,
-} from "@millrace/controller/internal";
-import type { BrokerRoom } from "@millrace/protocol/internal";
+} from "@millrace/controller";
+import type { BrokerRoom } from "@millrace/protocol";
 import { type Clock, silentLogger } from "@millrace/runtime";
 import { watchRemovals } from "../../support/rules/isr-rule.js";
 

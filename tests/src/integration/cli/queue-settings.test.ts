@@ -1,6 +1,6 @@
 // Holds the table of a queue's settings against the CLI and the brokers.
 
-import { queueSettings } from "@millrace/controller/internal";
+import { queueSettings } from "@millrace/controller";
 import { createTestBroker } from "@millrace/testing";
 import { expect, it } from "vitest";
 import { millrace } from "../../support/cli/millrace.js";

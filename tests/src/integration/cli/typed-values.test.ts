@@ -1,6 +1,6 @@
 // One table of typed forms for each kind of value, against every place that takes that kind.
 
-import { duration, millisecondsOf, plainSetting, zoneDoubt } from "@millrace/client-core/internal";
+import { duration, millisecondsOf, plainSetting, zoneDoubt } from "@millrace/client-core";
 import { silentLogger } from "@millrace/runtime";
 import { createTestBroker, type TestBroker } from "@millrace/testing";
 import { defineQueue } from "millrace";

@@ -1,6 +1,6 @@
 // A bit flips on the disk of a running broker. No way to read may return the changed record.
 
-import { loadMirrors } from "@millrace/broker/internal";
+import { loadMirrors } from "@millrace/broker";
 import { defineQueue } from "millrace";
 import { expect, it } from "vitest";
 import { loadModules } from "../../harnesses/sim/everything/load-modules.js";

@@ -1,6 +1,6 @@
 // Schedules that are due together hold up no other queue.
 
-import { withBudgets } from "@millrace/runtime/internal";
+import { withBudgets } from "@millrace/runtime";
 import { defineQueue } from "millrace";
 import { expect, it } from "vitest";
 import { simulated } from "../sdk/sdk-world.js";

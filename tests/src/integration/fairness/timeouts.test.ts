@@ -1,7 +1,7 @@
 // A call's timeout or signal covers all its steps. The broker is slow at first, and then accepts
 // requests without answering them. Each call is repeated with the silence at each of its steps.
 
-import { loadMirrors } from "@millrace/broker/internal";
+import { loadMirrors } from "@millrace/broker";
 import { Admin } from "@millrace/client-admin";
 import { AbortSource, ClusterClient } from "@millrace/client-core";
 import { LateTransactions } from "@millrace/client-producer";

@@ -1,4 +1,4 @@
-import { EXPIRY_HEADER } from "@millrace/protocol/internal";
+import { EXPIRY_HEADER } from "@millrace/protocol";
 import { json, Millrace } from "millrace";
 import { describe, expect, it } from "vitest";
 import { Shop } from "./shop.js";

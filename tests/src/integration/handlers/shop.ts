@@ -1,7 +1,7 @@
 // A simulated broker with the topic "orders", and the processes of an application that reads it.
 
 import { createNodeRuntime } from "@millrace/runtime/node";
-import { Simulation } from "@millrace/simulation";
+import { Simulation } from "@millrace/runtime/sim";
 import { Millrace, type MillraceOptions } from "millrace";
 import { UserProcess } from "../../harnesses/sim/handlers/user-process.js";
 import { Site } from "../../harnesses/sim/site.js";

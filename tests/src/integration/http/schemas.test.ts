@@ -1,4 +1,4 @@
-import { jsonProblem } from "@millrace/client-schemas/internal";
+import { jsonProblem } from "@millrace/client-schemas";
 import { createTestBroker } from "@millrace/testing";
 import { avro } from "millrace/avro";
 import { protobuf } from "millrace/protobuf";

@@ -1,8 +1,14 @@
 // Reads from the end of a history, and what keys make of replays.
 
 import { inspect } from "node:util";
-import { batchHeaders, RECORD_BATCH_HEADER_BYTES, RecordWalker } from "@millrace/protocol";
-import { replaySealHeader, replayTargetHeader, versionOfRecord } from "@millrace/protocol/internal";
+import {
+  batchHeaders,
+  RECORD_BATCH_HEADER_BYTES,
+  RecordWalker,
+  replaySealHeader,
+  replayTargetHeader,
+  versionOfRecord,
+} from "@millrace/protocol";
 import { json, text } from "millrace";
 import { Client } from "millrace/internal";
 import { describe, expect, it } from "vitest";

@@ -1,6 +1,6 @@
 // `promote --now --consistent` equals a power cut of the source at its newest cut that has arrived.
 
-import { loadBackups } from "@millrace/broker/internal";
+import { loadBackups } from "@millrace/broker";
 import { SimObjectStore } from "@millrace/runtime/sim";
 import { expect, it } from "vitest";
 import { cutLink, Site } from "../../harnesses/sim/site.js";

@@ -1,5 +1,4 @@
-import { ClusterSecret } from "@millrace/broker";
-import { loadMirrors } from "@millrace/broker/internal";
+import { ClusterSecret, loadMirrors } from "@millrace/broker";
 import { describe, expect, it } from "vitest";
 import { withMethod } from "../../harnesses/sim/cluster/planted-bugs.js";
 import { Site } from "../../harnesses/sim/site.js";

@@ -1,4 +1,4 @@
-import { loadMirrors } from "@millrace/broker/internal";
+import { loadMirrors } from "@millrace/broker";
 import { Consumer, QueueConsumer } from "@millrace/client-consumer";
 import { Producer } from "@millrace/client-producer";
 import { Log } from "@millrace/storage";

@@ -1,8 +1,8 @@
 // Two simulated clusters for the tests of mirrors. The source "eu" has the topic "orders".
 
-import { loadMirrors } from "@millrace/broker/internal";
+import { loadMirrors } from "@millrace/broker";
 import type { Logger } from "@millrace/runtime";
-import { Simulation } from "@millrace/simulation";
+import { Simulation } from "@millrace/runtime/sim";
 import { brokerLog } from "../../harnesses/sim/cluster/broker-log.js";
 import { Site, type SiteOptions } from "../../harnesses/sim/site.js";
 

@@ -1,6 +1,5 @@
 import { QueueConsumer } from "@millrace/client-consumer";
-import { decodeOffsetProgress, encodeCbor } from "@millrace/protocol";
-import { queueProgress } from "@millrace/protocol/internal";
+import { decodeOffsetProgress, encodeCbor, queueProgress } from "@millrace/protocol";
 import { expect, it } from "vitest";
 import { logging } from "../../harnesses/sim/cluster/planted-bugs.js";
 import { cutLink, type Site } from "../../harnesses/sim/site.js";

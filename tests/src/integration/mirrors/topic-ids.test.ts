@@ -1,5 +1,5 @@
 import type { BrokerOptions } from "@millrace/broker";
-import { loadMirrors } from "@millrace/broker/internal";
+import { loadMirrors } from "@millrace/broker";
 import { describe, expect, it } from "vitest";
 import { withMethod } from "../../harnesses/sim/cluster/planted-bugs.js";
 import { Site } from "../../harnesses/sim/site.js";

@@ -2,7 +2,7 @@
 // docs/reference/deadlines.md lists these states.
 
 import { silentLogger } from "@millrace/runtime";
-import { Simulation } from "@millrace/simulation";
+import { Simulation } from "@millrace/runtime/sim";
 import { createTestBroker } from "@millrace/testing";
 import { defineQueue, Millrace } from "millrace";
 import { describe, expect, it, vi } from "vitest";

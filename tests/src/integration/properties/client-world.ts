@@ -9,7 +9,7 @@ import {
   Simulation,
   SimulationDeadlock,
   SimulationTimeout,
-} from "@millrace/simulation";
+} from "@millrace/runtime/sim";
 import { BrokerHost, type BrokerHostOptions, brokerPort } from "../../harnesses/sim/broker-host.js";
 
 export const topic = "events";

@@ -1,6 +1,6 @@
 // A job's last attempt, failures without letters, the clearing of some, and the count of done jobs.
 
-import { withBudgets } from "@millrace/runtime/internal";
+import { withBudgets } from "@millrace/runtime";
 import { defineQueue, json, Millrace, originalOf } from "millrace";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";

@@ -1,6 +1,6 @@
 // A failed job is counted, and runs again under its id.
 
-import { deadLetterHeaders } from "@millrace/protocol/internal";
+import { deadLetterHeaders } from "@millrace/protocol";
 import { defineQueue, json, Millrace, MillraceError } from "millrace";
 import { Client } from "millrace/internal";
 import { expect, it } from "vitest";

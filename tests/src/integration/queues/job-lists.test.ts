@@ -1,6 +1,6 @@
 // `queue.jobs`: its entries, its order and its pages.
 
-import { withBudgets } from "@millrace/runtime/internal";
+import { withBudgets } from "@millrace/runtime";
 import { defineQueue, json } from "millrace";
 import { expect, it } from "vitest";
 import { z } from "zod";

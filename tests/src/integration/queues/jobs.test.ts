@@ -1,6 +1,6 @@
 // The outcomes and states of jobs through the SDK, against a real broker in the test's process.
 
-import { EXPIRY_HEADER } from "@millrace/protocol/internal";
+import { EXPIRY_HEADER } from "@millrace/protocol";
 import { createTestBroker, type TestBroker } from "@millrace/testing";
 import { type Admin, json, originalOf, type QueueJob } from "millrace";
 import { afterAll, beforeAll, beforeEach, expect, it } from "vitest";

@@ -1,9 +1,8 @@
 // Retention and the unfinished jobs of a queue with `keepUnfinished`.
 
-import { loadMirrors } from "@millrace/broker/internal";
-import { ClusterWatch } from "@millrace/client-admin";
-import { brokerFactsOf, planRemoval, WorkWatch } from "@millrace/client-admin/internal";
-import { recordProbeOf } from "@millrace/client-consumer/internal";
+import { loadMirrors } from "@millrace/broker";
+import { brokerFactsOf, ClusterWatch, planRemoval, WorkWatch } from "@millrace/client-admin";
+import { recordProbeOf } from "@millrace/client-consumer";
 import { defineQueue, Millrace } from "millrace";
 import { expect, it } from "vitest";
 import { Site } from "../../harnesses/sim/site.js";

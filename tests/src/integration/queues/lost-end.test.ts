@@ -1,6 +1,6 @@
 // A log has lost records that its queue or group had finished. New ones take their offsets, and must run.
 
-import { loadMirrors } from "@millrace/broker/internal";
+import { loadMirrors } from "@millrace/broker";
 import { silentLogger } from "@millrace/runtime";
 import { defineQueue, Millrace } from "millrace";
 import { describe, expect, it } from "vitest";

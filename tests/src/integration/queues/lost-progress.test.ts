@@ -1,7 +1,7 @@
 // A group has finished records beyond an unfinished one, and the log loses them. New records take
 // their offsets. They must run, and so must the unfinished one.
 
-import { loadMirrors } from "@millrace/broker/internal";
+import { loadMirrors } from "@millrace/broker";
 import { Millrace } from "millrace";
 import { expect, it } from "vitest";
 import { Site } from "../../harnesses/sim/site.js";

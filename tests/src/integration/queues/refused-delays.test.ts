@@ -1,6 +1,6 @@
 // A delayed record that its topic refuses steps aside, so that the later ones arrive.
 
-import { InternalProducer } from "@millrace/broker/internal";
+import { InternalProducer } from "@millrace/broker";
 import { expect, it, vi } from "vitest";
 import { clientOf } from "../backups/shop.js";
 import { valuesOf, World } from "../backups/world.js";

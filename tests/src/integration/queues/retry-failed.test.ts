@@ -1,6 +1,6 @@
 // All failed jobs run again under their ids, or are cleared.
 
-import { withBudgets } from "@millrace/runtime/internal";
+import { withBudgets } from "@millrace/runtime";
 import { defineQueue, MillraceError, originalOf } from "millrace";
 import { Client } from "millrace/internal";
 import { expect, it, vi } from "vitest";

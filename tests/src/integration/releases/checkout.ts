@@ -46,7 +46,7 @@ interface Modules {
   "packages/schema-registry": {
     answerWithoutLog(request: object, runtime: object): Promise<unknown>;
   };
-  "packages/simulation": typeof import("@millrace/simulation");
+  "packages/runtime": typeof import("@millrace/runtime/sim");
   "packages/storage": typeof import("@millrace/storage");
   "packages/streams": typeof import("@millrace/streams");
 }
@@ -56,13 +56,8 @@ export function load<Folder extends keyof Modules>(
   root: string,
   folder: Folder,
 ): Promise<Modules[Folder]> {
-  // The first release has the simulation only as an entry of the runtime.
-  const isInRuntime =
-    folder === "packages/simulation" && !readdirSync(join(root, "packages")).includes("simulation");
-  const entry = join(
-    root,
-    isInRuntime ? "packages/runtime/dist/sim/index" : `${folder}/dist/index`,
-  );
+  // Of the runtime, the samples need the simulation.
+  const entry = join(root, folder, folder === "packages/runtime" ? "dist/sim/index" : "dist/index");
   // Where a package has a bundle, the other packages import that one.
   const file = existsSync(`${entry}.mjs`) ? `${entry}.mjs` : `${entry}.js`;
   return import(pathToFileURL(file).href);

@@ -59,8 +59,8 @@ async function loadAvro(): Promise<void> {
 
 /** A broker saves its index of delayed records only when it has many, so that budget is lowered. */
 async function withSavedIndex<T>(work: () => Promise<T>): Promise<T> {
-  const entry = pathToFileURL(join(root, "packages/runtime/dist/internal/index.mjs"));
-  const { withBudgets }: typeof import("@millrace/runtime/internal") = await import(entry.href);
+  const entry = pathToFileURL(join(root, "packages/runtime/dist/index.mjs"));
+  const { withBudgets }: typeof import("@millrace/runtime") = await import(entry.href);
   return withBudgets(
     ({ defaultLimit, name }) => (name === "delay.save.records" ? 1 : defaultLimit),
     work,

@@ -3,8 +3,8 @@
 
 import type { ClusterClient } from "@millrace/client-core";
 import type { FileSystem, Logger, ServerRuntime } from "@millrace/runtime";
+import type { SimNode, Simulation } from "@millrace/runtime/sim";
 import type { Node } from "@millrace/server";
-import type { SimNode, Simulation } from "@millrace/simulation";
 import type { Millrace } from "millrace";
 import { load } from "./checkout.js";
 
@@ -54,7 +54,7 @@ export async function loadCode(root: string) {
     broker: await load(root, "packages/broker"),
     core: await load(root, "packages/client-core"),
     protocol: await load(root, "packages/protocol"),
-    simulation: await load(root, "packages/simulation"),
+    simulation: await load(root, "packages/runtime"),
   };
 }
 

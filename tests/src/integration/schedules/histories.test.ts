@@ -1,6 +1,6 @@
 // Schedules and the ids of delayed records through compaction, restores and switch-overs.
 
-import { InternalProducer } from "@millrace/broker/internal";
+import { InternalProducer } from "@millrace/broker";
 import { ClusterClient } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
 import { expect, it, vi } from "vitest";

@@ -2,7 +2,7 @@
 
 import type { BrokerOptions } from "@millrace/broker";
 import { MillraceError, RecordWalker } from "@millrace/protocol";
-import { withBudgets } from "@millrace/runtime/internal";
+import { withBudgets } from "@millrace/runtime";
 import { defineQueue } from "millrace";
 import { Client } from "millrace/internal";
 import { afterEach, expect, it, vi } from "vitest";

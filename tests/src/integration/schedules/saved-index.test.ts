@@ -1,8 +1,7 @@
 // Each replica of the schedule keeps an index, and saves it. No state of those files changes an outcome.
 
-import { RecordWalker } from "@millrace/protocol";
-import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
-import { withBudgets } from "@millrace/runtime/internal";
+import { RecordWalker, SCHEDULED_TOPIC } from "@millrace/protocol";
+import { withBudgets } from "@millrace/runtime";
 import { defineQueue } from "millrace";
 import { afterEach, expect, it, vi } from "vitest";
 import { simulated } from "../sdk/sdk-world.js";

@@ -1,7 +1,7 @@
 // Whole brokers whose start-up values differ.
 
 import { join } from "node:path";
-import { isDeletingKey, sharedKeys } from "@millrace/controller/internal";
+import { isDeletingKey, sharedKeys } from "@millrace/controller";
 import { expect, it } from "vitest";
 import { millrace } from "../../support/cli/millrace.js";
 import { clientOf, directory, start, useScene } from "../security/scene.js";

@@ -1,4 +1,4 @@
-import { loadMirrors } from "@millrace/broker/internal";
+import { loadMirrors } from "@millrace/broker";
 import { describe, expect, it } from "vitest";
 import { Site } from "../../harnesses/sim/site.js";
 import { numbered, World } from "../backups/world.js";

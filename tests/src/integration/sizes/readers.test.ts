@@ -1,6 +1,6 @@
 // What a reader gets when its records do not fit a response, a cache or its own memory.
 
-import { withBudgets } from "@millrace/runtime/internal";
+import { withBudgets } from "@millrace/runtime";
 import { Millrace } from "millrace";
 import { describe, expect, it } from "vitest";
 import { World } from "../backups/world.js";

@@ -1,6 +1,6 @@
 // Tables, stream applications and delayed records on tiered topics.
 
-import { withBudgets } from "@millrace/runtime/internal";
+import { withBudgets } from "@millrace/runtime";
 import { Streams } from "@millrace/streams";
 import { defineQueue, Millrace, text } from "millrace";
 import { expect, it } from "vitest";

@@ -1,6 +1,6 @@
 // A tiered topic in a simulated cluster.
 
-import { loadMirrors } from "@millrace/broker/internal";
+import { loadMirrors } from "@millrace/broker";
 import { Consumer } from "@millrace/client-consumer";
 import type { World, WorldOptions } from "../backups/world.js";
 import { numbered, valuesOf } from "../backups/world.js";

@@ -1,7 +1,7 @@
 // Reads and appends by key, whose records are only in the object store.
 
 import { batchHeaders } from "@millrace/protocol";
-import { withBudgets } from "@millrace/runtime/internal";
+import { withBudgets } from "@millrace/runtime";
 import { Millrace } from "millrace";
 import { Client } from "millrace/internal";
 import { expect, it } from "vitest";

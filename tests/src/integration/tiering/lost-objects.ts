@@ -1,6 +1,6 @@
 // A tiered topic whose store has lost one object from the middle of its history.
 
-import { loadBackups } from "@millrace/broker/internal";
+import { loadBackups } from "@millrace/broker";
 import type { World, WorldOptions } from "../backups/world.js";
 import { evicted, hostOf, quick, stateOf, TOPIC, tiered, values } from "./fixtures.js";
 

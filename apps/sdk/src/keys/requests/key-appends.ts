@@ -7,23 +7,25 @@ import {
   type ClusterClient,
   errorFromItem,
   throwIfAborted,
+  type Warn,
+  warnerOf,
 } from "@millrace/client-core";
-import { type Warn, warnerOf } from "@millrace/client-core/internal";
 import type { ProducerRecord } from "@millrace/client-producer";
-import { BrokerWarnings, takeGuarded } from "@millrace/client-producer/internal";
+import { BrokerWarnings, takeGuarded } from "@millrace/client-producer";
 import {
   isMillraceError,
+  keyLimits,
   MillraceError,
   type NodeId,
+  provesNotAppended,
   RECORD_BATCH_HEADER_BYTES,
   RecordBatchBuilder,
   type RecordInput,
   type RequestOf,
   type ResponseOf,
 } from "@millrace/protocol";
-import { keyLimits, provesNotAppended } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import type { SendTracer } from "../../send-tracer.js";
 import type { KeyAppended } from "../key-options.js";
 import {

@@ -6,9 +6,9 @@ import {
   type ClusterClient,
   onAbort,
   type RetryOptions,
+  throwForKeys,
   throwIfAborted,
 } from "@millrace/client-core";
-import { throwForKeys } from "@millrace/client-core/internal";
 import {
   isMillraceError,
   MillraceError,

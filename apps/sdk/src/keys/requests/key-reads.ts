@@ -10,9 +10,8 @@ import {
   PendingKeys,
   readKeyPage,
   warnOfReplacedTopic,
-} from "@millrace/client-core/internal";
-import { MillraceError, type TopicId } from "@millrace/protocol";
-import { NO_VERSION } from "@millrace/protocol/internal";
+} from "@millrace/client-core";
+import { MillraceError, NO_VERSION, type TopicId } from "@millrace/protocol";
 import type { KeyHistory, KeyRange } from "../key-options.js";
 import {
   atKeyLeader,

@@ -1,9 +1,9 @@
 // A record of a key's history. It has a version and an append id, and hides the headers that `append` has added.
 
 import { ConsumerRecord } from "@millrace/client-consumer";
-import type { KeyEvent } from "@millrace/client-core/internal";
+import type { KeyEvent } from "@millrace/client-core";
 import type { RecordHeader } from "@millrace/protocol";
-import { APPEND_ID_HEADER, isAppendHeader, ownsAppendId } from "@millrace/protocol/internal";
+import { APPEND_ID_HEADER, isAppendHeader, ownsAppendId } from "@millrace/protocol";
 import { createTextDecoder } from "@millrace/runtime";
 
 const decoder = createTextDecoder();

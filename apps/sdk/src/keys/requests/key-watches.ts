@@ -11,11 +11,10 @@ import {
   NO_LIMIT,
   warnerOf,
   warnOfReplacedTopic,
-} from "@millrace/client-core/internal";
-import { MillraceError, type NodeId } from "@millrace/protocol";
-import { NO_VERSION, REPLACED_NOTE } from "@millrace/protocol/internal";
+} from "@millrace/client-core";
+import { MillraceError, NO_VERSION, type NodeId, REPLACED_NOTE } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import { atKeyLeader, type NamedKey } from "./key-leader.js";
 import type { KeyReads, RecordPage } from "./key-reads.js";
 import { KeyRecord } from "./key-record.js";

@@ -1,6 +1,6 @@
 // Runs the controller's balancer on this broker, and connects it with the other brokers' disks.
 
-import { BALANCER_ROUND_MS, Balancer, diskReportOf } from "@millrace/controller/internal";
+import { BALANCER_ROUND_MS, Balancer, diskReportOf } from "@millrace/controller";
 import { isMillraceError } from "@millrace/protocol";
 import { askDisk } from "../../nodes/ask-disks.js";
 import { type FeatureContext, type RunningFeature, withServices } from "../feature.js";

@@ -1,7 +1,7 @@
 // The balancer's requests.
 
-import type { Balancer } from "@millrace/controller/internal";
-import { groupBy } from "@millrace/runtime/internal";
+import type { Balancer } from "@millrace/controller";
+import { groupBy } from "@millrace/runtime";
 import type { NativeOperation } from "../../handlers/base/handler.js";
 import { topicText } from "../../requests/audit-texts.js";
 import { onCluster } from "../../requests/authorization.js";

@@ -1,4 +1,4 @@
-import { emptyImage } from "@millrace/controller/internal";
+import { emptyImage } from "@millrace/controller";
 import { expect, it } from "vitest";
 import { diskWatch } from "./own-disk.js";
 

@@ -2,9 +2,8 @@
 // Clients and proxies remove the segments "." and ".." from a path, and some proxies merge its
 // slashes. They leave the query alone, so the key can stand there too.
 
-import { textBytes } from "@millrace/client-core";
-import { quoteInput } from "@millrace/client-core/internal";
-import { keyLimits } from "@millrace/protocol/internal";
+import { quoteInput, textBytes } from "@millrace/client-core";
+import { keyLimits } from "@millrace/protocol";
 import type { Logger } from "@millrace/runtime";
 import { queryPairs, splitAt } from "../../http/query.js";
 import type { RouteRequest } from "../../http/route.js";

@@ -1,7 +1,6 @@
 // Signed links over HTTP. They let a client without headers, such as an EventSource, log in.
 
-import { isSame, textBytes } from "@millrace/client-core";
-import { splitLink } from "@millrace/client-core/internal";
+import { isSame, splitLink, textBytes } from "@millrace/client-core";
 import { linkFor } from "../../handlers/security/links.js";
 import { json } from "../../http/responses.js";
 import { operationRoute, type Route, type RouteRequest } from "../../http/route.js";

@@ -1,10 +1,6 @@
 // The OpenAPI description of the routes under /v1. A test holds every response against it.
 
-import {
-  LINK_KEYS_MAX,
-  LINK_LIFETIME_MS_DEFAULT,
-  LINK_LIFETIME_MS_MAX,
-} from "@millrace/protocol/internal";
+import { LINK_KEYS_MAX, LINK_LIFETIME_MS_DEFAULT, LINK_LIFETIME_MS_MAX } from "@millrace/protocol";
 import { keyEncodings } from "./key-urls.js";
 import { encodings } from "./lines/encode-line.js";
 import { PARTITIONS_MAX } from "./reading/cursor.js";

@@ -1,7 +1,6 @@
 // Reads query parameters strictly, so that a misspelt one is never ignored.
 
-import { nearestOf } from "@millrace/client-core";
-import { quoteInput } from "@millrace/client-core/internal";
+import { nearestOf, quoteInput } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 
 type Query = ReadonlyMap<string, string>;

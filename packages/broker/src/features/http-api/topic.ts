@@ -2,7 +2,7 @@
 
 import type { TopicImage } from "@millrace/controller";
 import { MillraceError } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime/internal";
+import { groupBy } from "@millrace/runtime";
 
 /** @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION` */
 export function assertPartition({ name, partitions }: TopicImage, partition: number): void {

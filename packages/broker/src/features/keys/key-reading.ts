@@ -3,19 +3,17 @@
 // had written the key when it began. Other transactions do not delay it.
 
 import {
+  lacksRecords,
   MillraceError,
+  NO_VERSION,
   type Offset,
+  parseVersion,
   type RequestOf,
   type ResponseOf,
   type TopicId,
-} from "@millrace/protocol";
-import {
-  lacksRecords,
-  NO_VERSION,
-  parseVersion,
   versionOfRecord,
-} from "@millrace/protocol/internal";
-import { Budget } from "@millrace/runtime/internal";
+} from "@millrace/protocol";
+import { Budget } from "@millrace/runtime";
 import type { HandlerResponse } from "../../handlers/base/handler.js";
 import { assertOpen, type Caller } from "../../requests/caller.js";
 import { KeyedSemaphore } from "../../util/keyed-semaphore.js";

@@ -1,7 +1,6 @@
 // The native operations on keys. The reads check each key, so a token with `readKeys` may use them.
 
-import { MillraceError } from "@millrace/protocol";
-import { NO_VERSION, versionProblem } from "@millrace/protocol/internal";
+import { MillraceError, NO_VERSION, versionProblem } from "@millrace/protocol";
 import { type ForwardServices, forwarded } from "../../handlers/base/forwarded.js";
 import type { NativeOperation } from "../../handlers/base/handler.js";
 import { type AppendServices, appendAll } from "./appends/append-request.js";

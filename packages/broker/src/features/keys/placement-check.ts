@@ -3,7 +3,7 @@
 // The leaders already refuse misplaced records, so the result stays true.
 
 import type { TopicImage } from "@millrace/controller";
-import { keyCheckProblems, keyChecks } from "@millrace/controller/internal";
+import { keyCheckProblems, keyChecks } from "@millrace/controller";
 import {
   MillraceError,
   type Offset,

@@ -8,7 +8,7 @@ import {
   mirrorsOf,
   queueObjects,
   SCHEMAS_TOPIC,
-} from "@millrace/controller/internal";
+} from "@millrace/controller";
 import { MillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
 import type { LeaderVerdicts } from "../../fitness/leader-check.js";
 import { historyOf } from "../../history/topic-history.js";

@@ -1,8 +1,8 @@
 // Runs one mirror's workers on this broker, and reports their progress and their problems.
 
 import { AbortSource } from "@millrace/client-core";
-import { type Mirror, mirrorsOf } from "@millrace/controller/internal";
-import { groupBy } from "@millrace/runtime/internal";
+import { type Mirror, mirrorsOf } from "@millrace/controller";
+import { groupBy } from "@millrace/runtime";
 import type { Partition } from "../../partitions/partition.js";
 import { hasSlept } from "../../util/has-slept.js";
 import { Copier } from "./copy/copier.js";

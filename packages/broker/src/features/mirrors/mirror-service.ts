@@ -1,6 +1,6 @@
 // The mirrors on one broker: a runner for each active mirror of the metadata, and their requests.
 
-import { mirrorsOf } from "@millrace/controller/internal";
+import { mirrorsOf } from "@millrace/controller";
 import type { RequestOf, ResponseOf } from "@millrace/protocol";
 import type { MetricsText } from "../../monitoring/metrics-text.js";
 import type { Access } from "../../security/access.js";

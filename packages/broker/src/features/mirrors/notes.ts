@@ -1,6 +1,6 @@
 // The remarks on a mirror that are no faults: differences from the source that stop nothing.
 
-import type { Mirror } from "@millrace/controller/internal";
+import type { Mirror } from "@millrace/controller";
 import { remoteStorageUrl } from "../../config/remote-storage-url.js";
 import type { MirrorBroker } from "./services.js";
 import type { SourceView } from "./sources/source.js";

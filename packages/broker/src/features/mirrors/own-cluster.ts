@@ -1,6 +1,6 @@
 // The requests that a mirror sends to its own cluster.
 
-import { type AlterMirrorRequest, type Mirror, mirrorsOf } from "@millrace/controller/internal";
+import { type AlterMirrorRequest, type Mirror, mirrorsOf } from "@millrace/controller";
 import type { ResponseOf } from "@millrace/protocol";
 import { ClusterRequests } from "../cluster-requests.js";
 import { assertTransition, entryOf } from "./phases.js";

@@ -3,14 +3,9 @@
 // defines the words.
 
 import type { MetadataImage } from "@millrace/controller";
-import {
-  blankEntry,
-  type Mirror,
-  type MirroredTopic,
-  mirroredTopics,
-} from "@millrace/controller/internal";
+import { blankEntry, type Mirror, type MirroredTopic, mirroredTopics } from "@millrace/controller";
 import type { RequestOf, TopicId } from "@millrace/protocol";
-import { assertInvariant } from "@millrace/runtime/internal";
+import { assertInvariant } from "@millrace/runtime";
 
 type Action = RequestOf<"alterMirror">["action"];
 type State = Mirror["state"];

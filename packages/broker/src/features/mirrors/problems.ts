@@ -1,7 +1,12 @@
 // The faults that keep a mirror from working. Listings, health and metrics all show this one list.
 
-import { isMillraceError, MillraceError, type ResponseOf, reasonOf } from "@millrace/protocol";
-import { pasteable } from "@millrace/protocol/internal";
+import {
+  isMillraceError,
+  MillraceError,
+  pasteable,
+  type ResponseOf,
+  reasonOf,
+} from "@millrace/protocol";
 import { type Clock, printable } from "@millrace/runtime";
 
 /** Whether only an operator can end a problem of each cause. */

@@ -2,8 +2,8 @@
 // broker tries, because the controller may lack the former key.
 
 import { AbortSource } from "@millrace/client-core";
-import { mirrorsOf } from "@millrace/controller/internal";
-import { Mutex, retry, stallReport } from "@millrace/runtime/internal";
+import { mirrorsOf } from "@millrace/controller";
+import { Mutex, retry, stallReport } from "@millrace/runtime";
 import type { MirrorServices } from "./workers/worker.js";
 
 export class Resealer {

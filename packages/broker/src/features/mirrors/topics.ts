@@ -1,14 +1,16 @@
 // The topics of a mirror, and the settings that travel with them.
 
-import { type MetadataImage, type TopicImage, topicConfig } from "@millrace/controller";
 import {
   DEDUPLICATION_KEY,
   isHidden,
+  type MetadataImage,
   type Mirror,
   type MirroredTopic,
   mirroredTopics,
-} from "@millrace/controller/internal";
-import { matchesTopicPattern } from "@millrace/groups/internal";
+  type TopicImage,
+  topicConfig,
+} from "@millrace/controller";
+import { matchesTopicPattern } from "@millrace/groups";
 import { topicConfigValues } from "../../partitions/topic-config-values.js";
 import type { SwitchedTopic } from "../feature-state.js";
 import { fault } from "./problems.js";

@@ -1,4 +1,4 @@
-import { roundsOf } from "@millrace/controller/internal";
+import { roundsOf } from "@millrace/controller";
 import type { BrokerServices } from "../../broker-services.js";
 
 /** Returns the age of the last complete backup; without one, the time since `startedMs`. */

@@ -1,10 +1,10 @@
 // Backups on one broker: it uploads on request, and runs the rounds while it is the controller.
 
 import { AbortSource } from "@millrace/client-core";
-import { readBarrier, roundsOf } from "@millrace/controller/internal";
+import { readBarrier, roundsOf } from "@millrace/controller";
 import { MillraceError, type ResponseOf } from "@millrace/protocol";
-import type { Work } from "@millrace/runtime/internal";
-import { deletionTime } from "@millrace/runtime/internal";
+import type { Work } from "@millrace/runtime";
+import { deletionTime } from "@millrace/runtime";
 import { hasSlept } from "../../util/has-slept.js";
 import { Archive } from "./archive/archive.js";
 import { WatchedStore } from "./archive/watched-store.js";

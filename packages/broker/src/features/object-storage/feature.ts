@@ -1,7 +1,7 @@
 // Backups, restores and tiered storage. A broker loads their code only if it has
 // `remote.storage.url`.
 
-import { roundsOf } from "@millrace/controller/internal";
+import { roundsOf } from "@millrace/controller";
 import { remoteStorageUrl } from "../../config/remote-storage-url.js";
 import type { Part } from "../../wiring/part.js";
 import { type FeatureContext, type RunningFeature, withServices } from "../feature.js";

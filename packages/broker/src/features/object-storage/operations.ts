@@ -1,6 +1,6 @@
 // The operations of backups and restores. `BackupService` does the work.
 
-import { restorePartsOf, restoresOf, roundsOf } from "@millrace/controller/internal";
+import { restorePartsOf, restoresOf, roundsOf } from "@millrace/controller";
 import { MillraceError } from "@millrace/protocol";
 import { remoteStorageUrl } from "../../config/remote-storage-url.js";
 import type { NativeOperation } from "../../handlers/base/handler.js";

@@ -1,13 +1,11 @@
 // Encodes and validates JSON with registered schemas. A schema's author decides how long that takes,
 // so the work has a time limit, and slow work is followed by a pause.
 
-import type { DecodedRecord } from "@millrace/client-core/internal";
-import type { SchemaVersion } from "@millrace/client-schemas";
-import type { PartEncoder } from "@millrace/client-schemas/internal";
+import type { DecodedRecord } from "@millrace/client-core";
+import type { PartEncoder, SchemaVersion } from "@millrace/client-schemas";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
-import { createTextDecoder } from "@millrace/runtime";
-import { Mutex, yieldToEventLoop } from "@millrace/runtime/internal";
-import { loadJsonValidation } from "@millrace/schema-registry/internal";
+import { createTextDecoder, Mutex, yieldToEventLoop } from "@millrace/runtime";
+import { loadJsonValidation } from "@millrace/schema-registry";
 import type { Needs } from "../../broker-services.js";
 import type { Caller } from "../../requests/caller.js";
 import { setNewest } from "../../util/set-newest.js";
@@ -24,7 +22,7 @@ const KEPT_MAX = 100;
 const BYTE_ORDER_MARK = /^\uFEFF/;
 
 const decoder = createTextDecoder({ fatal: true });
-const loadCodecs = () => import("@millrace/client-schemas/internal");
+const loadCodecs = () => import("@millrace/client-schemas");
 
 const nameOf = ({ subject, version }: SchemaVersion): string => `version ${version} of ${subject}`;
 

@@ -1,6 +1,6 @@
 // The encoding of JSON with registered schemas, which the registry offers to other features.
 
-import type { DecodedRecord } from "@millrace/client-core/internal";
+import type { DecodedRecord } from "@millrace/client-core";
 import type { Caller } from "../../requests/caller.js";
 
 export interface JsonEncoder {

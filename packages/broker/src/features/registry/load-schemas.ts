@@ -2,7 +2,7 @@
 // The import keeps their ids, and never changes a version that the registry has.
 
 import { textBytes } from "@millrace/client-core";
-import { SCHEMAS_TOPIC } from "@millrace/controller/internal";
+import { SCHEMAS_TOPIC } from "@millrace/controller";
 import { readBatch } from "@millrace/protocol";
 import { createTextDecoder } from "@millrace/runtime";
 import { SchemaImport } from "@millrace/schema-registry";

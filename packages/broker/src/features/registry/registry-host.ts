@@ -1,9 +1,10 @@
 // Brings each request of the schema registry to the leader of its topic, from any node.
 
-import { SCHEMAS_TOPIC, schemaIdRange } from "@millrace/controller/internal";
+import { SCHEMAS_TOPIC, schemaIdRange } from "@millrace/controller";
 import {
   array,
   boolean,
+  forwardedUser,
   type Infer,
   integer,
   isMillraceError,
@@ -14,8 +15,7 @@ import {
   text,
   tuple,
 } from "@millrace/protocol";
-import { forwardedUser } from "@millrace/protocol/internal";
-import { retry, stallReport } from "@millrace/runtime/internal";
+import { retry, stallReport } from "@millrace/runtime";
 import {
   answerWithoutLog,
   operationNames,

@@ -1,8 +1,7 @@
 // A replica of the schedule that was away while compaction removed the tombstones of its envelopes.
 
-import { RecordBatchBuilder } from "@millrace/protocol";
-import { encodeEnvelope, SCHEDULED_TOPIC } from "@millrace/protocol/internal";
-import { withBudgets } from "@millrace/runtime/internal";
+import { encodeEnvelope, RecordBatchBuilder, SCHEDULED_TOPIC } from "@millrace/protocol";
+import { withBudgets } from "@millrace/runtime";
 import { expect, it } from "vitest";
 import { createTopic, produce } from "../../testing/simulated-broker.js";
 import { SimulatedCluster } from "../../testing/simulated-cluster.js";

@@ -1,12 +1,13 @@
 // The broker's own checks of delayed records, which a client other than the SDK meets.
 
-import { errorName, RecordBatchBuilder } from "@millrace/protocol";
 import {
   type Envelope,
   encodeEnvelope,
+  errorName,
   labelOf,
+  RecordBatchBuilder,
   SCHEDULED_TOPIC,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import { expect, it } from "vitest";
 import { BROKER_URL, createTopic, World } from "../../testing/simulated-broker.js";
 import { createUsers, logIn } from "../../testing/users.js";

@@ -1,4 +1,4 @@
-import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
+import { SCHEDULED_TOPIC } from "@millrace/protocol";
 import type { FeatureState, Switch, SwitchedTopic } from "../feature-state.js";
 import { withLateDeliveries } from "./mirroring/late-deliveries.js";
 import { OwnSchedule } from "./mirroring/own-schedule.js";

@@ -1,7 +1,7 @@
 // Changing configurations; what may be changed is the controller's decision.
 
 import type { AlteredResource } from "@millrace/controller";
-import { KEY_INDEX_KEY } from "@millrace/controller/internal";
+import { KEY_INDEX_KEY } from "@millrace/controller";
 import type { RequestOf } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { settingsText } from "../../requests/audit-texts.js";

@@ -1,7 +1,7 @@
 // Adding partitions. The response comes when the new partitions' leaders have the logs.
 
 import type { CreatePartitionsRequest, ExtendedTopic } from "@millrace/controller";
-import { queueObjects } from "@millrace/controller/internal";
+import { queueObjects } from "@millrace/controller";
 import type { MillraceError } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { inParallel } from "../../partitions/in-parallel.js";

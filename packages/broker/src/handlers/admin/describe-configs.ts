@@ -1,6 +1,6 @@
 // Reading configurations: of topics, of this broker and of the cluster.
 
-import { clusterSettingKeys } from "@millrace/controller/internal";
+import { clusterSettingKeys } from "@millrace/controller";
 import {
   errorCode,
   MillraceError,

@@ -1,7 +1,14 @@
 // Topics in full: configuration with its sources, and every partition's state on this node.
 
-import { goalOf, type PartitionImage, type TopicImage } from "@millrace/controller";
-import { copyOf, readOnlyReason, roundsOf, visibleTopic } from "@millrace/controller/internal";
+import {
+  copyOf,
+  goalOf,
+  type PartitionImage,
+  readOnlyReason,
+  roundsOf,
+  type TopicImage,
+  visibleTopic,
+} from "@millrace/controller";
 import { encodeCbor, errorCode, type ResponseOf, topicDescription } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
 import type { Needs } from "../../broker-services.js";

@@ -1,9 +1,8 @@
 // A topic with `key.index` loses the histories of its keys to a retention that it has only inherited.
 // The brokers say so when the topic gets the setting, and again before the first deletion.
 
-import { topicConfig } from "@millrace/controller";
-import { KEY_INDEX_KEY } from "@millrace/controller/internal";
-import { pasteable } from "@millrace/protocol/internal";
+import { KEY_INDEX_KEY, topicConfig } from "@millrace/controller";
+import { pasteable } from "@millrace/protocol";
 import type { LogConfig } from "@millrace/storage";
 import type { Needs } from "../../broker-services.js";
 import type { Partition } from "../../partitions/partition.js";

@@ -1,6 +1,6 @@
 // Answers that wait for other brokers, so that what a client does next succeeds.
 
-import { givenSetting } from "@millrace/controller/internal";
+import { givenSetting } from "@millrace/controller";
 import type { Needs } from "../../broker-services.js";
 import type { LogProblem } from "../../partitions/log-life/log-removals.js";
 import { within } from "../../util/within.js";

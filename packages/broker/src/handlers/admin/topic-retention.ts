@@ -1,9 +1,9 @@
 // Compares what the partitions that this broker leads hold with a retention.
 
 import type { TopicImage } from "@millrace/controller";
-import { segmentsFollowRetention } from "@millrace/controller/internal";
+import { segmentsFollowRetention } from "@millrace/controller";
 import type { RequestOf, ResponseOf } from "@millrace/protocol";
-import { retentionRolls } from "@millrace/storage/internal";
+import { retentionRolls } from "@millrace/storage";
 import type { Needs } from "../../broker-services.js";
 import type { KeptJob } from "../../extensions.js";
 import type { Partition } from "../../partitions/partition.js";

@@ -1,7 +1,6 @@
 // Serves a request that another node forwards for its client, with that client's permissions.
 
-import type { ApiName, RequestOf, ResponseOf } from "@millrace/protocol";
-import type { ForwardedUser } from "@millrace/protocol/internal";
+import type { ApiName, ForwardedUser, RequestOf, ResponseOf } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { createCaller } from "../../requests/caller.js";
 import { execute, type PipelineServices } from "../../requests/execute.js";

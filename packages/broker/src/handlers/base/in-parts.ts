@@ -1,7 +1,7 @@
 // Requests that name thousands of things are served a hundred at a time, and others have their turn
 // between.
 
-import { groupBy } from "@millrace/runtime/internal";
+import { groupBy } from "@millrace/runtime";
 import type { Caller } from "../../requests/caller.js";
 
 const PART_LENGTH = 100;

@@ -1,7 +1,7 @@
 // Looks up the topic that a request names, which another broker may just have created.
 
 import type { TopicImage } from "@millrace/controller";
-import { visibleTopic } from "@millrace/controller/internal";
+import { visibleTopic } from "@millrace/controller";
 import { MillraceError } from "@millrace/protocol";
 import { printable } from "@millrace/runtime";
 import type { Needs } from "../../broker-services.js";

@@ -2,19 +2,17 @@
 
 import {
   type BrokerImage,
+  balanceHints,
   type ClusterProblem,
   clusterProblems,
-  type MetadataImage,
-  type QuorumStatus,
-} from "@millrace/controller";
-import {
-  balanceHints,
   faultCode,
   isInService,
+  type MetadataImage,
+  type QuorumStatus,
   roundsOf,
   unblockedSources,
   undecidedAcls,
-} from "@millrace/controller/internal";
+} from "@millrace/controller";
 import type { ResponseOf } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { clockProblems } from "../../fitness/clock-problems.js";

@@ -2,7 +2,7 @@
 // with `replicaProgress`.
 
 import { MillraceError, type NodeId, type RequestOf } from "@millrace/protocol";
-import { encodeProducerSnapshot } from "@millrace/storage/internal";
+import { encodeProducerSnapshot } from "@millrace/storage";
 import type { Needs } from "../../broker-services.js";
 import { REPLICA_SESSION_ID, ReplicaSession } from "../../fetching/replica-session.js";
 import { chunksOf } from "../../fetching/slice-chunks.js";

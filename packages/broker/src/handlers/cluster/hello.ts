@@ -1,8 +1,7 @@
 // The first request of a connection: who both sides are, which APIs there are, and what the
 // connection may have outstanding.
 
-import { apis, MillraceError } from "@millrace/protocol";
-import { BROKER_SOFTWARE } from "@millrace/protocol/internal";
+import { apis, BROKER_SOFTWARE, MillraceError } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { IDLE_WAIT_MS } from "../../fetching/parked-fetches.js";
 import { isNodeName } from "../../nodes/node-client.js";

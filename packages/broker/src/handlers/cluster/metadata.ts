@@ -1,25 +1,25 @@
 // Where topics and their partitions are. Nothing is created by being asked for.
 
 import type { BrokerImage, MetadataImage, TopicImage } from "@millrace/controller";
-import { topicConfig } from "@millrace/controller";
 import {
   isInService,
   isTopicReplaced,
   KEY_INDEX_KEY,
   keyChecks,
   partitionsAddedAtMs,
+  topicConfig,
   visibleTopic,
-} from "@millrace/controller/internal";
+} from "@millrace/controller";
 import {
   encodeCbor,
   errorCode,
   type MillraceError,
   type RequestOf,
   type ResponseOf,
+  SCHEDULED_TOPIC,
   topicMetadata,
   topicNameProblem,
 } from "@millrace/protocol";
-import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import type { Needs } from "../../broker-services.js";
 import type { Call } from "../../requests/operation.js";
 import type { Access } from "../../security/access.js";

@@ -1,6 +1,6 @@
 // Describes and changes the metadata quorum.
 
-import { olderBrokers } from "@millrace/controller/internal";
+import { olderBrokers } from "@millrace/controller";
 import { MillraceError } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { onCluster } from "../../requests/authorization.js";

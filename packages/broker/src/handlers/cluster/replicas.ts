@@ -2,7 +2,7 @@
 // metadata shows it when the answer leaves.
 
 import type { MetadataImage } from "@millrace/controller";
-import { losses, namedLosses, readBarrier, stopObstacles } from "@millrace/controller/internal";
+import { losses, namedLosses, readBarrier, stopObstacles } from "@millrace/controller";
 import { MillraceError, type ResponseOf } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { findUnreliable } from "../../fitness/suspicions.js";

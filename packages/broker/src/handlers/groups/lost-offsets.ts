@@ -1,6 +1,6 @@
 // Finds where a group will continue after a log has lost records that the group had read.
 
-import { positionEpochOf } from "@millrace/groups/internal";
+import { positionEpochOf } from "@millrace/groups";
 import type { ResponseOf } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { EpochEnds, hasEnded, hasTrueEpochs, leadersIn } from "../../history/epoch-ends.js";

@@ -1,6 +1,6 @@
 // Prepares the reset of a queue with what its partitions' leaders know.
 
-import { type CommitRequest, positionEpochOf } from "@millrace/groups/internal";
+import { type CommitRequest, positionEpochOf } from "@millrace/groups";
 import type { LeaderEpoch, Offset, RequestOf } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { EpochEnds, hasEnded, leadersIn } from "../../history/epoch-ends.js";

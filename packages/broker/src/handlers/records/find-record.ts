@@ -1,8 +1,7 @@
 // Finds records by their ids: one for a client, or a batch's for another partition's leader.
 
 import { textBytes } from "@millrace/client-core";
-import { MillraceError } from "@millrace/protocol";
-import { encodeDuplicates } from "@millrace/protocol/internal";
+import { encodeDuplicates, MillraceError } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import type { PartitionIds } from "../../partitions/record-ids/partition-ids.js";
 import type { NativeOperation } from "../base/handler.js";

@@ -2,7 +2,7 @@
 // leader applies the client's permissions, and not those of the node that forwards.
 
 import { errorCode, type RequestOf, type ResponseOf, type TopicId } from "@millrace/protocol";
-import { joined } from "@millrace/runtime/internal";
+import { joined } from "@millrace/runtime";
 import type { Needs } from "../../broker-services.js";
 import type { Call } from "../../requests/operation.js";
 import { forwardedUserOf } from "../../security/login.js";

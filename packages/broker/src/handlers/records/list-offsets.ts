@@ -1,6 +1,7 @@
 // Offsets by timestamp, and the ends of a log, as consumers see them.
 
 import {
+  BY_OFFSET_TIMESTAMP,
   EARLIEST_TIMESTAMP,
   errorCode,
   LATEST_TIMESTAMP,
@@ -11,7 +12,6 @@ import {
   type ResponseOf,
   type WireErrorName,
 } from "@millrace/protocol";
-import { BY_OFFSET_TIMESTAMP } from "@millrace/protocol/internal";
 import type { Needs } from "../../broker-services.js";
 import type { LeaderVerdicts } from "../../fitness/leader-check.js";
 import { COMMITTED, type Isolation, type Partition } from "../../partitions/partition.js";

@@ -20,13 +20,13 @@
 //   3. The request's buffer is released only when the logs have copied all its batches.
 
 import {
+  encodeDuplicates,
   errorCode,
   MillraceError,
   type RequestOf,
   type ResponseOf,
   type WireErrorName,
 } from "@millrace/protocol";
-import { encodeDuplicates } from "@millrace/protocol/internal";
 import type { FlushWaiter } from "@millrace/storage";
 import type { Needs } from "../../broker-services.js";
 import type { Acks, Appended, AppendRequest } from "../../partitions/appending/appender.js";

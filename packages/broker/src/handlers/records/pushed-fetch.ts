@@ -1,7 +1,7 @@
 // A fetch that stays in flight while the broker pushes its records (ADR 51). Anything unusual ends
 // it, and the ordinary fetch that follows deals with the cause.
 
-import { encodePushHead, PUSH_SILENCE_MS } from "@millrace/protocol/internal";
+import { encodePushHead, PUSH_SILENCE_MS } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { resolveTarget } from "../../fetching/fetch-reader.js";
 import type { FetchPartition, FetchSession } from "../../fetching/fetch-session.js";

@@ -1,7 +1,6 @@
 // The cluster's ACLs, and what they mean for one user.
 
-import { allAcls } from "@millrace/controller";
-import { demandUpgradedBrokers } from "@millrace/controller/internal";
+import { allAcls, demandUpgradedBrokers } from "@millrace/controller";
 import { type AclRule, rightText } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { ruleText } from "../../requests/audit-texts.js";

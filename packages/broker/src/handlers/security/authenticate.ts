@@ -2,7 +2,7 @@
 // and a login may be renewed; a web page is never a node.
 
 import { MillraceError } from "@millrace/protocol";
-import { machineTime } from "@millrace/runtime/internal";
+import { machineTime } from "@millrace/runtime";
 import type { Needs } from "../../broker-services.js";
 import { nodeAt } from "../../nodes/refused-nodes.js";
 import type { Caller } from "../../requests/caller.js";

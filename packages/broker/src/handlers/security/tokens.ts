@@ -1,7 +1,6 @@
 // Tokens that act for users.
 
-import { findToken, tokens } from "@millrace/controller";
-import { demandUpgradedBrokers } from "@millrace/controller/internal";
+import { demandUpgradedBrokers, findToken, tokens } from "@millrace/controller";
 import { MillraceError, rightText } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { clusterResource, onCluster } from "../../requests/authorization.js";

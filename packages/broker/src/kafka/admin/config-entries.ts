@@ -1,15 +1,15 @@
 // Configuration keys as Kafka's tools expect them: with Kafka's types, sources and synonyms.
 
-import { CONSUMER_OFFSETS_TOPIC } from "@millrace/controller";
 import {
   type ClusterSettingName,
+  CONSUMER_OFFSETS_TOPIC,
   clusterSettingKeys,
   clusterTopicDefaults,
   givenSetting,
   groupConfig,
   groupConfigKeys,
   isKafkaGroupKey,
-} from "@millrace/controller/internal";
+} from "@millrace/controller";
 import { topicConfigKeys } from "@millrace/storage";
 import type { Needs } from "../../broker-services.js";
 import { type BrokerConfigKey, brokerConfigKeys, configText } from "../../config/broker-config.js";

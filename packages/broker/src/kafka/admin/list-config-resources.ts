@@ -1,6 +1,6 @@
 // ListConfigResources (KIP-1142). Version 0 lists only subscriptions to client metrics.
 
-import { configuredGroups, visibleTopic } from "@millrace/controller/internal";
+import { configuredGroups, visibleTopic } from "@millrace/controller";
 import { MillraceError } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { onCluster } from "../../requests/authorization.js";

@@ -1,6 +1,6 @@
 // Log directories for Kafka's tools. A broker has exactly one.
 
-import { groupBy } from "@millrace/runtime/internal";
+import { groupBy } from "@millrace/runtime";
 import type { Needs } from "../../broker-services.js";
 import { onCluster } from "../../requests/authorization.js";
 import type { KafkaOperation } from "../translation/handler.js";

@@ -3,7 +3,7 @@
 import type { PartitionImage } from "@millrace/controller";
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { errorCode, type ResponseOf as NativeResponseOf } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime/internal";
+import { groupBy } from "@millrace/runtime";
 import type { Needs } from "../../broker-services.js";
 import { topicText } from "../../requests/audit-texts.js";
 import { onCluster } from "../../requests/authorization.js";

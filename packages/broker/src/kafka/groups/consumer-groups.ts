@@ -3,8 +3,7 @@
 
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { isMillraceError, MillraceError, type TopicId } from "@millrace/protocol";
-import { randomUuid } from "@millrace/runtime";
-import { groupBy } from "@millrace/runtime/internal";
+import { groupBy, randomUuid } from "@millrace/runtime";
 import type { Needs } from "../../broker-services.js";
 import { connectionOf } from "../../handlers/groups/groups.js";
 import { groupResource, topicResource } from "../../requests/authorization.js";

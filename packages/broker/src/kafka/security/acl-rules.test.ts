@@ -1,4 +1,4 @@
-import { applyRecord, commands, emptyImage } from "@millrace/controller/internal";
+import { applyRecord, commands, emptyImage } from "@millrace/controller";
 import { expect, it } from "vitest";
 import { kafkaRules } from "./acl-rules.js";
 

@@ -1,10 +1,9 @@
 // Translates between Millrace's ACLs and Kafka's, and finds those that match a filter of Kafka's.
 
-import { type MetadataImage, parseAcls, storedAcls } from "@millrace/controller";
-import { aclPrincipals } from "@millrace/controller/internal";
+import { aclPrincipals, type MetadataImage, parseAcls, storedAcls } from "@millrace/controller";
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { type AclRule, aclOperations, MillraceError } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime/internal";
+import { groupBy } from "@millrace/runtime";
 import type { Steps } from "../../requests/caller.js";
 import { NAME_LENGTH_MAX, PRINCIPAL_LENGTH_MAX } from "../translation/text-limits.js";
 

@@ -3,7 +3,7 @@
 // exist here.
 
 import type { AclRule } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime/internal";
+import { groupBy } from "@millrace/runtime";
 import type { Needs } from "../../broker-services.js";
 import { inParts } from "../../handlers/base/in-parts.js";
 import { assertNoToken } from "../../handlers/security/authenticate.js";

@@ -2,7 +2,7 @@
 // The users are those of all clients.
 
 import { errorCode, MillraceError } from "@millrace/protocol";
-import { machineTime } from "@millrace/runtime/internal";
+import { machineTime } from "@millrace/runtime";
 import type { Needs } from "../../broker-services.js";
 import type { Credentials } from "../../handlers/base/handler.js";
 import { type LoginStep, lifetimeOf } from "../../security/login.js";

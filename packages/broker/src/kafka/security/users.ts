@@ -10,7 +10,7 @@ import {
 } from "@millrace/controller";
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { errorCode, MillraceError } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime/internal";
+import { groupBy } from "@millrace/runtime";
 import type { Needs } from "../../broker-services.js";
 import { assertNoToken } from "../../handlers/security/authenticate.js";
 import { onCluster } from "../../requests/authorization.js";

@@ -5,13 +5,13 @@
 import {
   type ApiName,
   apis,
+  checkRequestSliced,
   isMillraceError,
   MillraceError,
   type RequestOf,
   type ResponseOf,
   type Schema,
 } from "@millrace/protocol";
-import { checkRequestSliced } from "@millrace/protocol/internal";
 import type { ConnectionCall, ConnectionOperation } from "../../handlers/base/handler.js";
 import { type CoreApiName, coreOperations } from "../../handlers/native-operations.js";
 import { hasLongList, runSliced } from "../../requests/slices.js";

@@ -1,7 +1,7 @@
 // Kafka's requests name topics; the native ones have ids. Translated here, both ways.
 
 import type { TopicImage } from "@millrace/controller";
-import { visibleTopic } from "@millrace/controller/internal";
+import { visibleTopic } from "@millrace/controller";
 import { errorCode, type TopicId } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { type PartitionName, partitionKey } from "../../util/partition-map.js";

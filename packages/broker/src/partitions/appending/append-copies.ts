@@ -4,13 +4,13 @@
 import {
   type BatchHeader,
   batchHeaders,
+  lacksRecords,
   MillraceError,
   patchBatchPosition,
 } from "@millrace/protocol";
-import { lacksRecords } from "@millrace/protocol/internal";
 import type { ServerRuntime } from "@millrace/runtime";
-import { assertInvariant } from "@millrace/runtime/internal";
-import { placeholderBatches } from "@millrace/storage/internal";
+import { assertInvariant } from "@millrace/runtime";
+import { placeholderBatches } from "@millrace/storage";
 import type { Partition } from "../partition.js";
 
 export interface AppendOptions {

@@ -12,11 +12,12 @@ import {
   reasonOf,
   validateProducedBatch,
   type WireErrorName,
+  withMaxTimestamp,
+  withPayload,
 } from "@millrace/protocol";
-import { withMaxTimestamp, withPayload } from "@millrace/protocol/internal";
 import type { Compute } from "@millrace/runtime";
 import type { AppendOutcome, LogConfig } from "@millrace/storage";
-import { LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
+import { LASTING_PRODUCER_EPOCH } from "@millrace/storage";
 import { NODE_PRINCIPAL } from "../../security/access.js";
 import { BatchNames } from "../names/batch-names.js";
 import type { BrokerNames } from "../names/broker-names.js";

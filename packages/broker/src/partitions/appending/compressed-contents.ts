@@ -11,14 +11,17 @@ import {
   type RecordLimits,
   type TimestampMs,
 } from "@millrace/protocol";
-import { type Clock, type Compute, ComputeError, type PooledBuffer } from "@millrace/runtime";
 import {
   Budget,
+  type Clock,
+  type Compute,
+  ComputeError,
   joinSnappyStreams,
   kafkaFramingProblem,
   Mutex,
+  type PooledBuffer,
   yieldToEventLoop,
-} from "@millrace/runtime/internal";
+} from "@millrace/runtime";
 
 /** Consumers accept as much by default. */
 export const DECOMPRESSED_BYTES_MAX = 64 * 1024 * 1024;

@@ -1,7 +1,7 @@
 // Warns of records that are older than their topic's retention when they arrive. Kafka stores them,
 // and so does Millrace, but the next retention pass may delete them.
 
-import { looksLikeSeconds } from "@millrace/client-core/internal";
+import { looksLikeSeconds } from "@millrace/client-core";
 import type { Clock, Logger } from "@millrace/runtime";
 import type { Log } from "@millrace/storage";
 import { RepeatedWarnings } from "../../util/repeated-warnings.js";

@@ -2,8 +2,8 @@
 // behind the id is not decoded.
 
 import { textBytes } from "@millrace/client-core";
+import type { VisitedRecord } from "@millrace/protocol";
 import { ProtocolError } from "@millrace/protocol";
-import type { VisitedRecord } from "@millrace/protocol/internal";
 import type { LogConfig } from "@millrace/storage";
 import { demandFeature } from "../../util/missing-feature.js";
 import { sameBytes } from "../../util/same-bytes.js";

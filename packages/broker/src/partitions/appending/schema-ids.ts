@@ -1,7 +1,7 @@
 // Schema ids in Confluent's wire format: the byte 0 and an int32, or the byte 1 and a GUID. An id
 // stands in a header, or else in front of its key or value.
 
-import { schemaIdHeaders } from "@millrace/protocol/internal";
+import { schemaIdHeaders } from "@millrace/protocol";
 
 /** A number, or the 32 hexadecimal digits of a GUID. */
 export type SchemaId = number | string;

@@ -1,7 +1,7 @@
 // The appends of one connection. They take effect in the order sent, though compressed batches are
 // validated first (`CompressedContents`); what other connections send does not wait for that.
 
-import { Mutex } from "@millrace/runtime/internal";
+import { Mutex } from "@millrace/runtime";
 import { hostOf } from "../../security/host.js";
 
 /** The connection on which the appends arrive. */

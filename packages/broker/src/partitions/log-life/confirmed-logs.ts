@@ -2,8 +2,8 @@
 // replica must not pass for one that has everything.
 
 import type { ClusterMetadata, PartitionsOfTopic } from "@millrace/controller";
-import { readBarrier } from "@millrace/controller/internal";
-import type { StallMonitor } from "@millrace/runtime/internal";
+import { readBarrier } from "@millrace/controller";
+import type { StallMonitor } from "@millrace/runtime";
 import type { Partition } from "../partition.js";
 
 const CONFIRMING = { operation: "confirming new logs to the controller" };

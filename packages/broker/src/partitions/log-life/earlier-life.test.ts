@@ -1,4 +1,4 @@
-import { blankEntry } from "@millrace/controller/internal";
+import { blankEntry } from "@millrace/controller";
 import { expect, it } from "vitest";
 import { mayBeOfEarlierLife } from "./earlier-life.js";
 

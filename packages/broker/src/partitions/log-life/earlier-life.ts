@@ -2,7 +2,7 @@
 // meanwhile still has the deleted topic's log under that id, and its epochs do not tell the two apart.
 
 import type { ClusterMetadata, PartitionImage } from "@millrace/controller";
-import { hasReported, mirroredTopics } from "@millrace/controller/internal";
+import { hasReported, mirroredTopics } from "@millrace/controller";
 import type { Log } from "@millrace/storage";
 
 /** Returns whether a log that this node found at its start may belong to a deleted topic. */

@@ -1,7 +1,7 @@
 // Collects the names of a produced batch while it is validated, so that the index need not read it.
 
-import { nameKinds, type RecordNameCollector } from "@millrace/protocol/internal";
-import { type NameHash, PendingNames } from "@millrace/storage/internal";
+import { nameKinds, type RecordNameCollector } from "@millrace/protocol";
+import { type NameHash, PendingNames } from "@millrace/storage";
 import { demandPlacement, type KeyPlacement } from "./key-placement.js";
 
 interface HashedIds {

@@ -1,10 +1,10 @@
 // A broker's name indexes, and the mark that makes all replicas of a topic keep one.
 
 import type { ClusterMetadata } from "@millrace/controller";
-import { isIndexedTopic } from "@millrace/controller/internal";
+import { isIndexedTopic } from "@millrace/controller";
 import type { ServerRuntime } from "@millrace/runtime";
-import { Mutex } from "@millrace/runtime/internal";
-import type { NameIndexes } from "@millrace/storage/internal";
+import { Mutex } from "@millrace/runtime";
+import type { NameIndexes } from "@millrace/storage";
 import { VersionBudget } from "./key-heads.js";
 
 const MARK_RETRY_MS = 30_000;

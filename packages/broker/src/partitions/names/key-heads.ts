@@ -3,8 +3,8 @@
 // and the append are one synchronous step. The versions of recent appends are cached, and save
 // those reads. Keys and append ids appear here as their hashes in the name index. Pure.
 
-import { nameKinds } from "@millrace/protocol/internal";
-import { kindOf, type PendingNames } from "@millrace/storage/internal";
+import { nameKinds } from "@millrace/protocol";
+import { kindOf, type PendingNames } from "@millrace/storage";
 
 /** All partitions together cache this many versions in one generation, and keep two generations. */
 const GENERATION_VERSIONS = 100_000;

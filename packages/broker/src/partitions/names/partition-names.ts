@@ -6,10 +6,10 @@
 // A look-up of other records indexes them on demand.
 
 import type { BatchHeader, Offset } from "@millrace/protocol";
-import { keyedRecordNames, recordNames } from "@millrace/protocol/internal";
-import { steadyTime } from "@millrace/runtime/internal";
+import { keyedRecordNames, recordNames } from "@millrace/protocol";
+import { steadyTime } from "@millrace/runtime";
 import type { Appended } from "@millrace/storage";
-import { deduplicationSlackMs, type NameIndex } from "@millrace/storage/internal";
+import { deduplicationSlackMs, type NameIndex } from "@millrace/storage";
 import type { WholeLog } from "../whole-log.js";
 import type { BatchNames } from "./batch-names.js";
 import type { BrokerNames } from "./broker-names.js";

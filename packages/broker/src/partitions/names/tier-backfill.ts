@@ -2,8 +2,8 @@
 // background, so that no request has to wait for that download when the replica leads.
 
 import { isMillraceError } from "@millrace/protocol";
-import { yieldToEventLoop } from "@millrace/runtime/internal";
-import type { NameIndex } from "@millrace/storage/internal";
+import { yieldToEventLoop } from "@millrace/runtime";
+import type { NameIndex } from "@millrace/storage";
 import type { WholeLog } from "../whole-log.js";
 import type { BrokerNames } from "./broker-names.js";
 

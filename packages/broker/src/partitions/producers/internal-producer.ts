@@ -1,7 +1,13 @@
 // The broker's own writes. Each counts when all in-sync replicas have it.
 
-import { errorName, type LeaderEpoch, MillraceError, type Offset } from "@millrace/protocol";
-import { type Duplicates, decodeDuplicates } from "@millrace/protocol/internal";
+import {
+  type Duplicates,
+  decodeDuplicates,
+  errorName,
+  type LeaderEpoch,
+  MillraceError,
+  type Offset,
+} from "@millrace/protocol";
 import type { AppendOutcome, FlushWaiter } from "@millrace/storage";
 import type { PartitionName } from "../../util/partition-map.js";
 import {

@@ -1,10 +1,9 @@
 // The hashes, the budget and the counts of record ids, which a broker's partitions share.
 
 import type { ClusterMetadata } from "@millrace/controller";
-import { MillraceError } from "@millrace/protocol";
-import { nameKinds, requestName } from "@millrace/protocol/internal";
+import { MillraceError, nameKinds, requestName } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
-import { hashAsKind, type NameHash } from "@millrace/storage/internal";
+import { hashAsKind, type NameHash } from "@millrace/storage";
 import type { NodeRequests } from "../../nodes/node-requests.js";
 import type { UndeliveredRecords } from "../undelivered-records.js";
 import { UntoldDrops } from "./untold-drops.js";

@@ -1,14 +1,15 @@
 // Record ids on the wire, where a test controls batches, sequence numbers and transactions.
 
-import { errorName, RecordBatchBuilder } from "@millrace/protocol";
 import {
   decodeDuplicates,
+  errorName,
   formatIdMark,
   RECORD_ID_HEADER,
   RECORD_MARK_HEADER,
-} from "@millrace/protocol/internal";
-import type { Simulation } from "@millrace/simulation";
-import { NameHash } from "@millrace/storage/internal";
+  RecordBatchBuilder,
+} from "@millrace/protocol";
+import type { Simulation } from "@millrace/runtime/sim";
+import { NameHash } from "@millrace/storage";
 import { afterEach, expect, it, vi } from "vitest";
 import { createTopic, World } from "../../testing/simulated-broker.js";
 import { SimulatedCluster } from "../../testing/simulated-cluster.js";

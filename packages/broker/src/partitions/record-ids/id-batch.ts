@@ -8,10 +8,11 @@ import {
   type RecordBatch,
   RecordWalker,
   readBatch,
+  turnMarkIntoCopy,
+  withPayload,
 } from "@millrace/protocol";
-import { turnMarkIntoCopy, withPayload } from "@millrace/protocol/internal";
 import type { Compute } from "@millrace/runtime";
-import { joined } from "@millrace/runtime/internal";
+import { joined } from "@millrace/runtime";
 import { DECOMPRESSED_BYTES_MAX } from "../appending/compressed-contents.js";
 import { type IdRecord, idRecordsOf } from "./id-record.js";
 

@@ -1,12 +1,15 @@
 // A record that has an id, and the rule by which a stored one makes another a duplicate.
 
-import { type Offset, type RecordBatch, RecordWalker, type TimestampMs } from "@millrace/protocol";
 import {
   contentChecksum,
   type EncodedHeaders,
+  type Offset,
+  type RecordBatch,
+  RecordWalker,
   readIdMark,
   readRecordId,
-} from "@millrace/protocol/internal";
+  type TimestampMs,
+} from "@millrace/protocol";
 import { sameBytes } from "../../util/same-bytes.js";
 
 /** The record whose id is looked for. */

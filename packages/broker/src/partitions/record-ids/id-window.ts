@@ -1,10 +1,16 @@
 // The record ids within a partition's window, for one leader epoch. The partition's name index
 // gives the offsets, and each of them is confirmed in the log.
 
-import { type BatchHeader, MillraceError, type Offset, reasonOf } from "@millrace/protocol";
-import { type FirstRecord, nameKinds } from "@millrace/protocol/internal";
-import { Budget, steadyTime } from "@millrace/runtime/internal";
-import { deduplicationSlackMs, type NameIndex, type NameQuery } from "@millrace/storage/internal";
+import {
+  type BatchHeader,
+  type FirstRecord,
+  MillraceError,
+  nameKinds,
+  type Offset,
+  reasonOf,
+} from "@millrace/protocol";
+import { Budget, steadyTime } from "@millrace/runtime";
+import { deduplicationSlackMs, type NameIndex, type NameQuery } from "@millrace/storage";
 import { windowStartMs } from "../names/partition-names.js";
 import type { WholeLog, WholeSlice } from "../whole-log.js";
 import type { BrokerIds } from "./broker-ids.js";

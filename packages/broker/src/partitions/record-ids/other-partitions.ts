@@ -1,10 +1,9 @@
 // The search for record ids in a topic's other partitions. It is needed while the same id may be
 // sent to different partitions.
 
-import { partitionsAddedAtMs } from "@millrace/controller/internal";
-import { MillraceError, reasonOf } from "@millrace/protocol";
-import { type Duplicates, decodeDuplicates } from "@millrace/protocol/internal";
-import { groupBy } from "@millrace/runtime/internal";
+import { partitionsAddedAtMs } from "@millrace/controller";
+import { type Duplicates, decodeDuplicates, MillraceError, reasonOf } from "@millrace/protocol";
+import { groupBy } from "@millrace/runtime";
 import type { LogId } from "@millrace/storage";
 import { noNodes } from "../../nodes/node-requests.js";
 import type { BrokerIds } from "./broker-ids.js";

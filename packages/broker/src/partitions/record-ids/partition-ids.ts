@@ -1,8 +1,8 @@
 // A partition's record ids on its leader: it opens the window when the first id needs it, and
 // answers searches with committed records.
 
+import type { Duplicates } from "@millrace/protocol";
 import { MillraceError, type Offset } from "@millrace/protocol";
-import type { Duplicates } from "@millrace/protocol/internal";
 import type { FlushWaiter, Log } from "@millrace/storage";
 import type { PartitionNames } from "../names/partition-names.js";
 import type { WholeLog } from "../whole-log.js";

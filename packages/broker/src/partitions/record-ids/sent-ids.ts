@@ -1,13 +1,13 @@
 // Collects the record ids of a produced batch while it is validated.
 
-import { ProtocolError } from "@millrace/protocol";
 import {
   BATCH_RECORD_IDS_MAX,
   type IdPlace,
+  ProtocolError,
   RECORD_ID_BYTES_MAX,
   type RecordIdCollector,
   readIdMark,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import type { BrokerIds } from "./broker-ids.js";
 import type { IdSender } from "./id-sender.js";
 

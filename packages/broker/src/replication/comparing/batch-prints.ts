@@ -8,7 +8,7 @@ import {
   type LeaderEpoch,
   type Offset,
 } from "@millrace/protocol";
-import { joined } from "@millrace/runtime/internal";
+import { joined } from "@millrace/runtime";
 import type { Log } from "@millrace/storage";
 
 export interface BatchPrint {

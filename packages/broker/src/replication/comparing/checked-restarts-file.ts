@@ -4,7 +4,7 @@
 import type { MetadataImage } from "@millrace/controller";
 import type { NodeId } from "@millrace/protocol";
 import type { FileSystem } from "@millrace/runtime";
-import { CHECKED_RESTARTS_FILE, readTextIfPresent, replaceFile } from "@millrace/storage/internal";
+import { CHECKED_RESTARTS_FILE, readTextIfPresent, replaceFile } from "@millrace/storage";
 
 /** Returns the file's line for each broker but this one. */
 export function runLines({ brokers }: MetadataImage, self: NodeId): ReadonlyMap<NodeId, string> {

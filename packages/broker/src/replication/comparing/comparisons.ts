@@ -8,7 +8,7 @@ import {
   type ResponseOf,
 } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import type { NodeRequests } from "../../nodes/node-requests.js";
 
 export type Question = RequestOf<"compareLogs">["partitions"][number];

@@ -1,9 +1,9 @@
 // Health advises a copy until its partition has all of its records.
 
-import { type Loss, losses, lossKey } from "@millrace/controller/internal";
+import { type Loss, losses, lossKey } from "@millrace/controller";
 import { RecordBatchBuilder } from "@millrace/protocol";
-import { Simulation } from "@millrace/simulation";
-import { writeFully } from "@millrace/storage/internal";
+import { Simulation } from "@millrace/runtime/sim";
+import { writeFully } from "@millrace/storage";
 import { afterEach, expect, it, vi } from "vitest";
 import { CopyWatch } from "./copy-watch.js";
 

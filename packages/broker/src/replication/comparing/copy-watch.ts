@@ -2,11 +2,10 @@
 // left to send, so that health stops advising it.
 
 import type { ClusterMetadata } from "@millrace/controller";
-import { type Loss, losses, lossKey } from "@millrace/controller/internal";
+import { type Loss, losses, lossKey } from "@millrace/controller";
 import { batchHeaders, type Offset } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
-import { dumpSegment, type Log, type LogManager } from "@millrace/storage";
-import { CopyCheck } from "@millrace/storage/internal";
+import { CopyCheck, dumpSegment, type Log, type LogManager } from "@millrace/storage";
 import { readBatches } from "./set-aside-files.js";
 
 const READ_BYTES = 1024 * 1024;

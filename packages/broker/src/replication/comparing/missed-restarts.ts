@@ -5,7 +5,7 @@
 import type { ClusterMetadata, PartitionImage } from "@millrace/controller";
 import type { LeaderEpoch, NodeId, Offset } from "@millrace/protocol";
 import type { Logger } from "@millrace/runtime";
-import { SharedRun } from "@millrace/runtime/internal";
+import { SharedRun } from "@millrace/runtime";
 import type { Log, LogManager } from "@millrace/storage";
 import { type CheckedRestartsFile, runLines } from "./checked-restarts-file.js";
 

@@ -1,11 +1,9 @@
 // The directory `set-aside`: a folder for each truncation, with the removed batches as a segment
 // file and a note about them. docs/internals/formats.md describes it.
 
-import type { Loss } from "@millrace/controller/internal";
-import { batchHeaders, type Offset } from "@millrace/protocol";
-import { recordLoss } from "@millrace/protocol/internal";
-import { createTextDecoder, FileError, type FileSystem } from "@millrace/runtime";
-import { joined } from "@millrace/runtime/internal";
+import type { Loss } from "@millrace/controller";
+import { batchHeaders, type Offset, recordLoss } from "@millrace/protocol";
+import { createTextDecoder, FileError, type FileSystem, joined } from "@millrace/runtime";
 import type { Log } from "@millrace/storage";
 import {
   removeIfPresent,
@@ -13,7 +11,7 @@ import {
   SET_ASIDE_DIRECTORY,
   segmentFileName,
   writeFully,
-} from "@millrace/storage/internal";
+} from "@millrace/storage";
 
 const NOTE_FILE = "note.json";
 const NOTE_VERSION = 1;

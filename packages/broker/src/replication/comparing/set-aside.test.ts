@@ -1,9 +1,9 @@
 // The copies of removed records, and their reports to the controller.
 
-import { losses, lossKey } from "@millrace/controller/internal";
+import { losses, lossKey } from "@millrace/controller";
 import { RecordBatchBuilder } from "@millrace/protocol";
 import { crc32c } from "@millrace/runtime";
-import { Simulation } from "@millrace/simulation";
+import { Simulation } from "@millrace/runtime/sim";
 import { afterEach, expect, it, vi } from "vitest";
 import { SetAside } from "./set-aside.js";
 

@@ -2,10 +2,9 @@
 // reports them to the controller. The copies have a bound, and a deadline for their erasure.
 
 import type { ClusterMetadata } from "@millrace/controller";
-import { type Loss, losses, lossKey } from "@millrace/controller/internal";
+import { type Loss, losses, lossKey } from "@millrace/controller";
 import type { NodeId, Offset } from "@millrace/protocol";
-import { FileError, type Logger, type ServerRuntime } from "@millrace/runtime";
-import { Mutex, SharedRun } from "@millrace/runtime/internal";
+import { FileError, type Logger, Mutex, type ServerRuntime, SharedRun } from "@millrace/runtime";
 import type { Log, LogManager } from "@millrace/storage";
 import { type Copy, folderOf, type Note, SetAsideFiles } from "./set-aside-files.js";
 

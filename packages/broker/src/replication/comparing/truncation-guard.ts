@@ -2,7 +2,7 @@
 // lead if it has the leader's log and more. Otherwise it copies the records that may have been acknowledged.
 
 import type { ClusterMetadata } from "@millrace/controller";
-import { mirroredTopics } from "@millrace/controller/internal";
+import { mirroredTopics } from "@millrace/controller";
 import { isMillraceError, type LeaderEpoch, type NodeId, type Offset } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
 import { printBefore } from "./batch-prints.js";

@@ -1,8 +1,7 @@
 // `millrace acls ...`: who may do what.
 
 import type { AclListing } from "@millrace/client-admin";
-import { type AclRule, reasonOf, resourceText } from "@millrace/protocol";
-import { pasteable } from "@millrace/protocol/internal";
+import { type AclRule, pasteable, reasonOf, resourceText } from "@millrace/protocol";
 import { usageError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";

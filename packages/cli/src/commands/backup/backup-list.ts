@@ -1,7 +1,7 @@
 // `millrace backup list [URL]`: the newest backups in an object store.
 
-import { loadBackups } from "@millrace/broker/internal";
-import { counted } from "@millrace/runtime/internal";
+import { loadBackups } from "@millrace/broker";
+import { counted } from "@millrace/runtime";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { formatBytes } from "../../terminal/numbers.js";

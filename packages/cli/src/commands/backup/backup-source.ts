@@ -3,7 +3,7 @@
 import { stat } from "node:fs/promises";
 import { resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import type { Shortfall } from "@millrace/broker/internal";
+import type { Shortfall } from "@millrace/broker";
 import {
   type ObjectStore,
   ObjectStoreError,

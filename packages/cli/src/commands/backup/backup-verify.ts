@@ -1,7 +1,7 @@
 // `millrace backup verify [URL]`: downloads a backup, and checks every object.
 
-import { loadBackups } from "@millrace/broker/internal";
-import { counted } from "@millrace/runtime/internal";
+import { loadBackups } from "@millrace/broker";
+import { counted } from "@millrace/runtime";
 import { CliError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";

@@ -1,9 +1,8 @@
 // `millrace restore URL --data-dir DIR`: writes a new cluster's data directory from a backup.
 
-import { loadBackups, type RestoreReport } from "@millrace/broker/internal";
-import { isMillraceError } from "@millrace/protocol";
-import { pasteable } from "@millrace/protocol/internal";
-import { counted } from "@millrace/runtime/internal";
+import { loadBackups, type RestoreReport } from "@millrace/broker";
+import { isMillraceError, pasteable } from "@millrace/protocol";
+import { counted } from "@millrace/runtime";
 import { hideFromGit, rememberOwner } from "@millrace/server/internal";
 import { InvalidArgumentError } from "commander";
 import { CliError } from "../../cli-error.js";

@@ -1,7 +1,7 @@
 // A cluster's balance as text: the brokers, the moves, and a line of progress.
 
 import type { BalanceDescription, BrokerLoad, PartitionMove } from "@millrace/client-admin";
-import { counted } from "@millrace/runtime/internal";
+import { counted } from "@millrace/runtime";
 import type { CommandContext } from "../../context.js";
 import { formatBytes, formatCount } from "../../terminal/numbers.js";
 import { type Column, renderTable } from "../../terminal/table.js";

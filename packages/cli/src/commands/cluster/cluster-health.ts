@@ -6,18 +6,16 @@ import {
   type ClusterDescription,
   type ClusterProblem,
   ClusterWatch,
-} from "@millrace/client-admin";
-import {
   listAbbreviatedSchedules,
   nodeProblems,
   summaryOf,
   type WorkProblem,
   type WorkReading,
-} from "@millrace/client-admin/internal";
+} from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
-import { quoteInput, zoneDoubt } from "@millrace/client-core/internal";
+import { quoteInput, zoneDoubt } from "@millrace/client-core";
 import { isMillraceError, reasonOf } from "@millrace/protocol";
-import { counted } from "@millrace/runtime/internal";
+import { counted } from "@millrace/runtime";
 import { Option } from "commander";
 import { withClient } from "../../client.js";
 import type { ClientOptions, Definition } from "../../command.js";

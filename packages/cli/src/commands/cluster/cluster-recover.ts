@@ -2,8 +2,7 @@
 // continues.
 
 import { type RecoveredQuorum, recoverQuorum } from "@millrace/controller";
-import { silentLogger } from "@millrace/runtime";
-import { counted } from "@millrace/runtime/internal";
+import { counted, silentLogger } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { rememberOwner } from "@millrace/server/internal";
 import type { Definition, OutputOptions } from "../../command.js";

@@ -5,12 +5,12 @@ import {
   brokerConfigKeys,
   configText,
   isBrokerConfigKey,
+  remoteStorageUrlKey,
   topicDefaultKeys,
   topicDefaultMeaning,
 } from "@millrace/broker";
-import { remoteStorageUrlKey } from "@millrace/broker/internal";
 import { nearestOf } from "@millrace/client-core";
-import { clusterSettingKeys } from "@millrace/controller/internal";
+import { clusterSettingKeys } from "@millrace/controller";
 import { type ConfigKeyMeaning, type TopicConfigKey, topicConfigKeys } from "@millrace/storage";
 import { configText as readable } from "../../terminal/config-text.js";
 

@@ -1,8 +1,8 @@
 // `millrace config set` and `config unset`: change settings of the running cluster, all or none.
 
 import type { ConfigChange, ConfigEntry } from "@millrace/client-admin";
-import { plainSetting } from "@millrace/client-core/internal";
-import { deletesMore, isDeletingKey } from "@millrace/controller/internal";
+import { plainSetting } from "@millrace/client-core";
+import { deletesMore, isDeletingKey } from "@millrace/controller";
 import type { Command } from "commander";
 import type { CliCommand, ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";

@@ -2,7 +2,7 @@
 // was given, and where the brokers differ.
 
 import type { Admin, ConfigEntry } from "@millrace/client-admin";
-import { scopeOf } from "@millrace/controller/internal";
+import { scopeOf } from "@millrace/controller";
 import { MillraceError } from "@millrace/protocol";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";

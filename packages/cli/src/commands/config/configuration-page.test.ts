@@ -4,7 +4,7 @@
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { topicDefaultKeys } from "@millrace/broker";
-import { scopeOf } from "@millrace/controller/internal";
+import { scopeOf } from "@millrace/controller";
 import { serverOptions } from "@millrace/server";
 import { flagScopes } from "@millrace/server/internal";
 import { describe, expect, it } from "vitest";

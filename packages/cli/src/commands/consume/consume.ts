@@ -2,8 +2,8 @@
 
 import { isDeepStrictEqual } from "node:util";
 import type { ClusterClient } from "@millrace/client-core";
-import { formatMoment } from "@millrace/client-core/internal";
-import { counted } from "@millrace/runtime/internal";
+import { formatMoment } from "@millrace/client-core";
+import { counted } from "@millrace/runtime";
 import { type Command, Option } from "commander";
 import { usageError } from "../../cli-error.js";
 import { withClient } from "../../client.js";

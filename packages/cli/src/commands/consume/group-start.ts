@@ -2,7 +2,7 @@
 
 import { Admin } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
-import { pasteable } from "@millrace/protocol/internal";
+import { pasteable } from "@millrace/protocol";
 import type { CommandContext } from "../../context.js";
 
 const LOOK_UP_MS = 3_000;

@@ -2,7 +2,7 @@
 
 import { Consumer, type ConsumerBatch, type ConsumerRecord } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
-import { replacedTopicText } from "@millrace/client-core/internal";
+import { replacedTopicText } from "@millrace/client-core";
 import { isMillraceError } from "@millrace/protocol";
 import { usageError } from "../../cli-error.js";
 import type { CommandContext } from "../../context.js";

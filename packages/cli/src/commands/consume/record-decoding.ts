@@ -2,8 +2,7 @@
 
 import type { ConsumerRecord } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
-import { SchemaRegistry } from "@millrace/client-schemas";
-import { RecordDecoder, type RecordPart } from "@millrace/client-schemas/internal";
+import { RecordDecoder, type RecordPart, SchemaRegistry } from "@millrace/client-schemas";
 import type { CommandContext } from "../../context.js";
 import type { PrintableRecord } from "../../terminal/record-template.js";
 import { escapeControls } from "../../terminal/text.js";

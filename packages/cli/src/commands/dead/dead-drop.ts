@@ -1,7 +1,7 @@
 // `millrace dead drop TOPIC`: those records are done with. They stay in the topic until retention
 // removes them.
 
-import { counted } from "@millrace/runtime/internal";
+import { counted } from "@millrace/runtime";
 import { withClient } from "../../client.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";

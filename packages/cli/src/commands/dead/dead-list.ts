@@ -1,8 +1,7 @@
 // `millrace dead list TOPIC`: dead letters by cause, or one by one.
 
-import { type FailedRecord, kindOfFailure } from "@millrace/client-consumer";
-import { jobIdOfLetter } from "@millrace/client-consumer/internal";
-import { counted } from "@millrace/runtime/internal";
+import { type FailedRecord, jobIdOfLetter, kindOfFailure } from "@millrace/client-consumer";
+import { counted } from "@millrace/runtime";
 import { withClient } from "../../client.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";

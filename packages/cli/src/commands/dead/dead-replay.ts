@@ -4,11 +4,11 @@
 // source is only a claim stays open until --allow or --to names its target. So does a record that
 // names no source, unless --to is given. A superseded job stays failed, unless --to or --superseded is given.
 
-import { type JobVerdicts, replayLetters } from "@millrace/client-consumer/internal";
+import { type JobVerdicts, replayLetters } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
 import { isDefinite, Producer } from "@millrace/client-producer";
 import { reasonOf } from "@millrace/protocol";
-import { counted } from "@millrace/runtime/internal";
+import { counted } from "@millrace/runtime";
 import { CliError, usageError } from "../../cli-error.js";
 import { withClient } from "../../client.js";
 import type { ClientOptions, Definition } from "../../command.js";

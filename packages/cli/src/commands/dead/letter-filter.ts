@@ -1,11 +1,15 @@
 // The dead letters that a command is about.
 
-import { jobLookUpsBy } from "@millrace/client-admin/internal";
-import { DeadLetterTopic, type FailedRecord, kindOfFailure } from "@millrace/client-consumer";
-import { JobVerdicts } from "@millrace/client-consumer/internal";
+import { jobLookUpsBy } from "@millrace/client-admin";
+import {
+  DeadLetterTopic,
+  type FailedRecord,
+  JobVerdicts,
+  kindOfFailure,
+} from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
-import { formatMoment, parseMoment } from "@millrace/client-core/internal";
-import { deadLetterTopicOf, pasteable } from "@millrace/protocol/internal";
+import { formatMoment, parseMoment } from "@millrace/client-core";
+import { deadLetterTopicOf, pasteable } from "@millrace/protocol";
 import type { Command } from "commander";
 import { CliError } from "../../cli-error.js";
 import type { OutputOptions } from "../../command.js";

@@ -1,7 +1,6 @@
 // Plans a replay before its first letter is sent, and reports the letters that stay open.
 
-import { Admin } from "@millrace/client-admin";
-import { hasLogin } from "@millrace/client-admin/internal";
+import { Admin, hasLogin } from "@millrace/client-admin";
 import type { FailedRecord } from "@millrace/client-consumer";
 import {
   describeReplay,
@@ -9,11 +8,10 @@ import {
   planReplay,
   planReplayTo,
   type ReplayVerdict,
-} from "@millrace/client-consumer/internal";
+} from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
-import { pasteable } from "@millrace/protocol/internal";
-import { printable } from "@millrace/runtime";
-import { counted } from "@millrace/runtime/internal";
+import { pasteable } from "@millrace/protocol";
+import { counted, printable } from "@millrace/runtime";
 import { CliError } from "../../cli-error.js";
 import type { CommandContext } from "../../context.js";
 import type { ChosenPage } from "./letter-filter.js";

@@ -4,11 +4,11 @@
 import { existsSync } from "node:fs";
 import { mkdir, readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { KEYRING_FILE, RESTORE_PLAN_FILE } from "@millrace/broker/internal";
+import { KEYRING_FILE, RESTORE_PLAN_FILE } from "@millrace/broker";
 import { FileError } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { hideFromGit } from "@millrace/server/internal";
-import { clearDataDirectory, findFalsePartition } from "@millrace/storage/internal";
+import { clearDataDirectory, findFalsePartition } from "@millrace/storage";
 import { CliError } from "../../cli-error.js";
 
 /** Kafka's data directories have the same layout, so only the content of this file tells. */

@@ -4,7 +4,7 @@
 import type { Admin } from "@millrace/client-admin";
 import { Consumer, type ConsumerRecord } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
-import { counted } from "@millrace/runtime/internal";
+import { counted } from "@millrace/runtime";
 import { escapeControls, truncate } from "../../terminal/text.js";
 
 const LOOK_INTERVAL_MS = 1_000;

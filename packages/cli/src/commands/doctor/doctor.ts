@@ -2,10 +2,9 @@
 // then what to do.
 
 import type { BrokerDescription, ClusterDescription } from "@millrace/client-admin";
-import { ClusterClient, parseBootstrap } from "@millrace/client-core";
-import { DialAddresses } from "@millrace/client-core/internal";
+import { ClusterClient, DialAddresses, parseBootstrap } from "@millrace/client-core";
 import { reasonOf } from "@millrace/protocol";
-import { counted } from "@millrace/runtime/internal";
+import { counted } from "@millrace/runtime";
 import { clientAccess } from "../../client-access.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext, CommandDefaults } from "../../context.js";

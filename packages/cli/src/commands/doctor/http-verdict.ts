@@ -1,7 +1,6 @@
 // Identifies the server behind a port from its response to `GET /health`. Pure.
 
-import { printable } from "@millrace/runtime";
-import { counted } from "@millrace/runtime/internal";
+import { counted, printable } from "@millrace/runtime";
 import { formatBytes } from "../../terminal/numbers.js";
 import { Unhealthy } from "./check.js";
 import type { HealthResponse } from "./health-request.js";

@@ -7,7 +7,7 @@ import { Admin, type TopicDescription } from "@millrace/client-admin";
 import { Consumer } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
-import { pasteable } from "@millrace/protocol/internal";
+import { pasteable } from "@millrace/protocol";
 import { describeError } from "../../describe-error.js";
 import { Unhealthy } from "./check.js";
 

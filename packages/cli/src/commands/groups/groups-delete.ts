@@ -1,7 +1,7 @@
 // `millrace groups delete NAME`: the group forgets where it is.
 
 import type { Admin } from "@millrace/client-admin";
-import { pasteable } from "@millrace/protocol/internal";
+import { pasteable } from "@millrace/protocol";
 import { CliError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";

@@ -7,8 +7,8 @@ import {
   type PartitionLag,
   verdictsOn,
   waitText,
-} from "@millrace/client-admin/internal";
-import { counted } from "@millrace/runtime/internal";
+} from "@millrace/client-admin";
+import { counted } from "@millrace/runtime";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { bar } from "../../terminal/bar.js";

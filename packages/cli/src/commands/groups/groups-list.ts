@@ -1,12 +1,7 @@
 // `millrace groups list`
 
 import type { GroupListing } from "@millrace/client-admin";
-import {
-  type GroupHealth,
-  reasonForWaiting,
-  userGroups,
-  verdictsOn,
-} from "@millrace/client-admin/internal";
+import { type GroupHealth, reasonForWaiting, userGroups, verdictsOn } from "@millrace/client-admin";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { jsonText } from "../../terminal/json.js";

@@ -1,7 +1,7 @@
 // `millrace groups remove-members NAME MEMBER...`: their partitions go to others at once.
 
 import type { GroupMember, GroupMemberName } from "@millrace/client-admin";
-import { counted } from "@millrace/runtime/internal";
+import { counted } from "@millrace/runtime";
 import { CliError, usageError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";

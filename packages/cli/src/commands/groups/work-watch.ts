@@ -1,8 +1,7 @@
 // The shared checks on groups and dead letters, connected to a command's client.
 
-import { Admin } from "@millrace/client-admin";
-import { brokerFactsOf, WorkWatch } from "@millrace/client-admin/internal";
-import { recordProbeOf } from "@millrace/client-consumer/internal";
+import { Admin, brokerFactsOf, WorkWatch } from "@millrace/client-admin";
+import { recordProbeOf } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
 
 export const workWatchOf = (client: ClusterClient): WorkWatch =>

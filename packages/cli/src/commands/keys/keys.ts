@@ -2,7 +2,7 @@
 
 import type { ConsumerRecord } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
-import { replacedTopicText, throwForKeys } from "@millrace/client-core/internal";
+import { replacedTopicText, throwForKeys } from "@millrace/client-core";
 import { type Command, Option } from "commander";
 import type { KeyHistory, KeyLog } from "millrace";
 import { keyOn } from "millrace/internal";

@@ -2,7 +2,7 @@
 
 import { readFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { segmentFileName } from "@millrace/storage/internal";
+import { segmentFileName } from "@millrace/storage";
 import { CliError, usageError } from "../../cli-error.js";
 
 const NOTE_VERSION = 1;

@@ -4,8 +4,8 @@
 
 import { stat } from "node:fs/promises";
 import { basename } from "node:path";
-import { jsonRecord } from "@millrace/client-core/internal";
-import { withoutCredentials } from "@millrace/controller/internal";
+import { jsonRecord } from "@millrace/client-core";
+import { withoutCredentials } from "@millrace/controller";
 import type { DecodedRecord } from "@millrace/protocol";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import {

@@ -3,9 +3,8 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { VOTE_FILE } from "@millrace/controller/internal";
-import { silentLogger } from "@millrace/runtime";
-import { counted } from "@millrace/runtime/internal";
+import { VOTE_FILE } from "@millrace/controller";
+import { counted, silentLogger } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { rememberOwner } from "@millrace/server/internal";
 import { type RepairedRange, type RepairReport, repairLog } from "@millrace/storage";

@@ -2,7 +2,7 @@
 // table of findings; exit code 1 when something is damaged.
 
 import { relative, resolve } from "node:path";
-import { counted } from "@millrace/runtime/internal";
+import { counted } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { type Finding, type VerifiedLog, verifyDirectory } from "@millrace/storage";
 import { CliError } from "../../cli-error.js";

@@ -6,8 +6,8 @@ import {
   EARLIEST_TIMESTAMP,
   LATEST_TIMESTAMP,
   type Offset,
+  plainFetch,
 } from "@millrace/protocol";
-import { plainFetch } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 
 const READ_BYTES = 4 * 1024 * 1024;

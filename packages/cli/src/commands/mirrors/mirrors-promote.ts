@@ -1,7 +1,7 @@
 // `millrace mirrors promote NAME`: this cluster takes the topics over.
 
 import type { MirrorPromotion } from "@millrace/client-admin";
-import { counted } from "@millrace/runtime/internal";
+import { counted } from "@millrace/runtime";
 import { usageError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";

@@ -1,8 +1,7 @@
 // `millrace mirrors reverse NAME`: the old source follows the cluster that took over.
 
-import { isMillraceError } from "@millrace/protocol";
-import { pasteable } from "@millrace/protocol/internal";
-import { counted } from "@millrace/runtime/internal";
+import { isMillraceError, pasteable } from "@millrace/protocol";
+import { counted } from "@millrace/runtime";
 import { CliError, usageError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";

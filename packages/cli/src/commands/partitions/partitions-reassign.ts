@@ -2,8 +2,8 @@
 // with `--spread` evenly to all.
 
 import type { PartitionDescription, PartitionReassignment } from "@millrace/client-admin";
-import { pasteable } from "@millrace/protocol/internal";
-import { counted } from "@millrace/runtime/internal";
+import { pasteable } from "@millrace/protocol";
+import { counted } from "@millrace/runtime";
 import { InvalidArgumentError } from "commander";
 import { usageError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";

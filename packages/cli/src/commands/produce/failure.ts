@@ -1,8 +1,7 @@
 // The report of a `produce` that ended early: the line, the cause, and what is stored.
 
-import { isMillraceError } from "@millrace/protocol";
-import { pasteable } from "@millrace/protocol/internal";
-import { counted } from "@millrace/runtime/internal";
+import { isMillraceError, pasteable } from "@millrace/protocol";
+import { counted } from "@millrace/runtime";
 import { CliError } from "../../cli-error.js";
 import { describeError } from "../../describe-error.js";
 import type { FailedLine, InputUnit, LineSender } from "./line-sender.js";

@@ -6,8 +6,8 @@ import {
   type SchemaSource,
   type ValueKind,
   type ValueShape,
-} from "@millrace/client-schemas/internal";
-import { compilePattern } from "@millrace/schema-registry/internal";
+} from "@millrace/client-schemas";
+import { compilePattern } from "@millrace/schema-registry";
 
 type Keywords = Readonly<Record<string, unknown>>;
 

@@ -1,8 +1,8 @@
 // The options of `produce` for one key. With `--expect` the whole input is one conditional append.
 
 import type { ClusterClient } from "@millrace/client-core";
-import { keyLimits } from "@millrace/protocol/internal";
-import { counted } from "@millrace/runtime/internal";
+import { keyLimits } from "@millrace/protocol";
+import { counted } from "@millrace/runtime";
 import { type Command, Option } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
 import type { OutputOptions } from "../../command.js";

@@ -3,10 +3,10 @@
 
 import { type FileHandle, open } from "node:fs/promises";
 import type { ClusterClient, TopicMetadata } from "@millrace/client-core";
-import { quoteInput } from "@millrace/client-core/internal";
+import { quoteInput } from "@millrace/client-core";
 import type { Producer } from "@millrace/client-producer";
-import { RoundRobinPartitioner } from "@millrace/client-producer/internal";
-import { RECORD_ID_HEADER } from "@millrace/protocol/internal";
+import { RoundRobinPartitioner } from "@millrace/client-producer";
+import { RECORD_ID_HEADER } from "@millrace/protocol";
 import type { CompressionCodec } from "@millrace/runtime";
 import { type Command, Option } from "commander";
 import { usageError } from "../../cli-error.js";

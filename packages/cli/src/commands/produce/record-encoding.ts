@@ -2,18 +2,20 @@
 
 import { isUtf8 } from "node:buffer";
 import type { ClusterClient } from "@millrace/client-core";
-import { type IdPlace, SchemaRegistry, type SchemaVersion } from "@millrace/client-schemas";
 import {
   DataError,
+  type IdPlace,
   latestVersion,
   loadPartEncoder,
   type RecordPart,
   referencesInOrder,
   SchemaLease,
+  SchemaRegistry,
+  type SchemaVersion,
   type ValueShape,
-} from "@millrace/client-schemas/internal";
+} from "@millrace/client-schemas";
 import { isMillraceError, reasonOf } from "@millrace/protocol";
-import { counted } from "@millrace/runtime/internal";
+import { counted } from "@millrace/runtime";
 import { type Command, Option } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
 import { exitCodes } from "../../exit-codes.js";
@@ -95,7 +97,7 @@ async function partEncoder(
   }).catch(unusable);
   const validate =
     source.schemaType === "JSON"
-      ? await import("@millrace/schema-registry/internal")
+      ? await import("@millrace/schema-registry")
           .then(({ loadJsonValidation }) => loadJsonValidation())
           .then((compile) => compile(source.schema, referencesInOrder(source)))
           .catch(unusable)

@@ -1,7 +1,7 @@
 // `produce --record-id`: a template that gives each record its id.
 
 import { isUtf8 } from "node:buffer";
-import { recordIdProblem } from "@millrace/protocol/internal";
+import { recordIdProblem } from "@millrace/protocol";
 import { InvalidArgumentError, Option } from "commander";
 import { type InputRecord, lineError } from "./input/input-line.js";
 import { type Field, fieldOf } from "./input/json-field.js";

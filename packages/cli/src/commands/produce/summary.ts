@@ -1,8 +1,8 @@
 // The summary that `produce` prints at its end.
 
-import { formatMoment } from "@millrace/client-core/internal";
-import { pasteable } from "@millrace/protocol/internal";
-import { counted } from "@millrace/runtime/internal";
+import { formatMoment } from "@millrace/client-core";
+import { pasteable } from "@millrace/protocol";
+import { counted } from "@millrace/runtime";
 import type { CommandContext } from "../../context.js";
 import { jsonLine } from "../../terminal/json.js";
 import { formatCount, formatMs } from "../../terminal/numbers.js";

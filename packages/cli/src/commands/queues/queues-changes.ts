@@ -1,13 +1,12 @@
 // `millrace queues retry`, `remove` and `clear`.
 
 import type { Admin, JobIdentifier } from "@millrace/client-admin";
-import { jobLookUpsBy } from "@millrace/client-admin/internal";
-import { retryJob } from "@millrace/client-consumer/internal";
+import { jobLookUpsBy } from "@millrace/client-admin";
+import { retryJob } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
-import { isMillraceError } from "@millrace/protocol";
-import { deadLetterTopicOf } from "@millrace/protocol/internal";
-import { counted } from "@millrace/runtime/internal";
+import { deadLetterTopicOf, isMillraceError } from "@millrace/protocol";
+import { counted } from "@millrace/runtime";
 import type { Command } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
 import type { CliCommand, ClientOptions, Definition } from "../../command.js";

@@ -2,8 +2,8 @@
 // with its results, its dead letters and its settings. Deleting only the group would make a later worker run all finished jobs again.
 
 import type { Admin, QueueSettings } from "@millrace/client-admin";
-import { pasteable } from "@millrace/protocol/internal";
-import { counted } from "@millrace/runtime/internal";
+import { pasteable } from "@millrace/protocol";
+import { counted } from "@millrace/runtime";
 import { CliError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";

@@ -18,11 +18,10 @@ import {
   reasonForWaiting,
   verdictsOn,
   waitText,
-} from "@millrace/client-admin/internal";
+} from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
-import { stringifyJson } from "@millrace/client-core/internal";
-import { isMillraceError, reasonOf } from "@millrace/protocol";
-import { resultsTopicOf } from "@millrace/protocol/internal";
+import { stringifyJson } from "@millrace/client-core";
+import { isMillraceError, reasonOf, resultsTopicOf } from "@millrace/protocol";
 import { Option } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";

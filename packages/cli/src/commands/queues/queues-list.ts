@@ -1,7 +1,7 @@
 // `millrace queues list`: each queue with its jobs and settings.
 
 import type { Admin, GroupListing, QueueSettings } from "@millrace/client-admin";
-import { countJobs, mapBounded } from "@millrace/client-admin/internal";
+import { countJobs, mapBounded } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
 import { reasonOf } from "@millrace/protocol";
 import type { ClientOptions, Definition } from "../../command.js";

@@ -1,8 +1,8 @@
 // A rate limit as the command line writes it: `100/s`, `5000/1h`.
 
 import type { RateLimit } from "@millrace/client-admin";
-import { parseRate } from "@millrace/client-core/internal";
-import { RATE_PERIOD_MS_MIN } from "@millrace/protocol/internal";
+import { parseRate } from "@millrace/client-core";
+import { RATE_PERIOD_MS_MIN } from "@millrace/protocol";
 import { InvalidArgumentError } from "commander";
 import { asArgument } from "../../parse.js";
 

@@ -1,11 +1,11 @@
 // `millrace queues retry --failed`: runs the jobs again that have an open letter in `TOPIC-dead`.
 
 import type { Admin } from "@millrace/client-admin";
-import { jobLookUpsBy } from "@millrace/client-admin/internal";
-import { retryFailedJobs } from "@millrace/client-consumer/internal";
+import { jobLookUpsBy } from "@millrace/client-admin";
+import { retryFailedJobs } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
-import { deadLetterTopicOf } from "@millrace/protocol/internal";
+import { deadLetterTopicOf } from "@millrace/protocol";
 import type { CommandContext } from "../../context.js";
 import { formatCount } from "../../terminal/numbers.js";
 import { Progress } from "../../terminal/progress.js";

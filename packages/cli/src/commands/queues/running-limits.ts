@@ -1,7 +1,7 @@
 // A queue's limits of running jobs, as the command line reads and writes them.
 
 import type { QueueSettings } from "@millrace/client-admin";
-import { RUNNING_LIMIT_MAX } from "@millrace/protocol/internal";
+import { RUNNING_LIMIT_MAX } from "@millrace/protocol";
 import { InvalidArgumentError } from "commander";
 import { parseCount } from "../../parse.js";
 

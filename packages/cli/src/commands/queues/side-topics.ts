@@ -5,8 +5,7 @@
 import type { Admin } from "@millrace/client-admin";
 import { Consumer, type ConsumerRecord, deadLetterHeaders } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
-import { isMillraceError } from "@millrace/protocol";
-import { JOB_RECORD_HEADER, resultsTopicOf } from "@millrace/protocol/internal";
+import { isMillraceError, JOB_RECORD_HEADER, resultsTopicOf } from "@millrace/protocol";
 import { dependentsOf } from "./topic-dependents.js";
 
 export interface SideTopics {

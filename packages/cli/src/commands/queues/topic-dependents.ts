@@ -2,7 +2,7 @@
 // lack of a permission, is reported as unknown and does not prevent the deletion.
 
 import type { Admin, GroupListing } from "@millrace/client-admin";
-import { counted } from "@millrace/runtime/internal";
+import { counted } from "@millrace/runtime";
 import { escapeControls } from "../../terminal/text.js";
 
 const LOOK_UP_TIMEOUT_MS = 10_000;

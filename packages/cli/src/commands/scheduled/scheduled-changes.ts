@@ -1,9 +1,9 @@
 // `millrace scheduled cancel` and `reschedule`.
 
 import type { ScheduledAdmin, ScheduledName } from "@millrace/client-admin";
-import { formatMoment, quoteInput } from "@millrace/client-core/internal";
-import { parseScheduleId } from "@millrace/protocol/internal";
-import { counted } from "@millrace/runtime/internal";
+import { formatMoment, quoteInput } from "@millrace/client-core";
+import { parseScheduleId } from "@millrace/protocol";
+import { counted } from "@millrace/runtime";
 import { type Command, Option } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";

@@ -1,7 +1,7 @@
 // `millrace scheduled list` and `get`: the delayed records that wait for their time.
 
 import type { ScheduledRecord } from "@millrace/client-admin";
-import { LISTED_SCHEDULED_MAX } from "@millrace/protocol/internal";
+import { LISTED_SCHEDULED_MAX } from "@millrace/protocol";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { parsePositiveCount } from "../../parse.js";

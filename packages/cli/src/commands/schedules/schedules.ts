@@ -1,7 +1,7 @@
 // `millrace schedules ...`: records that repeat by a cron expression or at an interval.
 
 import type { ScheduleListing } from "@millrace/client-admin";
-import { quoteInput, zoneDoubt } from "@millrace/client-core/internal";
+import { quoteInput, zoneDoubt } from "@millrace/client-core";
 import { Option } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
@@ -43,7 +43,7 @@ async function nextRuns({
   nextAt,
   timeZone = "",
 }: ScheduleListing): Promise<number[]> {
-  const { runAfter } = await import("@millrace/broker/internal");
+  const { runAfter } = await import("@millrace/broker");
   const runs: number[] = [];
   try {
     let run: number | undefined = nextAt;

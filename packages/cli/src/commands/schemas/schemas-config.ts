@@ -1,7 +1,7 @@
 // `millrace schemas config`: shows or sets the compatibility level of a subject, or the default.
 
 import type { CompatibilityLevel } from "@millrace/client-schemas";
-import { compatibilityLevels } from "@millrace/client-schemas/internal";
+import { compatibilityLevels } from "@millrace/client-schemas";
 import { InvalidArgumentError, Option } from "commander";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";

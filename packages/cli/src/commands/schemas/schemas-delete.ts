@@ -1,6 +1,6 @@
 // `millrace schemas delete`: asks on a terminal, and requires `--yes` elsewhere.
 
-import { isNotFound } from "@millrace/client-schemas/internal";
+import { isNotFound } from "@millrace/client-schemas";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { parsePositiveCount } from "../../parse.js";

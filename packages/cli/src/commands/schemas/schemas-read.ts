@@ -1,7 +1,7 @@
 // `millrace schemas list` and `millrace schemas get`.
 
 import type { SchemaRegistry, SchemaVersion } from "@millrace/client-schemas";
-import { schemaText } from "@millrace/client-schemas/internal";
+import { schemaText } from "@millrace/client-schemas";
 import { usageError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";

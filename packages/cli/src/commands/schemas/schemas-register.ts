@@ -1,6 +1,6 @@
 // `millrace schemas register` and `millrace schemas check`.
 
-import { isNotFound } from "@millrace/client-schemas/internal";
+import { isNotFound } from "@millrace/client-schemas";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";

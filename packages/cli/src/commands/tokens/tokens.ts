@@ -1,8 +1,13 @@
 // `millrace tokens ...`: tokens that act for users.
 
 import type { Admin, TokenListing } from "@millrace/client-admin";
-import { type AclRule, rightText, type TokenRight } from "@millrace/protocol";
-import { aclCommand, wholeOperation } from "@millrace/protocol/internal";
+import {
+  type AclRule,
+  aclCommand,
+  rightText,
+  type TokenRight,
+  wholeOperation,
+} from "@millrace/protocol";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { parseDurationMs } from "../../parse.js";

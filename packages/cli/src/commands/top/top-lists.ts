@@ -7,7 +7,7 @@ import {
   type GroupHealth,
   topicState,
   type WorkReading,
-} from "@millrace/client-admin/internal";
+} from "@millrace/client-admin";
 import { formatBytes, formatCount, formatMs } from "../../terminal/numbers.js";
 import { escapeControls } from "../../terminal/text.js";
 

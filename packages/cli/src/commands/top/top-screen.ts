@@ -7,8 +7,8 @@ import {
   type ShownProblem,
   summaryOf,
   trafficProblems,
-} from "@millrace/client-admin/internal";
-import { counted } from "@millrace/runtime/internal";
+} from "@millrace/client-admin";
+import { counted } from "@millrace/runtime";
 import { sparkline } from "../../terminal/bar.js";
 import { formatBytes } from "../../terminal/numbers.js";
 import type { Colors } from "../../terminal/terminal.js";

@@ -2,7 +2,7 @@
 // of an unknown key, and warns of a key that has no effect.
 
 import type { Admin } from "@millrace/client-admin";
-import { plainSetting } from "@millrace/client-core/internal";
+import { plainSetting } from "@millrace/client-core";
 import { isMillraceError } from "@millrace/protocol";
 import { isTopicConfigKey } from "@millrace/storage";
 import { type Command, Option } from "commander";

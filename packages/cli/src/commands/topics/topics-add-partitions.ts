@@ -1,6 +1,6 @@
 // `millrace topics add-partitions NAME --to N`: partitions can be added, never taken away.
 
-import { partitionWarning } from "@millrace/client-admin/internal";
+import { partitionWarning } from "@millrace/client-admin";
 import { usageError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";

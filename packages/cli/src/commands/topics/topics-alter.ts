@@ -3,7 +3,7 @@
 
 import type { Admin, ConfigEntry } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
-import { pasteable } from "@millrace/protocol/internal";
+import { pasteable } from "@millrace/protocol";
 import { usageError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";

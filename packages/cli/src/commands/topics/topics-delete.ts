@@ -2,7 +2,7 @@
 // requires `--yes` elsewhere.
 
 import type { Admin } from "@millrace/client-admin";
-import { pasteable } from "@millrace/protocol/internal";
+import { pasteable } from "@millrace/protocol";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { assertConfirmable, isConfirmed } from "../../terminal/confirm.js";

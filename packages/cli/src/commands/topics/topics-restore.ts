@@ -1,8 +1,7 @@
 // `millrace topics restore NAME`: brings a topic back from the running cluster's own backups.
 
 import type { RestoredTopic, RestoreProgress } from "@millrace/client-admin";
-import { isMillraceError } from "@millrace/protocol";
-import { pasteable } from "@millrace/protocol/internal";
+import { isMillraceError, pasteable } from "@millrace/protocol";
 import { CliError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";

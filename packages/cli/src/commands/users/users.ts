@@ -1,6 +1,6 @@
 // `millrace users ...`: who may log in.
 
-import { pasteable } from "@millrace/protocol/internal";
+import { pasteable } from "@millrace/protocol";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { isConfirmed } from "../../terminal/confirm.js";

@@ -1,6 +1,6 @@
 // Tells which of many ids have a delayed job.
 
-import { LISTED_SCHEDULED_MAX, parseJobRecord } from "@millrace/protocol/internal";
+import { LISTED_SCHEDULED_MAX, parseJobRecord } from "@millrace/protocol";
 import { ScheduledAdmin, type ScheduledRecord } from "../scheduled.js";
 import { findJob } from "./job-answers.js";
 import type { JobQuery } from "./job-query.js";

@@ -1,7 +1,6 @@
 // Counts the jobs that the list of done jobs has. Each leader counts its partition, in as many steps as it needs.
 
-import { isMillraceError, MillraceError, type Offset } from "@millrace/protocol";
-import { resultsTopicOf } from "@millrace/protocol/internal";
+import { isMillraceError, MillraceError, type Offset, resultsTopicOf } from "@millrace/protocol";
 import { call, currentTopic } from "../../calls/call.js";
 import { mapBounded } from "../../calls/map-bounded.js";
 import type { JobQuery } from "./job-query.js";

@@ -1,13 +1,14 @@
 // Retries and removes listed jobs of a queue, at the leaders of their partitions. A long list takes many
 // requests, and each of them has the call's whole timeout.
 
-import { isMillraceError, MillraceError } from "@millrace/protocol";
 import {
   changeResults,
+  isMillraceError,
   jobChanges,
   LISTED_JOBS_MAX,
+  MillraceError,
   parseScheduleId,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import { type AdminContext, type CallOptions, call } from "../../calls/call.js";
 import { leaderOfJobs, partitionOfJobs, partitionsOfQueue } from "../queue-jobs.js";
 import type { ChosenDelayedJob, ChosenJob } from "../queue-types.js";

@@ -1,7 +1,7 @@
 // The commands that record a running broker's fault or full disk. In the same batch the broker hands
 // its partitions to fitter replicas, and leaves each ISR that is large enough without it.
 
-import type { BrokerFault } from "@millrace/protocol/internal";
+import type { BrokerFault } from "@millrace/protocol";
 import type { BrokerImage, MetadataImage, PartitionImage } from "../../image/metadata-image.js";
 import type { MetadataRecord } from "../../image/metadata-record.js";
 import { tightDisks } from "../../partitions/disk-room.js";

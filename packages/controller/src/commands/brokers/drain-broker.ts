@@ -1,7 +1,7 @@
 // Moves all replicas away from a broker that is to leave. A drain that cannot end is refused.
 
 import type { NodeId } from "@millrace/protocol";
-import { counted } from "@millrace/runtime/internal";
+import { counted } from "@millrace/runtime";
 import { hostCount } from "../../image/hosts.js";
 import { type MetadataImage, topicConfig } from "../../image/metadata-image.js";
 import type { MetadataRecord } from "../../image/metadata-record.js";

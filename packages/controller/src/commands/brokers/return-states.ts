@@ -19,7 +19,7 @@
 //   3. A replica that is behind becomes complete only by an unclean election.
 
 import type { NodeId } from "@millrace/protocol";
-import { assertInvariant } from "@millrace/runtime/internal";
+import { assertInvariant } from "@millrace/runtime";
 import type { BrokerImage, MetadataImage, PartitionImage } from "../../image/metadata-image.js";
 import { isStrandedOn } from "../../partitions/former-disks.js";
 import {

@@ -2,8 +2,14 @@
 // (ADR 49). A queue without a row covers the topics in which it has a position, as it does in an
 // earlier release, so such a release may ignore the table.
 
-import { array, type Infer, map, type TopicId, text } from "@millrace/protocol";
-import { GROUP_ID_LENGTH_MAX } from "@millrace/protocol/internal";
+import {
+  array,
+  GROUP_ID_LENGTH_MAX,
+  type Infer,
+  map,
+  type TopicId,
+  text,
+} from "@millrace/protocol";
 import type { MetadataImage } from "../../image/metadata-image.js";
 import { json, storedTable } from "../../image/stored-table.js";
 import { type CommandOutcome, refusal } from "../command.js";

@@ -1,7 +1,7 @@
 // The configurations of share groups.
 
 import type { NodeId } from "@millrace/protocol";
-import { GROUP_ID_LENGTH_MAX } from "@millrace/protocol/internal";
+import { GROUP_ID_LENGTH_MAX } from "@millrace/protocol";
 import {
   configuredGroups,
   groupConfig,

@@ -1,8 +1,7 @@
 // Tiered storage in the metadata: the rules for a topic's keys, and the start of a tiered log.
 
 import type { LeaderEpoch, Offset, TopicId } from "@millrace/protocol";
-import { isCompacted, parseLogConfig } from "@millrace/storage";
-import { canonicalTopicConfigValue } from "@millrace/storage/internal";
+import { canonicalTopicConfigValue, isCompacted, parseLogConfig } from "@millrace/storage";
 import {
   copyOf,
   copyRecord,

@@ -1,8 +1,7 @@
 // Changes the settings of the cluster or of one broker. A topic default is refused if it would
 // make the configuration of an existing topic invalid.
 
-import { isTopicConfigKey } from "@millrace/storage";
-import { parseValue } from "@millrace/storage/internal";
+import { isTopicConfigKey, parseValue } from "@millrace/storage";
 import { settingRecord } from "../../image/cluster-settings.js";
 import {
   type MetadataImage,

@@ -1,7 +1,12 @@
 // The steps that a change of a topic's configuration and a change of cluster settings share.
 
-import { isTopicConfigKey, type TopicConfigKeyName, topicConfigKeys } from "@millrace/storage";
-import { canonicalTopicConfigValue, listItems } from "@millrace/storage/internal";
+import {
+  canonicalTopicConfigValue,
+  isTopicConfigKey,
+  listItems,
+  type TopicConfigKeyName,
+  topicConfigKeys,
+} from "@millrace/storage";
 import {
   type MetadataImage,
   minInsyncOf,

@@ -9,8 +9,7 @@ import {
   reasonOf,
   topicNameProblem,
 } from "@millrace/protocol";
-import { parseLogConfig } from "@millrace/storage";
-import { canonicalTopicConfigValue } from "@millrace/storage/internal";
+import { canonicalTopicConfigValue, parseLogConfig } from "@millrace/storage";
 import { type MetadataImage, metricName } from "../../image/metadata-image.js";
 import { type MetadataRecord, topicConfigRecord } from "../../image/metadata-record.js";
 import { CONSUMER_OFFSETS_TOPIC, METADATA_TOPIC } from "../../image/metadata-topic.js";

@@ -1,7 +1,7 @@
 // The internal topics whose new leader replays the whole partition before it serves. Compaction
 // never touches the active segment, so its size bounds the history that a failover waits for.
 
-import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
+import { SCHEDULED_TOPIC } from "@millrace/protocol";
 import {
   CONSUMER_OFFSETS_TOPIC,
   MIRROR_CUTS_TOPIC,

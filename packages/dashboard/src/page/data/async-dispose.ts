@@ -1,5 +1,5 @@
 // The page imports this first. Its bundle skips the runtime's entry, which does the same.
 
-import { defineDisposeSymbols } from "@millrace/runtime/internal";
+import { defineDisposeSymbols } from "@millrace/runtime";
 
 defineDisposeSymbols();

@@ -5,14 +5,14 @@ import {
   countDone,
   type PartitionVerdict,
   type QueueActivity,
-} from "@millrace/client-admin/internal";
+} from "@millrace/client-admin";
 import type { DeadLetterTopic, QueueSettings, ScheduledRecords } from "millrace";
 import { admin, cluster, reason } from "./cluster.js";
 import { count } from "./format.js";
 import { client } from "./records.js";
 import { readWork, reasonForWaiting, verdictsOn, workWatch } from "./work.js";
 
-export { endOf, type ListPosition, listJobs } from "@millrace/client-admin/internal";
+export { endOf, type ListPosition, listJobs } from "@millrace/client-admin";
 
 export interface QueueFigures extends QueueSettings {
   readonly topics: readonly string[];

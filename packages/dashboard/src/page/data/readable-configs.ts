@@ -1,3 +1,3 @@
 // Reading settings has a file of its own, so that the first page does not load it.
 
-export { readableConfigs } from "@millrace/client-admin/internal";
+export { readableConfigs } from "@millrace/client-admin";

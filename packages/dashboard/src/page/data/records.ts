@@ -1,9 +1,8 @@
 // Reads and sends records, over the page's connections. Loaded with the first view that does: it is
 // half of the client.
 
-import { jobLookUpsBy } from "@millrace/client-admin/internal";
-import { Consumer, readDeadLetters } from "@millrace/client-consumer";
-import { JobVerdicts } from "@millrace/client-consumer/internal";
+import { jobLookUpsBy } from "@millrace/client-admin";
+import { Consumer, JobVerdicts, readDeadLetters } from "@millrace/client-consumer";
 import { type Millrace, Producer } from "millrace";
 import type { RecordSource } from "../records/read-ranges.js";
 import { cluster } from "./cluster.js";
@@ -16,7 +15,7 @@ export {
   planReplay,
   type ReplayVerdict,
   replayLetters,
-} from "@millrace/client-consumer/internal";
+} from "@millrace/client-consumer";
 
 /** One for each login. */
 const producers = new WeakMap<object, Producer>();

@@ -13,12 +13,12 @@ export {
   recentValue,
   topicState,
   trafficProblems,
-} from "@millrace/client-admin/internal";
+} from "@millrace/client-admin";
 export {
   encodeRecordLine,
   jsonBytes,
   parseOffset,
   plainSetting,
-} from "@millrace/client-core/internal";
+} from "@millrace/client-core";
 export type { ResponseOf } from "@millrace/protocol";
-export { aclCommand, pasteable } from "@millrace/protocol/internal";
+export { aclCommand, pasteable } from "@millrace/protocol";

@@ -1,6 +1,6 @@
 // Reads typed times with the parser of the command line, in the zone that the page displays.
 
-import { parseMoment } from "@millrace/client-core/internal";
+import { parseMoment } from "@millrace/client-core";
 
 /**
  * Returns milliseconds since 1970. A time without a zone is in UTC when `isUtc` is set.

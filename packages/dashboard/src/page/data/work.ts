@@ -6,15 +6,15 @@ import {
   summaryOf,
   type WorkReading,
   WorkWatch,
-} from "@millrace/client-admin/internal";
-import { recordProbeOf } from "@millrace/client-consumer/internal";
+} from "@millrace/client-admin";
+import { recordProbeOf } from "@millrace/client-consumer";
 import type { ClusterTraffic } from "millrace";
 import { admin, cluster } from "./cluster.js";
 import { lagHistory } from "./lag-history.js";
 import { link } from "./router.js";
 import { clusterWatch } from "./stats.js";
 
-export { reasonForWaiting, verdictsOn, waitText } from "@millrace/client-admin/internal";
+export { reasonForWaiting, verdictsOn, waitText } from "@millrace/client-admin";
 
 /** One for each login. */
 const watches = new WeakMap<object, WorkWatch>();

@@ -1,4 +1,4 @@
-import { decodeRecordLine } from "@millrace/client-core/internal";
+import { decodeRecordLine } from "@millrace/client-core";
 import type { ConsumerRecord } from "millrace";
 import { expect, test } from "vitest";
 import { asCommand, asCsv, asJsonLines } from "./copies.js";

@@ -8,7 +8,7 @@ import {
   loadPartEncoder,
   type PartEncoder,
   type RecordPart,
-} from "@millrace/client-schemas/internal";
+} from "@millrace/client-schemas";
 import type { ConsumerRecord, ProducerRecord } from "millrace";
 import { decodedPart } from "../schemas/decoded-records.js";
 import { callOptions, registry } from "../schemas/registry.js";

@@ -1,6 +1,6 @@
 // Sends one record: a new one, or an old one again, changed or not.
 
-import type { PartEncoder } from "@millrace/client-schemas/internal";
+import type { PartEncoder } from "@millrace/client-schemas";
 import type { ConsumerRecord } from "millrace";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";

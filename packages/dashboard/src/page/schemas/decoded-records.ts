@@ -1,10 +1,6 @@
 // The registered keys and values of records, as JSON.
 
-import {
-  type DecodedPart,
-  RecordDecoder,
-  type RecordPart,
-} from "@millrace/client-schemas/internal";
+import { type DecodedPart, RecordDecoder, type RecordPart } from "@millrace/client-schemas";
 import type { ConsumerRecord } from "millrace";
 import { cluster } from "../data/cluster.js";
 import type { SearchedRecord } from "../records/search.js";

@@ -1,6 +1,6 @@
 // A record's key or value: decoded if it is registered, with its schema and its stored bytes.
 
-import { subjectOf } from "@millrace/client-schemas/internal";
+import { subjectOf } from "@millrace/client-schemas";
 import type { ConsumerRecord } from "millrace";
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";

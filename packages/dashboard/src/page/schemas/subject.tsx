@@ -1,6 +1,6 @@
 // One subject: its compatibility level, and two of its versions side by side.
 
-import { compatibilityLevels, schemaText } from "@millrace/client-schemas/internal";
+import { compatibilityLevels, schemaText } from "@millrace/client-schemas";
 import type { CompatibilityLevel, SchemaVersion } from "millrace";
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";

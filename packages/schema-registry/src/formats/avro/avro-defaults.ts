@@ -1,12 +1,6 @@
 // Whether a field's default is a value of its type. A reader cannot use any other default.
 
-import {
-  type AvroType,
-  every,
-  type Json,
-  JsonNumber,
-  type Work,
-} from "@millrace/schema-formats/internal";
+import { type AvroType, every, type Json, JsonNumber, type Work } from "@millrace/schema-formats";
 import type { Budget } from "../format.js";
 
 const isInteger = (value: Json | undefined, bits: number): boolean =>

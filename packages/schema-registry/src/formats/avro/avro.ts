@@ -1,11 +1,6 @@
 // The Avro format.
 
-import {
-  alphabetically,
-  type ParsedAvro,
-  parseAvro,
-  writeJson,
-} from "@millrace/schema-formats/internal";
+import { alphabetically, type ParsedAvro, parseAvro, writeJson } from "@millrace/schema-formats";
 import type { Format, ParsedSchema } from "../format.js";
 import { AvroComparison } from "./compare-avro.js";
 

@@ -8,7 +8,7 @@ import {
   type RecordType,
   typeName,
   type Work,
-} from "@millrace/schema-formats/internal";
+} from "@millrace/schema-formats";
 import type { Budget, Incompatibility } from "../format.js";
 import { isValueOf } from "./avro-defaults.js";
 

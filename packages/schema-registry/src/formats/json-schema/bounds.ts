@@ -1,6 +1,6 @@
 // Compares the keywords that limit a value without describing its members.
 
-import { JsonNumber } from "@millrace/schema-formats/internal";
+import { JsonNumber } from "@millrace/schema-formats";
 import { type Kind, nothing, type Rules } from "./constraint.js";
 import type { Shape } from "./shape.js";
 

@@ -1,7 +1,7 @@
 // Proves that the reader's schema accepts every value that the writer's accepts. The proof is
 // incomplete: some compatible pairs are refused, and no incompatible pair passes.
 
-import type { Work } from "@millrace/schema-formats/internal";
+import type { Work } from "@millrace/schema-formats";
 import { type Budget, INCOMPATIBILITIES_MAX, type Incompatibility } from "../format.js";
 import { brokenBound } from "./bounds.js";
 import {

@@ -1,11 +1,6 @@
 // A JSON Schema as a graph of constraints, without its annotations and with `$ref` resolved.
 
-import {
-  alphabetically,
-  type Json,
-  JsonNumber,
-  printJson,
-} from "@millrace/schema-formats/internal";
+import { alphabetically, type Json, JsonNumber, printJson } from "@millrace/schema-formats";
 import type { NamePattern } from "./name-patterns.js";
 
 /** The disjoint kinds of JSON values. A `number` is an integer or a fraction. */

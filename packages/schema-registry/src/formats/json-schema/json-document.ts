@@ -1,7 +1,7 @@
 // Turns a schema document into constraints. A `$ref` resolves within the document or to a
 // registered reference; an address is a name here and is never fetched.
 
-import { finish, type Json, type JsonObject, type Work } from "@millrace/schema-formats/internal";
+import { finish, type Json, type JsonObject, type Work } from "@millrace/schema-formats";
 import { DEPTH_MAX, NAME_LENGTH_MAX, SUBSCHEMAS_MAX } from "../../limits.js";
 import { invalidSchema } from "../../registry-error.js";
 import { anything, type Constraint, combination, nothing } from "./constraint.js";

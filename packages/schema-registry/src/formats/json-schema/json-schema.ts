@@ -1,6 +1,6 @@
 // The JSON Schema format: drafts 4, 6, 7, 2019-09 and 2020-12.
 
-import { alphabetically, parseJson, writeJson } from "@millrace/schema-formats/internal";
+import { alphabetically, parseJson, writeJson } from "@millrace/schema-formats";
 import { DEPTH_MAX } from "../../limits.js";
 import type { Format, ParsedSchema } from "../format.js";
 import { JsonComparison } from "./compare-json.js";

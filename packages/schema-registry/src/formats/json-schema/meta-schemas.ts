@@ -1,7 +1,7 @@
 // Checks a schema against the meta-schema of its draft. Ajv compiles only the meta-schemas that it
 // ships with; a user's schema is the data that they validate.
 
-import { type Json, JsonNumber, type Work } from "@millrace/schema-formats/internal";
+import { type Json, JsonNumber, type Work } from "@millrace/schema-formats";
 import { Ajv, type Options } from "ajv";
 import { Ajv2019 } from "ajv/dist/2019.js";
 import { Ajv2020 } from "ajv/dist/2020.js";

@@ -1,11 +1,6 @@
 // Reads the keywords of a schema object that has passed its meta-schema.
 
-import {
-  type Json,
-  JsonNumber,
-  type JsonObject,
-  printJson,
-} from "@millrace/schema-formats/internal";
+import { type Json, JsonNumber, type JsonObject, printJson } from "@millrace/schema-formats";
 import {
   type Constraint,
   type Kind,

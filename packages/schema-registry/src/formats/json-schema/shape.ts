@@ -1,7 +1,7 @@
 // The known constraints on the values of a writer's schema. Every answer may describe more values
 // than the schema allows, but never fewer, so a proof that rests on it holds.
 
-import type { Json } from "@millrace/schema-formats/internal";
+import type { Json } from "@millrace/schema-formats";
 import type { Budget } from "../format.js";
 import {
   type Combination,

@@ -6,7 +6,7 @@ import {
   type LinkedField,
   type LinkedFile,
   type Work,
-} from "@millrace/schema-formats/internal";
+} from "@millrace/schema-formats";
 import type { Budget, Incompatibility } from "../format.js";
 
 /** The types that read every value of a written type unchanged, besides itself. */

@@ -11,7 +11,7 @@ import {
   type ProtoFile,
   type Range,
   scalarTypes,
-} from "@millrace/schema-formats/internal";
+} from "@millrace/schema-formats";
 import { invalidSchema } from "../../registry-error.js";
 import {
   camelCase,

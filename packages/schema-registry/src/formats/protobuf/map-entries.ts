@@ -1,12 +1,7 @@
 // Descriptors, and the texts that Java prints from them, declare an entry type for each map.
 // A record names its message by position, and these writers count the entry types.
 
-import {
-  type Field,
-  isMapEntry,
-  type Message,
-  type ProtoFile,
-} from "@millrace/schema-formats/internal";
+import { type Field, isMapEntry, type Message, type ProtoFile } from "@millrace/schema-formats";
 
 /** Returns the entry types that stand before another nested message. */
 function countedEntries({ messages }: Message): Message[] {

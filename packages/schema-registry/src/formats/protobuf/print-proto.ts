@@ -11,7 +11,7 @@ import {
   type ProtoFile,
   type Range,
   type Reserving,
-} from "@millrace/schema-formats/internal";
+} from "@millrace/schema-formats";
 
 const quoted = (text: string): string => (/(?<!\\)"/.test(text) ? `'${text}'` : `"${text}"`);
 const rangeText = ([first, last]: Range): string =>

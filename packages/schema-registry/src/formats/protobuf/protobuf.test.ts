@@ -1,4 +1,4 @@
-import { finish } from "@millrace/schema-formats/internal";
+import { finish } from "@millrace/schema-formats";
 import fc from "fast-check";
 import protobufjs from "protobufjs";
 import { describe, expect, it } from "vitest";

@@ -1,11 +1,6 @@
 // The Protobuf format: a .proto text, or a file descriptor in base64.
 
-import {
-  type LinkedFile,
-  linkProto,
-  parseProto,
-  type Work,
-} from "@millrace/schema-formats/internal";
+import { type LinkedFile, linkProto, parseProto, type Work } from "@millrace/schema-formats";
 import type { Format, ParsedSchema } from "../format.js";
 import { ProtoComparison } from "./compare-proto.js";
 import { decodeDescriptor, encodeDescriptor, isDescriptor } from "./descriptor.js";

@@ -13,7 +13,7 @@ import {
   type Range,
   scalarTypes,
   Tokens,
-} from "@millrace/schema-formats/internal";
+} from "@millrace/schema-formats";
 import {
   camelCase,
   type EnumDescriptor,

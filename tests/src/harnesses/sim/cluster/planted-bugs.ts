@@ -4,7 +4,7 @@
 
 import type { BrokerOptions } from "@millrace/broker";
 import { ClusterClient } from "@millrace/client-core";
-import type { StartMovesRequest } from "@millrace/controller/internal";
+import type { StartMovesRequest } from "@millrace/controller";
 import type { ApiName, RequestOf } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
 import { type Log, type LogManager, ProducerState } from "@millrace/storage";

@@ -1,6 +1,6 @@
 // Bugs planted in a mirror's decisions on their way to the controller, in its logs, and in cuts.
 
-import type { AlterMirrorRequest, MirroredTopic } from "@millrace/controller/internal";
+import type { AlterMirrorRequest, MirroredTopic } from "@millrace/controller";
 import type { RequestOf } from "@millrace/protocol";
 import { asking, logging, type Planted, submitting, withMethod } from "../cluster/planted-bugs.js";
 import { forgetsRecordIds } from "./applications/receipts.js";

@@ -1,6 +1,6 @@
 // A bug planted in the log that keeps the schedules.
 
-import { SCHEDULE_TIME_HEADER, SCHEDULED_TOPIC } from "@millrace/protocol/internal";
+import { SCHEDULE_TIME_HEADER, SCHEDULED_TOPIC } from "@millrace/protocol";
 import { logging, type Planted } from "../cluster/planted-bugs.js";
 
 export const scheduleBugs: Readonly<Record<string, Planted>> = {

@@ -2,7 +2,7 @@
 
 import { createModelRuntime, type ModelRuntime } from "@millrace/coordinator/testing";
 import { errorName, isMillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
-import type { Prng } from "@millrace/simulation";
+import type { Prng } from "@millrace/runtime/sim";
 import { Client, type Settings, type Surroundings } from "./client.js";
 import { config, Host } from "./host.js";
 import { namesIn, partitionName, topicIdOf } from "./names.js";

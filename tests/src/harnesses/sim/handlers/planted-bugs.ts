@@ -1,6 +1,6 @@
 // The bug of the suite "handlers" that is planted in a consumer.
 
-import { LoopConsumer } from "@millrace/client-consumer/internal";
+import { LoopConsumer } from "@millrace/client-consumer";
 import type { Consumer } from "millrace";
 
 export const STALE_PROGRESS = "commits-stale-progress";

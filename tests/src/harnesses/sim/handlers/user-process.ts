@@ -8,7 +8,7 @@ import {
   type Logger,
   silentLogger,
 } from "@millrace/runtime";
-import type { SimNode } from "@millrace/simulation";
+import type { SimNode } from "@millrace/runtime/sim";
 
 export class UserProcess {
   readonly machine: SimNode;

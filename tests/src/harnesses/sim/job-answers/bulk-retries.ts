@@ -1,9 +1,9 @@
 // A second queue, whose unique and debounced ids are used again and again while an operator retries all
 // failures. Its model is a number for each id: the version of its data, which a retry must not turn back.
 
-import { REPLAY_ORIGIN_HEADER } from "@millrace/protocol/internal";
+import { REPLAY_ORIGIN_HEADER } from "@millrace/protocol";
 import { silentLogger } from "@millrace/runtime";
-import type { Simulation } from "@millrace/simulation";
+import type { Simulation } from "@millrace/runtime/sim";
 import { defineQueue, type JobOf, json, Millrace } from "millrace";
 import { Client } from "millrace/internal";
 import { punctualMachine } from "../everything/machines.js";

@@ -1,7 +1,6 @@
 // A client that makes random calls of the queue, and writes them into the history.
 
-import { isMillraceError } from "@millrace/protocol";
-import { jobIdAt } from "@millrace/protocol/internal";
+import { isMillraceError, jobIdAt } from "@millrace/protocol";
 import { type AddOptions, isDefinite, type Millrace, type Queue } from "millrace";
 import type { Site } from "../site.js";
 import type { Application, CLERK, JobData } from "./application.js";

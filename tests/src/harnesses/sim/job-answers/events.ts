@@ -1,6 +1,6 @@
 // The events of a seed. None of them may change an answer about a job.
 
-import { loadBackups } from "@millrace/broker/internal";
+import { loadBackups } from "@millrace/broker";
 import type { BrokerHost } from "../broker-host.js";
 import { punctualMachine } from "../everything/machines.js";
 import { QUEUE } from "./application.js";

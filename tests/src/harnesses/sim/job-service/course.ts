@@ -4,10 +4,9 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { loadBackups, loadMirrors } from "@millrace/broker/internal";
+import { loadBackups, loadMirrors } from "@millrace/broker";
 import { DialError, FileError } from "@millrace/runtime";
-import { SimObjectStore } from "@millrace/runtime/sim";
-import { Simulation } from "@millrace/simulation";
+import { SimObjectStore, Simulation } from "@millrace/runtime/sim";
 import { Millrace } from "millrace";
 import { type Code, loadCode } from "../../../integration/releases/sample-cluster.js";
 import { punctualMachine } from "../everything/machines.js";
@@ -27,7 +26,9 @@ async function loadEarlier(root: string): Promise<Code> {
       Object.defineProperty(runtime[name], Symbol.hasInstance, { value });
     }
   }
-  await (await entry("broker/dist/internal/index.mjs")).loadMirrors();
+  // 0.10.0 has that function in a second entry.
+  const main = await entry("broker/dist/index.mjs");
+  await (main.loadMirrors ? main : await entry("broker/dist/internal/index.mjs")).loadMirrors();
   return await loadCode(root);
 }
 

@@ -3,8 +3,8 @@
 
 import { ClusterClient } from "@millrace/client-core";
 import type { RequestOf, ResponseOf } from "@millrace/protocol";
-import { queueActions } from "@millrace/protocol/internal";
-import type { Simulation } from "@millrace/simulation";
+import { queueActions } from "@millrace/protocol";
+import type { Simulation } from "@millrace/runtime/sim";
 
 type Request = ClusterClient["request"];
 type Acknowledgement = RequestOf<"queueAcknowledge">;

@@ -24,7 +24,7 @@ export async function loadAltered(alter: (file: string, text: string) => string)
         // The source map would point to sources that are not copied.
         const text = readFileSync(path, "utf8")
           .replace(/^\/\/# sourceMappingURL=.*$/m, "")
-          .replace('"@millrace/runtime/internal"', () => JSON.stringify(assertions.href));
+          .replace('"@millrace/runtime"', () => JSON.stringify(assertions.href));
         writeFileSync(path, alter(name.slice(0, -3).replaceAll(sep, "/"), text));
       }
     }

@@ -3,7 +3,7 @@
 
 import type { Output, Voter } from "@millrace/raft";
 import type { Letter, ModelNode, ModelSnapshot } from "@millrace/raft/testing";
-import type { Prng } from "@millrace/simulation";
+import type { Prng } from "@millrace/runtime/sim";
 import { Observer } from "./observer.js";
 
 export class World {

@@ -2,9 +2,9 @@
 // follower. The rules are the broker's own; here they get a log and messages.
 
 import type { FollowerSession, LeaderAnswer, Leadership } from "@millrace/broker";
-import { mustStartAgain } from "@millrace/broker/internal";
+import { mustStartAgain } from "@millrace/broker";
 import { errorCode } from "@millrace/protocol";
-import type { Prng } from "@millrace/simulation";
+import type { Prng } from "@millrace/runtime/sim";
 import type { ModelController, PartitionEntry } from "./model-controller.js";
 import { type Entry, ModelLog } from "./model-log.js";
 import type { Rules } from "./rules.js";

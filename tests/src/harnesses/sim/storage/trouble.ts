@@ -8,7 +8,7 @@ import type {
   SimDisk,
   SimNode,
   Simulation,
-} from "@millrace/simulation";
+} from "@millrace/runtime/sim";
 
 const crashKinds: readonly MutationKind[] = [
   "create",

@@ -5,8 +5,7 @@
 
 import { apis, decodeCbor } from "@millrace/protocol";
 import type { ClientRuntime } from "@millrace/runtime";
-import type { SimObjectStore } from "@millrace/runtime/sim";
-import type { SimNode } from "@millrace/simulation";
+import type { SimNode, SimObjectStore } from "@millrace/runtime/sim";
 
 export interface Costs {
   requests: number;

@@ -1,7 +1,7 @@
 // The table of reads: what each reader makes of each control header, and of each state of a log.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { replaySealHeader, replayTargetHeader } from "@millrace/protocol/internal";
+import { replaySealHeader, replayTargetHeader } from "@millrace/protocol";
 import { createTestBroker } from "@millrace/testing";
 import { vi } from "vitest";
 import { type Cell, crossed, type Table } from "../table.js";

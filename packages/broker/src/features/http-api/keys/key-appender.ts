@@ -4,20 +4,18 @@
 import { errorFromItem, textBytes, toBase64 } from "@millrace/client-core";
 import type { TopicImage } from "@millrace/controller";
 import {
+  headersOfCopy,
   isMillraceError,
+  keyLimits,
   MillraceError,
+  NO_VERSION,
   type NodeId,
+  provesNotAppended,
   RecordBatchBuilder,
   type RequestOf,
 } from "@millrace/protocol";
-import {
-  headersOfCopy,
-  keyLimits,
-  NO_VERSION,
-  provesNotAppended,
-} from "@millrace/protocol/internal";
 import type { HttpResponse } from "@millrace/runtime";
-import { retry } from "@millrace/runtime/internal";
+import { retry } from "@millrace/runtime";
 import { topicNamed } from "../../../handlers/base/topic-named.js";
 import { errorResponse, failure, json } from "../../../http/responses.js";
 import type { Call } from "../../../requests/operation.js";

@@ -11,9 +11,9 @@ import {
   keyEventsIn,
   type PendingKeys,
   readKeyPage,
-} from "@millrace/client-core/internal";
+} from "@millrace/client-core";
 import type { TopicImage } from "@millrace/controller";
-import { isTopicReplaced } from "@millrace/controller/internal";
+import { isTopicReplaced } from "@millrace/controller";
 import { isMillraceError, type MillraceError, type NodeId } from "@millrace/protocol";
 import { topicNamed } from "../../../handlers/base/topic-named.js";
 import { topicResource } from "../../../requests/authorization.js";

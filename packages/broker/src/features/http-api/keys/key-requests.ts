@@ -1,7 +1,7 @@
 // Converts the requests to a key's URL.
 
-import { quoteInput } from "@millrace/client-core/internal";
-import { NO_VERSION, versionProblem } from "@millrace/protocol/internal";
+import { quoteInput } from "@millrace/client-core";
+import { NO_VERSION, versionProblem } from "@millrace/protocol";
 import type { RouteRequest } from "../../../http/route.js";
 import { keyInUrl, keyParameters } from "../key-urls.js";
 import { type Encoding, encodings } from "../lines/encode-line.js";

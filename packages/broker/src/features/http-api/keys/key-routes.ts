@@ -1,8 +1,8 @@
 // The routes that read a key and append to it.
 
-import { KeyPoll, PendingKeys } from "@millrace/client-core/internal";
+import { KeyPoll, PendingKeys } from "@millrace/client-core";
 import type { NodeId } from "@millrace/protocol";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import { operationRoute, type Route } from "../../../http/route.js";
 import type { JsonEncoding } from "../../registry/shared.js";
 import { slashWarner } from "../key-urls.js";

@@ -6,8 +6,8 @@ import {
   decodeRecordObject,
   InputError,
   parseRecordLine,
-} from "@millrace/client-core/internal";
-import { recordIdProblem } from "@millrace/protocol/internal";
+} from "@millrace/client-core";
+import { recordIdProblem } from "@millrace/protocol";
 
 export interface DecodedLine extends DecodedRecord {
   readonly recordId?: string;

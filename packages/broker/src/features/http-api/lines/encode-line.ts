@@ -1,9 +1,9 @@
 // Writes a record as one line of JSON. The line comes in pieces, because it can be six times as
 // large as its record. A JSON value keeps its source text, since parsing would round large numbers.
 
-import { base64Of } from "@millrace/client-core/internal";
+import { base64Of } from "@millrace/client-core";
 import type { RecordWalker } from "@millrace/protocol";
-import { walkRecordHeaders } from "@millrace/protocol/internal";
+import { walkRecordHeaders } from "@millrace/protocol";
 import { createTextDecoder } from "@millrace/runtime";
 import { isJsonValue } from "./json-syntax.js";
 

@@ -3,7 +3,7 @@
 
 import type { TopicImage } from "@millrace/controller";
 import type { NodeId, Offset } from "@millrace/protocol";
-import { SharedRun } from "@millrace/runtime/internal";
+import { SharedRun } from "@millrace/runtime";
 import type { HttpApiBroker } from "../services.js";
 import { confirmedEndsAt, type LeaderPositions } from "./leader-reads.js";
 

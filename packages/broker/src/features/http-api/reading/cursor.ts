@@ -7,7 +7,7 @@
 // Numbers are in base 36. The history and a position's starts make up that position's stamp.
 // The positions stand in the order in which the next read visits them.
 
-import { quoteInput } from "@millrace/client-core/internal";
+import { quoteInput } from "@millrace/client-core";
 import type { TopicId } from "@millrace/protocol";
 import type { Stamp } from "../../../history/stamp.js";
 import { invalid } from "../parameters.js";

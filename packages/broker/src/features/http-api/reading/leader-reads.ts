@@ -7,10 +7,10 @@ import {
   MillraceError,
   type NodeId,
   type Offset,
+  plainFetch,
   type ResponseOf,
   type TopicId,
 } from "@millrace/protocol";
-import { plainFetch } from "@millrace/protocol/internal";
 import type { FetchedPartition } from "../../../fetching/fetch-session.js";
 import { COMMITTED } from "../../../partitions/partition.js";
 import type { HttpApiBroker } from "../services.js";

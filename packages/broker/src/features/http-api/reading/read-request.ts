@@ -6,7 +6,7 @@ import {
   parseStartPosition,
   quoteInput,
   type StartPosition,
-} from "@millrace/client-core/internal";
+} from "@millrace/client-core";
 import type { RouteRequest } from "../../../http/route.js";
 import { encodings } from "../lines/encode-line.js";
 import { choiceIn, invalid, numberIn, refuseUnknown, wholeNumber } from "../parameters.js";

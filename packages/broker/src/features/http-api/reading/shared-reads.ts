@@ -4,13 +4,14 @@
 
 import {
   batchHeaders,
+  countsFor,
   errorName,
   isMillraceError,
   MillraceError,
   RecordWalker,
+  readers,
 } from "@millrace/protocol";
-import { countsFor, readers } from "@millrace/protocol/internal";
-import { Budget, yieldToEventLoop } from "@millrace/runtime/internal";
+import { Budget, yieldToEventLoop } from "@millrace/runtime";
 import { type Encoding, encodeLine, type RecordAt } from "../lines/encode-line.js";
 import { isLarge, LargeLines, noRoom } from "../lines/large-lines.js";
 import type { HttpApiBroker } from "../services.js";

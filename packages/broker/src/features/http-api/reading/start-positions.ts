@@ -1,6 +1,6 @@
 // Finds the offsets at which a reader without a cursor begins.
 
-import type { StartPosition } from "@millrace/client-core/internal";
+import type { StartPosition } from "@millrace/client-core";
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "@millrace/protocol";
 import { invalid } from "../parameters.js";
 import type { Position } from "./cursor.js";

@@ -1,9 +1,9 @@
 // One HTTP reader's way through a topic. Each step runs through the request pipeline, so a reader
 // that stays for days obeys the current ACLs and quotas.
 
-import type { StartPosition } from "@millrace/client-core/internal";
+import type { StartPosition } from "@millrace/client-core";
 import type { TopicImage } from "@millrace/controller";
-import { isTopicReplaced } from "@millrace/controller/internal";
+import { isTopicReplaced } from "@millrace/controller";
 import { EARLIEST_TIMESTAMP, isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import { topicNamed } from "../../../handlers/base/topic-named.js";
 import type { Caller } from "../../../requests/caller.js";

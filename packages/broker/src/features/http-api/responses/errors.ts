@@ -1,7 +1,7 @@
 // The HTTP status of each failure. For a POST it states whether a record may be stored.
 
 import type { ErrorName, MillraceError } from "@millrace/protocol";
-import { provesNotAppended } from "@millrace/protocol/internal";
+import { provesNotAppended } from "@millrace/protocol";
 import type { HttpResponse } from "@millrace/runtime";
 import { errorResponse, json, problemOf } from "../../../http/responses.js";
 import { StaleCursorError } from "../reading/topic-reader.js";

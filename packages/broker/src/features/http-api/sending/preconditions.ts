@@ -1,13 +1,14 @@
 // The conditional headers of a request to a key, whose version is its entity tag (RFC 9110, section 13).
 
-import { droppedGuarantee, quoteInput } from "@millrace/client-core/internal";
-import { murmur2, type RecordHeader } from "@millrace/protocol";
+import { droppedGuarantee, quoteInput } from "@millrace/client-core";
 import {
   ANY_VERSION,
   expectationProblem,
+  murmur2,
   NO_VERSION,
+  type RecordHeader,
   versionProblem,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import type { RouteRequest } from "../../../http/route.js";
 import { invalid } from "../parameters.js";
 

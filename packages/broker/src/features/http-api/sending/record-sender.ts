@@ -1,22 +1,20 @@
 // Partitions the records of one POST, and brings each partition's batch to its leader.
 
-import type { DecodedRecord } from "@millrace/client-core/internal";
+import type { DecodedRecord } from "@millrace/client-core";
 import type { TopicImage } from "@millrace/controller";
-import {
-  errorName,
-  isMillraceError,
-  MillraceError,
-  partitionForKey,
-  RecordBatchBuilder,
-  type ResponseOf,
-} from "@millrace/protocol";
 import {
   type Duplicates,
   decodeDuplicates,
+  errorName,
   hasCopiedAppendId,
+  isMillraceError,
+  MillraceError,
+  partitionForKey,
   provesNotAppended,
-} from "@millrace/protocol/internal";
-import { retry } from "@millrace/runtime/internal";
+  RecordBatchBuilder,
+  type ResponseOf,
+} from "@millrace/protocol";
+import { retry } from "@millrace/runtime";
 import { topicNamed } from "../../../handlers/base/topic-named.js";
 import { produceAt } from "../../../handlers/records/forward-produce.js";
 import type { Call } from "../../../requests/operation.js";

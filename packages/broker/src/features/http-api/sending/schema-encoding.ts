@@ -1,6 +1,6 @@
 // Encodes the JSON of a POST with the latest schemas of its topic, as `millrace produce` does.
 
-import type { DecodedRecord } from "@millrace/client-core/internal";
+import type { DecodedRecord } from "@millrace/client-core";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import type { Caller } from "../../../requests/caller.js";
 import type { Call } from "../../../requests/operation.js";

@@ -1,9 +1,8 @@
 // Converts a POST to the records that it sends.
 
-import { textBytes } from "@millrace/client-core";
-import { type DecodedRecord, InputError, quoteInput } from "@millrace/client-core/internal";
+import { type DecodedRecord, InputError, quoteInput, textBytes } from "@millrace/client-core";
 import type { RecordHeader } from "@millrace/protocol";
-import { recordIdProblem } from "@millrace/protocol/internal";
+import { recordIdProblem } from "@millrace/protocol";
 import { createTextDecoder } from "@millrace/runtime";
 import { isGzip } from "../../../http/request-bodies.js";
 import type { RouteRequest } from "../../../http/route.js";

@@ -1,25 +1,23 @@
 // Serves a request with several appends. Each succeeds or fails by itself.
 
 import {
+  APPEND_ID_HEADER,
   type DecodedRecord,
   decodeRecords,
+  expectationProblem,
   isMillraceError,
+  keyLimits,
   MillraceError,
+  pasteable,
   RECORD_BATCH_HEADER_BYTES,
   type RecordInput,
   type RequestOf,
   type ResponseOf,
   type TopicId,
-  validateProducedBatch,
-} from "@millrace/protocol";
-import {
-  APPEND_ID_HEADER,
-  expectationProblem,
-  keyLimits,
-  pasteable,
   utf8Of,
+  validateProducedBatch,
   withoutSteering,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import type { Log, LogConfig } from "@millrace/storage";
 import type { HandlerResponse } from "../../../handlers/base/handler.js";
 import type { Services as ProduceServices } from "../../../handlers/records/produce.js";

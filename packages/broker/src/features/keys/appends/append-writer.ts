@@ -10,9 +10,9 @@ import {
   RecordWalker,
   type ResponseOf,
   readBatchHeader,
+  versionOfRecord,
 } from "@millrace/protocol";
-import { versionOfRecord } from "@millrace/protocol/internal";
-import { assertInvariant, Budget } from "@millrace/runtime/internal";
+import { assertInvariant, Budget } from "@millrace/runtime";
 import { appendBatches, type Services } from "../../../handlers/records/produce.js";
 import type { Observation } from "../../../partitions/names/key-heads.js";
 import type { Partition } from "../../../partitions/partition.js";

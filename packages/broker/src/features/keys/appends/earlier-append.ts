@@ -1,7 +1,12 @@
 // Finds the stored append that a new one repeats, inside a transaction or outside.
 
-import { MillraceError, type Offset } from "@millrace/protocol";
-import { NO_VERSION, parseVersion, valueChecksum } from "@millrace/protocol/internal";
+import {
+  MillraceError,
+  NO_VERSION,
+  type Offset,
+  parseVersion,
+  valueChecksum,
+} from "@millrace/protocol";
 import { isCompacted } from "@millrace/storage";
 import type { PlacedRecord } from "../log/key-records.js";
 import type { KeySearch } from "../log/key-search.js";

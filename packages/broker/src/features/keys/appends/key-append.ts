@@ -18,8 +18,8 @@ import {
   nameKinds,
   valueChecksum,
   versionOfRecord,
-} from "@millrace/protocol/internal";
-import { assertInvariant } from "@millrace/runtime/internal";
+} from "@millrace/protocol";
+import { assertInvariant } from "@millrace/runtime";
 import { KeySet } from "../log/key-records.js";
 import { KeySearch } from "../log/key-search.js";
 import { confirmLeader, type KeyTarget, type TargetServices } from "../log/key-target.js";

@@ -1,16 +1,18 @@
 // Compares a key's version with the expected one. A match counts only while the caller's observation
 // of the key shows no change. A mismatch is final, because it rests on a committed record.
 
-import { type BatchHeader, MillraceError, type Offset } from "@millrace/protocol";
 import {
   ANY_VERSION,
+  type BatchHeader,
   conflictError,
   countsFor,
+  MillraceError,
   NO_VERSION,
+  type Offset,
   parseVersion,
   readers,
   versionOfRecord,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import { type BatchFacts, KeySet } from "../log/key-records.js";
 import { KeySearch } from "../log/key-search.js";
 import type { KeyTarget } from "../log/key-target.js";

@@ -3,7 +3,7 @@
 // that is further behind uses the index, and so holds no memory here.
 
 import type { BatchHeader, Offset, RecordBatch } from "@millrace/protocol";
-import { Budget, firstIndexWhere } from "@millrace/runtime/internal";
+import { Budget, firstIndexWhere } from "@millrace/runtime";
 import { type BatchFacts, groupByKey, KeyRecords, type KeySet } from "../log/key-records.js";
 import type { SearchStep } from "../log/key-search.js";
 import { type LeaderLog, SCAN_BYTES } from "../log/leader-log.js";

@@ -1,17 +1,17 @@
 // One reader's position in one partition. It searches up to its feed's end, and waits there until the
 // feed has a record for it. A read ends with its report, and the client then adds the next one.
 
-import { isTopicReplaced } from "@millrace/controller/internal";
+import { isTopicReplaced } from "@millrace/controller";
 import {
   type BatchHeader,
   isMillraceError,
   MillraceError,
   type Offset,
+  REPLACED_NOTE,
   type RequestOf,
   type ResponseOf,
 } from "@millrace/protocol";
-import { REPLACED_NOTE } from "@millrace/protocol/internal";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import type { Needs } from "../../../broker-services.js";
 import type { Partition } from "../../../partitions/partition.js";
 import { divergence } from "../../../replication/follower-step.js";

@@ -1,22 +1,20 @@
 // The records that one stored batch has for some keys. They are copies, so they outlive the read.
 
 import {
-  type BatchHeader,
-  type Offset,
-  type RecordBatch,
-  RecordWalker,
-  readRecordHeaders,
-} from "@millrace/protocol";
-import {
   APPEND_ID_HEADER,
+  type BatchHeader,
   countsFor,
   cutBatch,
   keyLimits,
   keyName,
+  type Offset,
   ownsAppendId,
+  type RecordBatch,
+  RecordWalker,
   readers,
+  readRecordHeaders,
   type VersionedRecord,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
 import type { AbortedBatches } from "../../../partitions/whole-log.js";
 

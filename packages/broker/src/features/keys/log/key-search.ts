@@ -2,8 +2,8 @@
 // hashes collide and compaction removes records. Without `key.index` the log is scanned.
 
 import type { Offset } from "@millrace/protocol";
-import { appendName, lacksRecords, nameKinds } from "@millrace/protocol/internal";
-import { Budget } from "@millrace/runtime/internal";
+import { appendName, lacksRecords, nameKinds } from "@millrace/protocol";
+import { Budget } from "@millrace/runtime";
 import { KeyedSemaphore } from "../../../util/keyed-semaphore.js";
 import { sameBytes } from "../../../util/same-bytes.js";
 import {

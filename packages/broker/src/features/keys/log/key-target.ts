@@ -1,13 +1,13 @@
 // Finds the log of a key on this broker, and says why its topic cannot be used by key.
 
+import { isTopicReplaced, keyCheckProblems, keyChecks, readOnlyReason } from "@millrace/controller";
 import {
-  isTopicReplaced,
-  keyCheckProblems,
-  keyChecks,
-  readOnlyReason,
-} from "@millrace/controller/internal";
-import { isMillraceError, MillraceError, partitionForKey, type TopicId } from "@millrace/protocol";
-import { pasteable } from "@millrace/protocol/internal";
+  isMillraceError,
+  MillraceError,
+  partitionForKey,
+  pasteable,
+  type TopicId,
+} from "@millrace/protocol";
 import type { Needs } from "../../../broker-services.js";
 import { shortId } from "../../../history/stamp.js";
 import { historyOf } from "../../../history/topic-history.js";

@@ -12,7 +12,7 @@ import {
   readBatch,
 } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
-import { Budget, yieldToEventLoop } from "@millrace/runtime/internal";
+import { Budget, yieldToEventLoop } from "@millrace/runtime";
 import { isCompacted } from "@millrace/storage";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import type { Partition } from "../../../partitions/partition.js";

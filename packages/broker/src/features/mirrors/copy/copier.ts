@@ -1,8 +1,8 @@
 // Copies a mirror's partitions that this broker leads, with one fetch loop for each source broker.
 
-import { type Mirror, mirroredTopics, mirrorsOf } from "@millrace/controller/internal";
+import { type Mirror, mirroredTopics, mirrorsOf } from "@millrace/controller";
 import { type NodeId, reasonOf } from "@millrace/protocol";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import type { Leaderships, LeaderWork } from "../../../partitions/leaderships.js";
 import type { Partition } from "../../../partitions/partition.js";
 import { InternalProducer } from "../../../partitions/producers/internal-producer.js";

@@ -2,10 +2,9 @@
 //   1. A planned promotion ends no partition before its source.
 //   2. A reversal truncates a partition only after its lost records are in their own topic.
 
-import type { MetadataImage } from "@millrace/controller";
-import type { MirroredTopic } from "@millrace/controller/internal";
+import type { MetadataImage, MirroredTopic } from "@millrace/controller";
 import type { Offset } from "@millrace/protocol";
-import { assertInvariant } from "@millrace/runtime/internal";
+import { assertInvariant } from "@millrace/runtime";
 import { receivingTopic } from "../topics.js";
 
 /** @param sourceEnds by partition; undefined if the source does not have the topic */

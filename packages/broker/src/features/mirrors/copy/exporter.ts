@@ -2,9 +2,9 @@
 // assigns the offsets, so each record carries its own in a header. The positions are the offsets
 // of a consumer group, committed after each acknowledged pass: delivery is at least once.
 
-import type { Mirror } from "@millrace/controller/internal";
+import type { Mirror } from "@millrace/controller";
 import { MillraceError, type NodeId } from "@millrace/protocol";
-import { Budget, groupBy, joined } from "@millrace/runtime/internal";
+import { Budget, groupBy, joined } from "@millrace/runtime";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import { ensureDownload } from "../../../partitions/ensure-download.js";
 import { COMMITTED, type Partition } from "../../../partitions/partition.js";

@@ -1,7 +1,6 @@
 // The records of an old source that its promoted mirror lacks.
 
-import type { TopicImage } from "@millrace/controller";
-import type { MirroredTopic } from "@millrace/controller/internal";
+import type { MirroredTopic, TopicImage } from "@millrace/controller";
 import { type BatchHeader, batchHeaders, isCommitMarker, readBatch } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";

@@ -4,7 +4,7 @@
 // log's last one. This finds a source that lost records and wrote others in their place, whatever
 // its leader epochs say.
 
-import { type MirroredTopic, mirroredTopics, mirrorsOf } from "@millrace/controller/internal";
+import { type MirroredTopic, mirroredTopics, mirrorsOf } from "@millrace/controller";
 import {
   type BatchHeader,
   batchHeaders,

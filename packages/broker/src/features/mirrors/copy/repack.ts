@@ -1,7 +1,6 @@
 // Encodes stored records again for Kafka, which refuses batches with gaps or foreign producers.
 
-import { batchHeaders, RecordBatchBuilder, readBatch } from "@millrace/protocol";
-import { headersOfCopy } from "@millrace/protocol/internal";
+import { batchHeaders, headersOfCopy, RecordBatchBuilder, readBatch } from "@millrace/protocol";
 import type { CompressionCodec, Compute } from "@millrace/runtime";
 
 const OFFSET_HEADER = "millrace.offset";

@@ -1,7 +1,7 @@
 // The work of a partition's leader during a promotion or a reversal. Each duty follows from the
 // topic's phase and the log alone, so that a new leader can repeat it.
 
-import { type Mirror, type MirroredTopic, mirroredTopics } from "@millrace/controller/internal";
+import { type Mirror, type MirroredTopic, mirroredTopics } from "@millrace/controller";
 import type { Offset } from "@millrace/protocol";
 import { trim } from "../../../handlers/records/delete-records.js";
 import { appendCopies } from "../../../partitions/appending/append-copies.js";

@@ -1,7 +1,7 @@
 // Copies the delayed records that the source got between two cuts. Finished ones are only listed:
 // they must wait here until the later cut is stored, because the earlier one still counts them.
 
-import { groupBy } from "@millrace/runtime/internal";
+import { groupBy } from "@millrace/runtime";
 import type { StoredCut, StoredTopic } from "../../../cuts/stored-cut.js";
 import type { OwnSchedule, WaitingCopy } from "../../scheduling/shared.js";
 import { addSchemaIds, type SchemaId } from "../schemas/record-ids.js";

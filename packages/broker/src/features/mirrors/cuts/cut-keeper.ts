@@ -1,6 +1,6 @@
 // Keeps every replica of a mirror's copies as the stored cut needs it, on every broker.
 
-import type { Mirror } from "@millrace/controller/internal";
+import type { Mirror } from "@millrace/controller";
 import { topicsAtCut } from "../../../cuts/stored-cut.js";
 import type { RewindPoint } from "../../../partitions/log-life/log-holds.js";
 import type { Partition } from "../../../partitions/partition.js";

@@ -1,7 +1,7 @@
 // The first part of every promotion: it applies the stored cut while the topics are still
 // read-only. `--consistent` rewinds them to it, and every promotion settles the features' state.
 
-import { assertInvariant } from "@millrace/runtime/internal";
+import { assertInvariant } from "@millrace/runtime";
 import { type StoredCut, topicsAtCut } from "../../../cuts/stored-cut.js";
 import { stepsOf } from "../../states.js";
 import type { Source } from "../sources/source.js";

@@ -1,13 +1,14 @@
 // Copies the state of the source's groups and queues: offsets, progress and settings. Offsets are
 // equal in both clusters, so none is translated.
 
-import { isHidden } from "@millrace/controller/internal";
-import { isMillraceError, MillraceError } from "@millrace/protocol";
+import { isHidden } from "@millrace/controller";
 import {
   DEAD_LETTER_MARKS_PREFIX,
   GROUP_ID_LENGTH_MAX,
+  isMillraceError,
+  MillraceError,
   marksGroupOfCopy,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import { leadersIn } from "../../../history/epoch-ends.js";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import type { GroupOffset } from "../../cluster-requests.js";

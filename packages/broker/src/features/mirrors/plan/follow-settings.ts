@@ -1,9 +1,8 @@
 // Copies the settings of the source's groups and queues, such as a pause. Settings hold for all topics
 // of a group, so a group that reads a topic of this cluster keeps its own.
 
-import { groupConfig, readOnlyReason } from "@millrace/controller/internal";
-import { reasonOf } from "@millrace/protocol";
-import { pasteable } from "@millrace/protocol/internal";
+import { groupConfig, readOnlyReason } from "@millrace/controller";
+import { pasteable, reasonOf } from "@millrace/protocol";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import { fault, isRefusal } from "../problems.js";
 import type { Pass } from "../workers/pass.js";

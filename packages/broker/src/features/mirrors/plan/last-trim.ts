@@ -1,9 +1,9 @@
 // A copy deletes the source's trimmed records only after the next cut. A promotion can come first,
 // so it stores the source's log starts, and applies them once the topics are writable.
 
-import type { AlterMirrorRequest } from "@millrace/controller/internal";
+import type { AlterMirrorRequest } from "@millrace/controller";
 import { errorName } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime/internal";
+import { groupBy } from "@millrace/runtime";
 import { demandSuccess } from "../../cluster-requests.js";
 import type { SourceView } from "../sources/source.js";
 import type { OwnTopic } from "../topics.js";

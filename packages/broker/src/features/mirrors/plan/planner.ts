@@ -1,7 +1,7 @@
 // The work that one broker does for a whole mirror: topics, groups, schemas, and the steps of a
 // promotion or a reversal. It runs on the controller's node, and keeps its state in the metadata.
 
-import type { Mirror } from "@millrace/controller/internal";
+import type { Mirror } from "@millrace/controller";
 import type { CutFollower } from "../cuts/cut-follower.js";
 import { sourceNotes, storedNotes } from "../notes.js";
 import { isEnding } from "../phases.js";

@@ -1,6 +1,6 @@
 // The steps of a promotion: drain the source, fix each partition's end, abort open transactions.
 
-import { SOURCE_NOT_BLOCKED } from "@millrace/controller/internal";
+import { SOURCE_NOT_BLOCKED } from "@millrace/controller";
 import { isMillraceError } from "@millrace/protocol";
 import { removeMirror } from "../as-source.js";
 import { assertDrained } from "../copy/end-rules.js";

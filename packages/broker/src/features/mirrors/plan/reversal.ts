@@ -1,7 +1,7 @@
 // The steps of a reversal on the old source: save the lost records, truncate the logs, rewind groups.
 // A consistent promotion takes the same steps on its copies.
 
-import { blankEntry } from "@millrace/controller/internal";
+import { blankEntry } from "@millrace/controller";
 import { isCompacted } from "@millrace/storage";
 import { stepsOf } from "../../states.js";
 import { LostRecords } from "../copy/lost-records.js";

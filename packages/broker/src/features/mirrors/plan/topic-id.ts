@@ -10,7 +10,7 @@ import {
   type Mirror,
   mirroredTopics,
   RESTORED_EPOCH_STEP,
-} from "@millrace/controller/internal";
+} from "@millrace/controller";
 import { NO_UUID } from "@millrace/kafka-protocol";
 import { isKafka } from "../sources/settings.js";
 import type { SourceTopic } from "../sources/source.js";

@@ -1,7 +1,7 @@
 // An operator's changes to a mirror. Each stores a new state, and the planner does the rest.
 
 import type { MetadataImage } from "@millrace/controller";
-import { type Mirror, mirrorsOf } from "@millrace/controller/internal";
+import { type Mirror, mirrorsOf } from "@millrace/controller";
 import {
   isMillraceError,
   MillraceError,

@@ -1,8 +1,8 @@
 // Creates a mirror. The request asks the other cluster first, so that a wrong address, a refused
 // login or a loop fails it.
 
-import { type Mirror, mirrorsOf } from "@millrace/controller/internal";
-import { topicPatternProblem } from "@millrace/groups/internal";
+import { type Mirror, mirrorsOf } from "@millrace/controller";
+import { topicPatternProblem } from "@millrace/groups";
 import {
   isMillraceError,
   MillraceError,

@@ -1,9 +1,9 @@
 // Turns the brokers' progress reports into listings and metrics. Neither gets the credentials.
 
 import type { MetadataImage } from "@millrace/controller";
-import { blankEntry, type Mirror } from "@millrace/controller/internal";
+import { blankEntry, type Mirror } from "@millrace/controller";
 import type { ResponseOf } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime/internal";
+import { groupBy } from "@millrace/runtime";
 import { rewindableCut, type StoredCut } from "../../../cuts/stored-cut.js";
 import type { MetricsText } from "../../../monitoring/metrics-text.js";
 import { emptySelection } from "../notes.js";

@@ -9,7 +9,7 @@ import {
   type Mirror,
   type MirroredTopic,
   mirrorsOf,
-} from "@millrace/controller/internal";
+} from "@millrace/controller";
 import type { RequestOf, ResponseOf } from "@millrace/protocol";
 import { entryOf, isInactive, isOriginal } from "../phases.js";
 import { replacedHistory, reversedHistory } from "../plan/follow-history.js";

@@ -3,8 +3,13 @@
 
 import { textBytes } from "@millrace/client-core";
 import { reasonOf } from "@millrace/protocol";
-import { RegistryError, SchemaImport } from "@millrace/schema-registry";
-import { contentOf, type Fields, type Version } from "@millrace/schema-registry/internal";
+import {
+  contentOf,
+  type Fields,
+  RegistryError,
+  SchemaImport,
+  type Version,
+} from "@millrace/schema-registry";
 import { demandFeature } from "../../../util/missing-feature.js";
 import type { SourceRegistry } from "../sources/source.js";
 import type { MirrorServices } from "../workers/worker.js";

@@ -1,10 +1,9 @@
 // Keeps the schemas that a mirror's topics use in this cluster's registry, with their ids. The
 // planner calls it at intervals, and the copier before it appends records.
 
-import { batchHeaders } from "@millrace/protocol";
-import { pasteable } from "@millrace/protocol/internal";
-import { Mutex } from "@millrace/runtime/internal";
-import type { Version } from "@millrace/schema-registry/internal";
+import { batchHeaders, pasteable } from "@millrace/protocol";
+import { Mutex } from "@millrace/runtime";
+import type { Version } from "@millrace/schema-registry";
 import { fault } from "../problems.js";
 import type { FetchedPartition, SourceRegistry, SourceView } from "../sources/source.js";
 import { topicsOf } from "../topics.js";

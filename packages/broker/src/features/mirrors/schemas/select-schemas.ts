@@ -1,6 +1,6 @@
 // Decides which of the source's schemas a mirror imports, and which conflicts stop a topic. Pure.
 
-import { contextPrefixOf, SchemaMerge, type Version } from "@millrace/schema-registry/internal";
+import { contextPrefixOf, SchemaMerge, type Version } from "@millrace/schema-registry";
 import { covers } from "../topics.js";
 import { guidId, type SchemaId } from "./record-ids.js";
 

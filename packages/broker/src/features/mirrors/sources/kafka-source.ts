@@ -1,7 +1,7 @@
 // Apache Kafka as a source. Its batches are in the same format, so they arrive untouched.
 
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, type NodeId } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime/internal";
+import { groupBy } from "@millrace/runtime";
 import { demandSuccess } from "../../cluster-requests.js";
 import { copiedKeys, partitionName } from "../topics.js";
 import type { KafkaCluster, KafkaTopic } from "./kafka-cluster.js";

@@ -2,7 +2,7 @@
 
 import type { ClusterClient } from "@millrace/client-core";
 import type { NodeId, RequestOf, ResponseOf } from "@millrace/protocol";
-import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
+import { SCHEDULED_TOPIC } from "@millrace/protocol";
 import { partitionKey } from "../../../util/partition-map.js";
 import type { ScheduleChanges, ScheduleEnd } from "../../scheduling/shared.js";
 

@@ -1,9 +1,8 @@
 // The address and the credentials of the other cluster.
 
 import { parseBootstrap, passwordProblem } from "@millrace/client-core";
-import type { Mirror } from "@millrace/controller/internal";
-import { MillraceError, reasonOf } from "@millrace/protocol";
-import { pasteable } from "@millrace/protocol/internal";
+import type { Mirror } from "@millrace/controller";
+import { MillraceError, pasteable, reasonOf } from "@millrace/protocol";
 import { type DialOptions, type Network, printable } from "@millrace/runtime";
 import { KEYRING_FILE } from "../../../security/keyring.js";
 import { fault } from "../problems.js";

@@ -1,6 +1,6 @@
 // The other cluster as a mirror reads it, whether it is Millrace or Apache Kafka.
 
-import type { Mirror } from "@millrace/controller/internal";
+import type { Mirror } from "@millrace/controller";
 import type { NodeId, ResponseOf } from "@millrace/protocol";
 import type { SendFetch } from "../../../history/epoch-ends.js";
 import type { GroupOffset } from "../../cluster-requests.js";

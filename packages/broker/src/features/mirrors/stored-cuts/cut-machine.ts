@@ -17,7 +17,7 @@ import {
   text,
   tuple,
 } from "@millrace/protocol";
-import { assertInvariant, joined } from "@millrace/runtime/internal";
+import { assertInvariant, joined } from "@millrace/runtime";
 import { decodeChecked } from "../../../nodes/command-codec.js";
 
 export const BATCH_BYTES_MAX = 4 * 1024 * 1024;

@@ -1,8 +1,13 @@
 // One pass of the planner over a mirror. Its changes build on each other, and the first one after
 // an operator's change is refused.
 
-import type { MetadataImage, TopicImage } from "@millrace/controller";
-import type { AlterMirrorRequest, Mirror, MirroredTopic } from "@millrace/controller/internal";
+import type {
+  AlterMirrorRequest,
+  MetadataImage,
+  Mirror,
+  MirroredTopic,
+  TopicImage,
+} from "@millrace/controller";
 import { partitionKey } from "../../../util/partition-map.js";
 import type { Switch } from "../../feature-state.js";
 import type { OwnCluster, PartitionProgress } from "../own-cluster.js";

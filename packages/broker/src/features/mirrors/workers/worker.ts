@@ -1,6 +1,6 @@
 // A worker is one of the loops that a broker runs for a mirror.
 
-import type { Mirror } from "@millrace/controller/internal";
+import type { Mirror } from "@millrace/controller";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { Partition } from "../../../partitions/partition.js";
 import type { OwnCluster } from "../own-cluster.js";

@@ -14,8 +14,8 @@ import {
   randomUuid,
   type ServerRuntime,
   type StoredObject,
+  yieldToEventLoop,
 } from "@millrace/runtime";
-import { yieldToEventLoop } from "@millrace/runtime/internal";
 import {
   archived,
   damaged,

@@ -6,7 +6,7 @@
 
 import type { Offset } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
-import { Budget, firstIndexWhere } from "@millrace/runtime/internal";
+import { Budget, firstIndexWhere } from "@millrace/runtime";
 import type { OpenBlock, PlacedBlock } from "./blocks.js";
 import { SizedCache } from "./sized-cache.js";
 

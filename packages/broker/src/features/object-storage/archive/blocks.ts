@@ -2,7 +2,7 @@
 // aborted, so one ranged download serves any reader.
 
 import { batchHeaders, type Offset } from "@millrace/protocol";
-import { Budget, joined } from "@millrace/runtime/internal";
+import { Budget, joined } from "@millrace/runtime";
 import type { AbortedBatches } from "../../../partitions/whole-log.js";
 import type { Archive } from "./archive.js";
 import type { Block, Chunk } from "./formats.js";

@@ -1,9 +1,9 @@
 // A partition's chunks, as its manifest lists them. Old chunks move to pages, so that an upload
 // reads and writes about the same few objects however long the history is.
 
-import { emptyTier, type PartitionCopy, type Tier } from "@millrace/controller/internal";
+import { emptyTier, type PartitionCopy, type Tier } from "@millrace/controller";
 import type { Offset } from "@millrace/protocol";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import type { Archive, PartitionFolder } from "./archive.js";
 import { hasBlocks, largest } from "./blocks.js";
 import { cutChunk } from "./cut-chunk.js";

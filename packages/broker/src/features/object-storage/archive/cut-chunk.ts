@@ -1,7 +1,7 @@
 // Makes a chunk from a part of another.
 
 import { type BatchHeader, batchHeaders, type Offset } from "@millrace/protocol";
-import { joined } from "@millrace/runtime/internal";
+import { joined } from "@millrace/runtime";
 import type { Archive, PartitionFolder } from "./archive.js";
 import { blocksOf, encodeBlocks, hasBlocks, noIndex, openBlock } from "./blocks.js";
 import type { Chunk, ObjectRef } from "./formats.js";

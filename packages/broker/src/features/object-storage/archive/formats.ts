@@ -1,7 +1,7 @@
 // The documents of a backup and their bytes: the cluster's marker, manifests and snapshots.
 // docs/internals/formats.md describes them.
 
-import { objectRefFields, partitionCopy } from "@millrace/controller/internal";
+import { objectRefFields, partitionCopy } from "@millrace/controller";
 import {
   array,
   bytes,

@@ -1,7 +1,7 @@
 // Finds the chunks of a damaged manifest or page without it. Batches carry their offsets and CRCs,
 // and the reference to the manifest has the offsets and the size that the chunks must add up to.
 
-import type { PartitionCopy } from "@millrace/controller/internal";
+import type { PartitionCopy } from "@millrace/controller";
 import {
   type BatchHeader,
   isBatchCrcValid,
@@ -11,7 +11,7 @@ import {
   readBatchHeader,
 } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
-import { joined } from "@millrace/runtime/internal";
+import { joined } from "@millrace/runtime";
 import { type Archive, isDamage, type PartitionFolder } from "./archive.js";
 import { BLOCK_BYTES, encodeBlocks, noIndex } from "./blocks.js";
 import { readManifest } from "./chunk-list.js";

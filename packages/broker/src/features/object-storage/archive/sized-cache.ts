@@ -1,6 +1,6 @@
 // A cache within a budget of bytes, which evicts the least recently used entries.
 
-import type { Budget } from "@millrace/runtime/internal";
+import type { Budget } from "@millrace/runtime";
 
 /** The memory of an entry's key and objects. */
 const ENTRY_BYTES = 1024;

@@ -1,7 +1,7 @@
 // The tiers of the whole cluster, and the store that must hold them.
 
 import type { MetadataImage } from "@millrace/controller";
-import { copyOf, isTiered, type TieredCopy } from "@millrace/controller/internal";
+import { copyOf, isTiered, type TieredCopy } from "@millrace/controller";
 import { MillraceError } from "@millrace/protocol";
 import { type Archive, isDamage, type PartitionFolder } from "./archive.js";
 import { readManifest } from "./chunk-list.js";

@@ -1,11 +1,7 @@
 // Finds and verifies backups in an object store, without a running cluster.
 
 import type { MetadataImage } from "@millrace/controller";
-import {
-  clusterTopicDefaults,
-  importMetadata,
-  topicDefaultsOf,
-} from "@millrace/controller/internal";
+import { clusterTopicDefaults, importMetadata, topicDefaultsOf } from "@millrace/controller";
 import { MillraceError, reasonOf } from "@millrace/protocol";
 import type { ObjectStore } from "@millrace/runtime";
 import { inParallel } from "../../../partitions/in-parallel.js";

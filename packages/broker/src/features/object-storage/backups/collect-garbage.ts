@@ -3,9 +3,8 @@
 // may hold two topics under one id. A former controller deletes less than the current one.
 
 import type { ClusterMetadata, MetadataImage } from "@millrace/controller";
-import { copyOf, readBarrier, roundsOf, runningRestores } from "@millrace/controller/internal";
-import { ObjectStoreError } from "@millrace/runtime";
-import { assertInvariant } from "@millrace/runtime/internal";
+import { copyOf, readBarrier, roundsOf, runningRestores } from "@millrace/controller";
+import { assertInvariant, ObjectStoreError } from "@millrace/runtime";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import {
   type Archive,

@@ -1,6 +1,6 @@
 // Decides when the controller's node begins a backup round. Pure.
 
-import type { BackupRounds } from "@millrace/controller/internal";
+import type { BackupRounds } from "@millrace/controller";
 import type { Clock } from "@millrace/runtime";
 
 /** A failed round is repeated after this time, or after the interval if that is shorter. */

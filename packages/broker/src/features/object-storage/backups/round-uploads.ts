@@ -1,11 +1,14 @@
 // The controller's side of a round's uploads: it asks each partition's leader, and waits for all.
 
 import type { TopicImage } from "@millrace/controller";
-import { copyOf, readBarrier } from "@millrace/controller/internal";
-import { MillraceError, type NodeId, type RequestOf } from "@millrace/protocol";
-import { UPLOADED_PARTITIONS_MAX } from "@millrace/protocol/internal";
-import { randomUuid } from "@millrace/runtime";
-import { groupBy } from "@millrace/runtime/internal";
+import { copyOf, readBarrier } from "@millrace/controller";
+import {
+  MillraceError,
+  type NodeId,
+  type RequestOf,
+  UPLOADED_PARTITIONS_MAX,
+} from "@millrace/protocol";
+import { groupBy, randomUuid } from "@millrace/runtime";
 import type { SnapshotPartition } from "../archive/formats.js";
 import { type BackupContext, problemText } from "../uploads/uploader.js";
 

@@ -7,7 +7,7 @@
 // snapshots. And a tier's rebuilt manifest may take up a chunk that a failed upload has left.
 
 import type { MetadataImage } from "@millrace/controller";
-import { mirroredTopics, type PartitionCopy } from "@millrace/controller/internal";
+import { mirroredTopics, type PartitionCopy } from "@millrace/controller";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import type { Archive, PartitionFolder, SnapshotName } from "../archive/archive.js";
 import type { Snapshot } from "../archive/formats.js";

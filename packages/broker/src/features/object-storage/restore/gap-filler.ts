@@ -3,9 +3,9 @@
 
 import { type LeaderEpoch, type ProducerId, transactionMarker } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
-import { joined } from "@millrace/runtime/internal";
+import { joined } from "@millrace/runtime";
 import type { Log } from "@millrace/storage";
-import { placeholderBatches } from "@millrace/storage/internal";
+import { placeholderBatches } from "@millrace/storage";
 import { blocksOf, openBlock } from "../archive/blocks.js";
 import type { Chunk, Page } from "../archive/formats.js";
 import { flushed } from "./repair-state.js";

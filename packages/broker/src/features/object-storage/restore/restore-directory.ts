@@ -3,7 +3,7 @@
 
 import { MillraceError, type TopicId } from "@millrace/protocol";
 import { createTextDecoder, createTextEncoder, type FileSystem, joinPath } from "@millrace/runtime";
-import { clearDataDirectory } from "@millrace/storage/internal";
+import { clearDataDirectory } from "@millrace/storage";
 import { KEYRING_FILE } from "../../../security/keyring.js";
 import { type Backup, openBackup } from "../backups/backups.js";
 import { RESTORE_PLAN_FILE } from "./plan-file.js";

@@ -3,17 +3,15 @@
 import {
   METADATA_TOPIC,
   type MetadataImage,
-  type TopicImage,
-  topicConfig,
-} from "@millrace/controller";
-import {
   mirroredTopics,
   mirrorsOf,
   REPLICATION_KEYS,
   RESTORED_EPOCH_STEP,
   restoreMetadata,
+  type TopicImage,
+  topicConfig,
   withTopics,
-} from "@millrace/controller/internal";
+} from "@millrace/controller";
 import {
   batchHeaders,
   MillraceError,

@@ -1,6 +1,6 @@
 // A restore begins a new branch in the history of each topic (ADR 30).
 
-import { blankEntry, type MirroredTopic, mirroredTopics } from "@millrace/controller/internal";
+import { blankEntry, type MirroredTopic, mirroredTopics } from "@millrace/controller";
 import type { TopicId } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
 import { shortId } from "../../../history/stamp.js";

@@ -2,9 +2,8 @@
 // That memory is reused, because fresh megabytes for each block cause full garbage collections.
 
 import type { Offset } from "@millrace/protocol";
-import { type AbortSignalLike, BufferPool, type Clock } from "@millrace/runtime";
-import { Budget, Mutex } from "@millrace/runtime/internal";
-import { Hold } from "@millrace/storage/internal";
+import { type AbortSignalLike, Budget, BufferPool, type Clock, Mutex } from "@millrace/runtime";
+import { Hold } from "@millrace/storage";
 import type { DownloadKind, WholeLog } from "../../../partitions/whole-log.js";
 import type { OpenBlock, PlacedBlock } from "../archive/blocks.js";
 

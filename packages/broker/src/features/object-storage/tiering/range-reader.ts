@@ -1,7 +1,7 @@
 // Downloads single batches of the blocks whose layout is known. Neighbours that are wanted together share a GET.
 
 import { batchHeaders, type Offset } from "@millrace/protocol";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import type { WholeSlice } from "../../../partitions/whole-log.js";
 import { KeyedSemaphore } from "../../../util/keyed-semaphore.js";
 import type { PartitionFolder } from "../archive/archive.js";

@@ -1,8 +1,8 @@
 // Finds the blocks of a tier by offset and by time. It reads only the pages that can hold them.
 
-import type { TieredCopy } from "@millrace/controller/internal";
+import type { TieredCopy } from "@millrace/controller";
 import type { Offset } from "@millrace/protocol";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import { setNewest } from "../../../util/set-newest.js";
 import { type Archive, type PartitionFolder, withDamageEnd } from "../archive/archive.js";
 import { blocksOf, type PlacedBlock } from "../archive/blocks.js";

@@ -1,9 +1,9 @@
 // Reads tiered records. A miss starts a download, and its end wakes the partition's readers.
 
 import { isMillraceError, MillraceError, type Offset } from "@millrace/protocol";
-import { firstIndexWhere } from "@millrace/runtime/internal";
+import { firstIndexWhere } from "@millrace/runtime";
 import type { ReadOptions } from "@millrace/storage";
-import { visibleSlice } from "@millrace/storage/internal";
+import { visibleSlice } from "@millrace/storage";
 import type {
   DownloadKind,
   RemoteState,

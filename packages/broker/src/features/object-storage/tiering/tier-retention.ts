@@ -1,6 +1,6 @@
 // Where `retention.ms` and `retention.bytes` move the start of a tiered log.
 
-import type { TieredCopy } from "@millrace/controller/internal";
+import type { TieredCopy } from "@millrace/controller";
 import type { Offset } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
 import type { Partition } from "../../../partitions/partition.js";

@@ -1,10 +1,10 @@
 // Tiered storage on one broker. For the partitions that it leads, it uploads backlogs between the
 // backup rounds, evicts what is committed, applies retention, and serves reads.
 
-import type { TieredCopy } from "@millrace/controller/internal";
+import type { TieredCopy } from "@millrace/controller";
 import { MillraceError, type Offset } from "@millrace/protocol";
-import type { Work } from "@millrace/runtime/internal";
-import { deletionTime } from "@millrace/runtime/internal";
+import type { Work } from "@millrace/runtime";
+import { deletionTime } from "@millrace/runtime";
 import type { Leaderships, LeaderWork } from "../../../partitions/leaderships.js";
 import type { Partition } from "../../../partitions/partition.js";
 import type { RemoteLogs } from "../../../partitions/whole-log.js";

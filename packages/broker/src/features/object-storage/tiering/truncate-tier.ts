@@ -1,7 +1,7 @@
 // Removes the newest records from a tiered partition's copy, for the reversal of a mirror.
 
 import type { Offset } from "@millrace/protocol";
-import { assertInvariant } from "@millrace/runtime/internal";
+import { assertInvariant } from "@millrace/runtime";
 import { withEpochs } from "../../../partitions/tier-epochs.js";
 import type { WholeLog } from "../../../partitions/whole-log.js";
 import type { Archive, PartitionFolder } from "../archive/archive.js";

@@ -1,8 +1,8 @@
 // A restored topic may have unfinished jobs that are older than its retention. The next pass would
 // delete them, unless something keeps them from the start.
 
-import { queueSettings } from "@millrace/controller/internal";
-import { pasteable } from "@millrace/protocol/internal";
+import { queueSettings } from "@millrace/controller";
+import { pasteable } from "@millrace/protocol";
 import { keepingQueues, recordQueue } from "../../queues/shared.js";
 import type { StorageBroker } from "../services.js";
 import type { Found } from "./backup-choice.js";

@@ -1,8 +1,12 @@
 // Loads a partition of the new topic from the backup. Offsets, keys and values stay as they were.
 
-import { batchHeaders, type ProducerId, transactionMarker } from "@millrace/protocol";
-import { patchProducerId } from "@millrace/protocol/internal";
-import { assertInvariant } from "@millrace/runtime/internal";
+import {
+  batchHeaders,
+  type ProducerId,
+  patchProducerId,
+  transactionMarker,
+} from "@millrace/protocol";
+import { assertInvariant } from "@millrace/runtime";
 import type { IsCommitted } from "../../../cuts/coordinator-state.js";
 import { appendCopies } from "../../../partitions/appending/append-copies.js";
 import { InternalProducer } from "../../../partitions/producers/internal-producer.js";

@@ -1,7 +1,7 @@
 // A part of a topic's restore: the work of one partition's leader. Each part can be repeated, and
 // then continues with what the partition has.
 
-import type { TopicRestore } from "@millrace/controller/internal";
+import type { TopicRestore } from "@millrace/controller";
 import { MillraceError, type TopicId } from "@millrace/protocol";
 import type { Partition } from "../../../partitions/partition.js";
 import { batchesOf } from "../archive/blocks.js";

@@ -1,8 +1,8 @@
 // A deleted queue is more than its topic. These warnings name the parts that a restore leaves out.
 
 import type { MetadataImage } from "@millrace/controller";
-import { groupConfig, queueObjects, queueSettings } from "@millrace/controller/internal";
-import { pasteable, resultsTopicOf } from "@millrace/protocol/internal";
+import { groupConfig, queueObjects, queueSettings } from "@millrace/controller";
+import { pasteable, resultsTopicOf } from "@millrace/protocol";
 import type { Found } from "./backup-choice.js";
 
 export function queueWarnings(

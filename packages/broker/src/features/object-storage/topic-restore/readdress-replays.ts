@@ -1,9 +1,15 @@
 // Keeps each replay with its one group in a topic that is restored under another name.
 
-import { batchHeaders, isMillraceError, readBatch } from "@millrace/protocol";
-import { readdressedPayload, type TopicRenaming, withPayload } from "@millrace/protocol/internal";
+import {
+  batchHeaders,
+  isMillraceError,
+  readBatch,
+  readdressedPayload,
+  type TopicRenaming,
+  withPayload,
+} from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
-import { joined } from "@millrace/runtime/internal";
+import { joined } from "@millrace/runtime";
 
 /** The index of keys reads batches up to the same size. */
 const DECOMPRESSED_BYTES_MAX = 256 * 1024 * 1024;

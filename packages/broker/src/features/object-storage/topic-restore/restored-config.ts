@@ -1,5 +1,10 @@
-import { type MetadataImage, topicConfig } from "@millrace/controller";
-import { REPLICATION_KEYS, storedSettings, topicDefaultsOf } from "@millrace/controller/internal";
+import {
+  type MetadataImage,
+  REPLICATION_KEYS,
+  storedSettings,
+  topicConfig,
+  topicDefaultsOf,
+} from "@millrace/controller";
 import { type TopicConfigKeyName, topicConfigKeys } from "@millrace/storage";
 import { type Backup, topicDefaultsIn } from "../backups/backups.js";
 

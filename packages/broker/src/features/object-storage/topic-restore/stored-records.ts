@@ -7,7 +7,7 @@ import {
   type Offset,
   type ProducerId,
 } from "@millrace/protocol";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import type { IsCommitted } from "../../../cuts/coordinator-state.js";
 import type { ReadInternal } from "../../feature-state.js";
 import type { SnapshotPartition } from "../archive/formats.js";

@@ -1,7 +1,7 @@
 // A broker without `remote.storage.url` cannot do its parts of a topic's restore. It reports that,
 // because the restore would otherwise wait without a cause.
 
-import { restorePartOf, runningRestores } from "@millrace/controller/internal";
+import { restorePartOf, runningRestores } from "@millrace/controller";
 import type { Timer } from "@millrace/runtime";
 import type { Part } from "../../../wiring/part.js";
 import type { StorageBroker } from "../services.js";

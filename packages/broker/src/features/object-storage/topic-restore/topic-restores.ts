@@ -1,22 +1,22 @@
 // Runs the parts of topic restores whose partitions this broker leads, and reports them to the
 // controller. The metadata is the only plan, so a new leader takes a part over by itself.
 
-import { CONSUMER_OFFSETS_TOPIC } from "@millrace/controller";
 import {
+  CONSUMER_OFFSETS_TOPIC,
   isRestoring,
   type RestorePart,
   restorePartOf,
   runningRestores,
   type TopicRestore,
-} from "@millrace/controller/internal";
+} from "@millrace/controller";
 import {
   MillraceError,
   type Offset,
   type RequestOf,
   type ResponseOf,
+  SCHEDULED_TOPIC,
   type TopicId,
 } from "@millrace/protocol";
-import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import type { Partition } from "../../../partitions/partition.js";
 import type { Caller } from "../../../requests/caller.js";
 import { hasSlept } from "../../../util/has-slept.js";

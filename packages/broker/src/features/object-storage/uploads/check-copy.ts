@@ -2,12 +2,7 @@
 // that is lost would otherwise spoil all of them.
 
 import type { MetadataImage } from "@millrace/controller";
-import {
-  copyOf,
-  mirroredTopics,
-  type PartitionCopy,
-  roundsOf,
-} from "@millrace/controller/internal";
+import { copyOf, mirroredTopics, type PartitionCopy, roundsOf } from "@millrace/controller";
 import { type MillraceError, type Offset, reasonOf } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
 import type { Partition } from "../../../partitions/partition.js";

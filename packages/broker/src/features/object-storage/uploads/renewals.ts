@@ -1,7 +1,7 @@
 // Bytes that have left a log must leave its copy too, or every later backup would keep them. Once
 // in each period of `remote.storage.backup.retention.ms`, a copy catches up with compaction and trims.
 
-import { roundsOf } from "@millrace/controller/internal";
+import { roundsOf } from "@millrace/controller";
 import type { Offset } from "@millrace/protocol";
 import { crc32c, createTextEncoder } from "@millrace/runtime";
 import type { Log } from "@millrace/storage";

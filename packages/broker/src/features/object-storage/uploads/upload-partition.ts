@@ -2,7 +2,7 @@
 // the leader's log: records that retention, compaction or an unclean election removed leave it, and
 // stay in older snapshots.
 
-import { copyOf, type PartitionCopy } from "@millrace/controller/internal";
+import { copyOf, type PartitionCopy } from "@millrace/controller";
 import type { Offset } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
 import type { Partition } from "../../../partitions/partition.js";

@@ -1,10 +1,10 @@
 // Extends a tiered partition's copy. A chunk may hold the only copy of its records, so it is replaced
 // only while the disk has all of them.
 
-import type { TieredCopy } from "@millrace/controller/internal";
+import type { TieredCopy } from "@millrace/controller";
 import { MillraceError, type Offset } from "@millrace/protocol";
-import { joined } from "@millrace/runtime/internal";
-import { placeholderBatches } from "@millrace/storage/internal";
+import { joined } from "@millrace/runtime";
+import { placeholderBatches } from "@millrace/storage";
 import type { Partition } from "../../../partitions/partition.js";
 import { encodeBlocks, hasBlocks } from "../archive/blocks.js";
 import type { ChunkList } from "../archive/chunk-list.js";

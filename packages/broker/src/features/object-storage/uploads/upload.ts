@@ -1,9 +1,9 @@
 // One upload of a partition: it appends chunks from the leader's log to the copy, and commits it.
 
-import { isTiered, type PartitionCopy, type Tier } from "@millrace/controller/internal";
+import { isTiered, type PartitionCopy, type Tier } from "@millrace/controller";
 import { MillraceError, type Offset } from "@millrace/protocol";
 import type { AbortSignalLike, BufferPool, PooledBuffer } from "@millrace/runtime";
-import { Budget, yieldToEventLoop } from "@millrace/runtime/internal";
+import { Budget, yieldToEventLoop } from "@millrace/runtime";
 import type { Log, LogSlice } from "@millrace/storage";
 import type { Partition } from "../../../partitions/partition.js";
 import { withEpochs } from "../../../partitions/tier-epochs.js";

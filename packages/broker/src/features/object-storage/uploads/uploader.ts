@@ -1,9 +1,8 @@
 // A leader's part of a backup round: it uploads the partitions that the controller's node names.
 
-import { readBarrier } from "@millrace/controller/internal";
+import { readBarrier } from "@millrace/controller";
 import { MillraceError, type RequestOf, type ResponseOf, reasonOf } from "@millrace/protocol";
-import { type AbortSignalLike, BufferPool, ObjectStoreError } from "@millrace/runtime";
-import { Mutex } from "@millrace/runtime/internal";
+import { type AbortSignalLike, BufferPool, Mutex, ObjectStoreError } from "@millrace/runtime";
 import type { Log } from "@millrace/storage";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import type { Partition } from "../../../partitions/partition.js";

@@ -6,7 +6,7 @@
 // each of its locks would never end otherwise.
 
 import type { RequestOf } from "@millrace/protocol";
-import { queueActions } from "@millrace/protocol/internal";
+import { queueActions } from "@millrace/protocol";
 import type { Partition } from "../../../partitions/partition.js";
 import type { QueueHolder } from "../jobs/queue-holder.js";
 import { one, type QueueWindow, type RangeState } from "../jobs/queue-window.js";

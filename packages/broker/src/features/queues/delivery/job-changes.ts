@@ -1,9 +1,14 @@
 // Applies a user's changes to the jobs of an open queue: makes retrying jobs due, and removes jobs.
 // The methods change the state in memory. Their caller stores it before it answers.
 
-import { type DecodedRecord, MillraceError, type Offset } from "@millrace/protocol";
-import { changeResults, jobChanges } from "@millrace/protocol/internal";
-import { Budget } from "@millrace/runtime/internal";
+import {
+  changeResults,
+  type DecodedRecord,
+  jobChanges,
+  MillraceError,
+  type Offset,
+} from "@millrace/protocol";
+import { Budget } from "@millrace/runtime";
 import { BatchCursor } from "../../../partitions/batch-cursor.js";
 import { stateOf } from "../jobs/job-states.js";
 import type { QueueHolder } from "../jobs/queue-holder.js";

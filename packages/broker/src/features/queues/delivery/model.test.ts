@@ -1,9 +1,14 @@
 // Runs a queue's real parts over a log in memory, and compares them with a model. Workers, users,
 // writes and changes of leader act at random.
 
-import { patchBatchPosition, RecordBatchBuilder } from "@millrace/protocol";
-import { changeResults, jobChanges, queueActions } from "@millrace/protocol/internal";
-import { Simulation } from "@millrace/simulation";
+import {
+  changeResults,
+  jobChanges,
+  patchBatchPosition,
+  queueActions,
+  RecordBatchBuilder,
+} from "@millrace/protocol";
+import { Simulation } from "@millrace/runtime/sim";
 import { expect, it } from "vitest";
 import { JobNotes } from "../jobs/job-notes.js";
 import { QueueHolder } from "../jobs/queue-holder.js";

@@ -1,8 +1,8 @@
 // Reads the records that the queue's order offers (next-job/), and locks them for a member.
 
 import type { Offset } from "@millrace/protocol";
-import { SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal";
-import { Budget, jobClock } from "@millrace/runtime/internal";
+import { SUSPECT_INTERRUPTIONS } from "@millrace/protocol";
+import { Budget, jobClock } from "@millrace/runtime";
 import { BatchCursor, type OpenBatch } from "../../../partitions/batch-cursor.js";
 import type { Partition } from "../../../partitions/partition.js";
 import { stateOf } from "../jobs/job-states.js";

@@ -1,8 +1,8 @@
 // Ends the locks of a queue's partition: by a member's outcome, or without one, as after a crash.
 
 import type { Offset } from "@millrace/protocol";
-import { queueActions } from "@millrace/protocol/internal";
-import { jobClock } from "@millrace/runtime/internal";
+import { queueActions } from "@millrace/protocol";
+import { jobClock } from "@millrace/runtime";
 import { openEnd } from "../../../coordinators/group-lags.js";
 import type { QueueHolder } from "../jobs/queue-holder.js";
 import {

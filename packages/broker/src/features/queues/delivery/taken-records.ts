@@ -1,7 +1,6 @@
 // Collects the records that one fetch locks in one partition, and builds their batches.
 
-import { RECORD_BATCH_HEADER_BYTES } from "@millrace/protocol";
-import { cutBatch } from "@millrace/protocol/internal";
+import { cutBatch, RECORD_BATCH_HEADER_BYTES } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
 import type { OpenBatch } from "../../../partitions/batch-cursor.js";
 

@@ -1,6 +1,6 @@
 // The base of the three kinds of a queue's pages: parked jobs, removals and failures.
 
-import type { QueuePage } from "@millrace/protocol/internal";
+import type { QueuePage } from "@millrace/protocol";
 
 export class ChangedPages {
   /** The pages whose change is not known to be stored, by number. A deleted page is empty. */

@@ -6,7 +6,7 @@
 // the length less one (9 bits), and the number of deliveries (14 bits).
 
 import type { Offset } from "@millrace/protocol";
-import { FIRST_FAILURE_PAGE, type QueuePage } from "@millrace/protocol/internal";
+import { FIRST_FAILURE_PAGE, type QueuePage } from "@millrace/protocol";
 import { ChangedPages } from "./changed-pages.js";
 import { checksumOf } from "./job-page.js";
 

@@ -6,9 +6,8 @@
 // its interruptions, and its subqueue's number times 32 plus its interruptions in the place of its due time.
 // A prioritized queue holds back all its waiting jobs (priority-subqueues.ts).
 
-import { murmur2, type Offset } from "@millrace/protocol";
-import { JOB_PRIORITY_MAX, type QueuePage } from "@millrace/protocol/internal";
-import { assertInvariant } from "@millrace/runtime/internal";
+import { JOB_PRIORITY_MAX, murmur2, type Offset, type QueuePage } from "@millrace/protocol";
+import { assertInvariant } from "@millrace/runtime";
 
 export const PAGE_OFFSETS = 256;
 export const PARKED_ATTEMPTS_MAX = 2 ** 14 - 1;

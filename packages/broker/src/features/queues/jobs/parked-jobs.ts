@@ -5,9 +5,8 @@
 // The class is pure: times come in as arguments, by the monotonic clock. The pages have a clock of
 // their own, so that a new leader need not rewrite their due times.
 
-import type { Offset } from "@millrace/protocol";
-import type { QueuePage } from "@millrace/protocol/internal";
-import { firstIndexWhere, groupBy } from "@millrace/runtime/internal";
+import type { Offset, QueuePage } from "@millrace/protocol";
+import { firstIndexWhere, groupBy } from "@millrace/runtime";
 import { ChangedPages } from "./changed-pages.js";
 import {
   ALWAYS_DUE_MS,

@@ -1,5 +1,4 @@
-import { encodeCbor } from "@millrace/protocol";
-import { queueProgress } from "@millrace/protocol/internal";
+import { encodeCbor, queueProgress } from "@millrace/protocol";
 import { expect, it } from "vitest";
 import { positionOf, windowOf } from "../storage/queue-progress.js";
 import { truncateProgress } from "../storage/truncate-progress.js";

@@ -3,7 +3,7 @@
 // The stored progress has the end of the list, and pages have the failures before it (failure-pages.ts).
 
 import type { Offset } from "@millrace/protocol";
-import { firstIndexWhere } from "@millrace/runtime/internal";
+import { firstIndexWhere } from "@millrace/runtime";
 import { type FailedRun, FailurePages } from "./failure-pages.js";
 
 /** The runs fit into the stored progress beside the most unfinished records. */

@@ -30,8 +30,8 @@
 // alone. A suspect that is interrupted again is the *culprit*, and waits before each further delivery.
 
 import type { Offset } from "@millrace/protocol";
-import { SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal";
-import { assertInvariant, Budget, firstIndexWhere } from "@millrace/runtime/internal";
+import { SUSPECT_INTERRUPTIONS } from "@millrace/protocol";
+import { assertInvariant, Budget, firstIndexWhere } from "@millrace/runtime";
 import { PARKED_ATTEMPTS_MAX } from "./job-page.js";
 import { ParkedJobs } from "./parked-jobs.js";
 import { QueueOutcomes } from "./queue-outcomes.js";

@@ -16,9 +16,9 @@
 // entry has 16 bytes: its first offset (uint56), its length (uint40), and its fingerprint (uint32),
 // which is 0 for the jobs of a sweep.
 
+import type { QueuePage } from "@millrace/protocol";
 import { type DecodedRecord, murmur2, type Offset } from "@millrace/protocol";
-import type { QueuePage } from "@millrace/protocol/internal";
-import { firstIndexWhere } from "@millrace/runtime/internal";
+import { firstIndexWhere } from "@millrace/runtime";
 import { ChangedPages } from "./changed-pages.js";
 import { checksumOf } from "./job-page.js";
 

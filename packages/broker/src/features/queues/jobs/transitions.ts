@@ -2,7 +2,7 @@
 // job all go through this module, which asserts that the table allows each change.
 
 import type { DecodedRecord, Offset } from "@millrace/protocol";
-import { assertInvariant } from "@millrace/runtime/internal";
+import { assertInvariant } from "@millrace/runtime";
 import type { ParkedJob } from "./job-page.js";
 import {
   interrupted,

@@ -5,9 +5,15 @@
 // A job that cannot be ranked is delivered as in any queue: a suspect at once, and a new job after
 // all ranked ones. Health reports the latter.
 
-import { type DecodedRecord, type Offset, RecordWalker, reasonOf } from "@millrace/protocol";
-import { readJobPriority, SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal";
-import { assertInvariant, Budget } from "@millrace/runtime/internal";
+import {
+  type DecodedRecord,
+  type Offset,
+  RecordWalker,
+  readJobPriority,
+  reasonOf,
+  SUSPECT_INTERRUPTIONS,
+} from "@millrace/protocol";
+import { assertInvariant, Budget } from "@millrace/runtime";
 import { BatchCursor, type OpenBatch } from "../../../partitions/batch-cursor.js";
 import { PAGE_OFFSETS, type ParkedJob } from "../jobs/job-page.js";
 import type { ParkedRange } from "../jobs/parked-jobs.js";

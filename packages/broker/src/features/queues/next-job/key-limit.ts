@@ -17,7 +17,7 @@
 // Keys are compared by a hash of 35 bits. Two keys with the same hash share one limit.
 
 import { murmur2, type Offset } from "@millrace/protocol";
-import { assertInvariant } from "@millrace/runtime/internal";
+import { assertInvariant } from "@millrace/runtime";
 import type { OpenBatch } from "../../../partitions/batch-cursor.js";
 import { PAGE_OFFSETS } from "../jobs/job-page.js";
 import type { ParkedRange } from "../jobs/parked-jobs.js";

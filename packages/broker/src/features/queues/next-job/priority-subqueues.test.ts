@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { priorityIn } from "@millrace/protocol/internal";
+import { priorityIn } from "@millrace/protocol";
 import { expect, it } from "vitest";
 import { ParkedJobs } from "../jobs/parked-jobs.js";
 import { PrioritySubqueues } from "./priority-subqueues.js";

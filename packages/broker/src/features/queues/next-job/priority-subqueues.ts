@@ -16,7 +16,7 @@
 //      decides that, as in a plain queue.
 
 import type { DecodedRecord, Offset } from "@millrace/protocol";
-import { JOB_PRIORITY_MAX, priorityIn } from "@millrace/protocol/internal";
+import { JOB_PRIORITY_MAX, priorityIn } from "@millrace/protocol";
 import { standsForKey } from "../jobs/job-page.js";
 import type { ParkedJobs } from "../jobs/parked-jobs.js";
 import type { RecordAt } from "./job-order.js";

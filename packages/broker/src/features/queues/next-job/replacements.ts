@@ -11,18 +11,20 @@
 //
 // The partition's index of names gives the older jobs, so this class stores nothing of its own.
 
-import { type DecodedRecord, type Offset, RecordWalker } from "@millrace/protocol";
 import {
+  type DecodedRecord,
   EXPIRY_HEADER,
   isSealed,
   nameKinds,
+  type Offset,
   RECORD_COPY_HEADER,
   RECORD_ID_HEADER,
+  RecordWalker,
   readIdMark,
   readRecordId,
   replayOriginIn,
-} from "@millrace/protocol/internal";
-import { Budget, jobClock } from "@millrace/runtime/internal";
+} from "@millrace/protocol";
+import { Budget, jobClock } from "@millrace/runtime";
 import { BatchCursor, type OpenBatch } from "../../../partitions/batch-cursor.js";
 import { headerText } from "../../../util/header-text.js";
 import { sameBytes } from "../../../util/same-bytes.js";

@@ -2,10 +2,10 @@
 // a time gets permits from the coordinator, and uses them at once. The gate also keeps the queue's
 // other settings at hand, and wakes the queues when one changes.
 
-import { type QueueSettingValues, rateLimitText } from "@millrace/controller/internal";
+import { type QueueSettingValues, rateLimitText } from "@millrace/controller";
 import type { ResponseOf } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
-import { jobClock } from "@millrace/runtime/internal";
+import { jobClock } from "@millrace/runtime";
 import { within } from "../../../util/within.js";
 import type { QueueStoreServices } from "../storage/queue-store.js";
 import type { QueueSettings } from "./queue-settings.js";

@@ -7,7 +7,7 @@ import {
   type QueueSettingValues,
   queueSettings,
   resetDurationMs,
-} from "@millrace/controller/internal";
+} from "@millrace/controller";
 import {
   EARLIEST_TIMESTAMP,
   LATEST_TIMESTAMP,

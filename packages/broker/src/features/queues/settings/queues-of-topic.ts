@@ -1,13 +1,8 @@
 // Finds the queues with `keepUnfinished` that a topic belongs to.
 
 import type { MetadataImage } from "@millrace/controller";
-import {
-  configuredGroups,
-  groupConfig,
-  queueObjects,
-  queueSettings,
-} from "@millrace/controller/internal";
-import { matchesTopicPattern } from "@millrace/groups/internal";
+import { configuredGroups, groupConfig, queueObjects, queueSettings } from "@millrace/controller";
+import { matchesTopicPattern } from "@millrace/groups";
 
 /** Returns the group ids of the queues that keep their unfinished jobs in the topic. */
 export type QueuesOfTopic = (topic: string) => string[];

@@ -3,7 +3,7 @@
 
 import type { Offset } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
-import { firstIndexWhere } from "@millrace/runtime/internal";
+import { firstIndexWhere } from "@millrace/runtime";
 import { BatchCursor } from "../../../partitions/batch-cursor.js";
 import type { Isolation, Partition } from "../../../partitions/partition.js";
 import type { GapSpan } from "../../../partitions/partition-reads.js";

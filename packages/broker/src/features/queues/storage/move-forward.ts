@@ -1,8 +1,7 @@
 // Moves a queue forward. If jobs beyond the new offset are finished, all jobs there keep their outcomes,
 // attempts and delays. Otherwise the move is a plain reset.
 
-import { checkedItem, isMillraceError, type Offset } from "@millrace/protocol";
-import { queueProgress } from "@millrace/protocol/internal";
+import { checkedItem, isMillraceError, type Offset, queueProgress } from "@millrace/protocol";
 import { lengthOf } from "../jobs/queue-window.js";
 import { positionOf, type QueuePosition, windowOf } from "./queue-progress.js";
 

@@ -1,7 +1,7 @@
 // Fits the positions of groups and queues to topics that a promotion or a reversal has truncated.
 
 import { isMillraceError } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime/internal";
+import { groupBy } from "@millrace/runtime";
 import { type StoredCut, topicsAtCut } from "../../../cuts/stored-cut.js";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import { type PartitionName, partitionKey } from "../../../util/partition-map.js";

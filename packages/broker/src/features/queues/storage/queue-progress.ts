@@ -5,12 +5,14 @@ import {
   checkedItem,
   encodeCbor,
   type Infer,
+  isFailurePage,
   MillraceError,
+  type QueuePage,
+  queueProgress,
   type RequestOf,
 } from "@millrace/protocol";
-import { isFailurePage, type QueuePage, queueProgress } from "@millrace/protocol/internal";
 import type { Clock } from "@millrace/runtime";
-import { inSlices, jobClock, timeSlices } from "@millrace/runtime/internal";
+import { inSlices, jobClock, timeSlices } from "@millrace/runtime";
 import { type FailedRun, FailurePages } from "../jobs/failure-pages.js";
 import { stateOf } from "../jobs/job-states.js";
 import { ParkedJobs } from "../jobs/parked-jobs.js";

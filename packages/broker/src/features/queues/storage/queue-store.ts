@@ -7,10 +7,10 @@ import {
   type Offset,
   type RequestOf,
   type ResponseOf,
+  queueStateSteps as steps,
   wireErrors,
 } from "@millrace/protocol";
-import { queueStateSteps as steps } from "@millrace/protocol/internal";
-import { retry, stallReport } from "@millrace/runtime/internal";
+import { retry, stallReport } from "@millrace/runtime";
 import type { GroupCoordinators } from "../../../coordinators/group-coordinators.js";
 import type { InternalTopicServices } from "../../../partitions/internal-topic.js";
 import type { Partition } from "../../../partitions/partition.js";

@@ -7,8 +7,9 @@ import {
   encodeOffsetProgress,
   isMillraceError,
   type Offset,
+  progressEpochOf,
+  queueProgress,
 } from "@millrace/protocol";
-import { progressEpochOf, queueProgress } from "@millrace/protocol/internal";
 import { RemovedJobs } from "../jobs/removed-jobs.js";
 import { positionOf, type QueuePosition, windowOf } from "./queue-progress.js";
 

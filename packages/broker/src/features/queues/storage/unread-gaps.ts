@@ -3,7 +3,7 @@
 
 import type { Offset } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import { BatchCursor } from "../../../partitions/batch-cursor.js";
 import type { Isolation, Partition } from "../../../partitions/partition.js";
 import { stateOf } from "../jobs/job-states.js";

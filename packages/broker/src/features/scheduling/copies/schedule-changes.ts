@@ -3,23 +3,21 @@
 import {
   type BatchHeader,
   batchHeaders,
+  copyOriginOf,
   type DecodedRecord,
+  decodeEnvelope,
+  dueTimeOf,
+  ENVELOPE_KEY_BYTES,
   type Infer,
   MillraceError,
   type Offset,
   type ResponseOf,
   readBatch,
-} from "@millrace/protocol";
-import {
-  copyOriginOf,
-  decodeEnvelope,
-  dueTimeOf,
-  ENVELOPE_KEY_BYTES,
   type scheduleEnd,
   tokenOf,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
-import { Budget, joined } from "@millrace/runtime/internal";
+import { Budget, joined } from "@millrace/runtime";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import type { Partition } from "../../../partitions/partition.js";
 import { finishedOffsetOf } from "../log/schedule-log.js";

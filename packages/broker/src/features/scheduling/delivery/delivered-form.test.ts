@@ -1,4 +1,4 @@
-import { labelOf } from "@millrace/protocol/internal";
+import { labelOf } from "@millrace/protocol";
 import { expect, it } from "vitest";
 import { deliveredAt, lastingHeaders } from "./delivered-form.js";
 

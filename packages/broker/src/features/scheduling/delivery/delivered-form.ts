@@ -1,15 +1,16 @@
 // A delayed record as its topic gets it: the same record, sent at the time of its delivery.
 
 import { textBytes } from "@millrace/client-core";
-import { partitionForKey, type RecordInput } from "@millrace/protocol";
 import {
   EXPIRY_HEADER,
   headersOfCopy,
   MAX_DELAY_HEADER,
   PLACED_BY_KEY_HEADER,
+  partitionForKey,
   RECORD_COPY_HEADER,
+  type RecordInput,
   TTL_HEADER,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import { headerText } from "../../../util/header-text.js";
 import { type Entry, originOf, withMovedExpiry } from "../waiting/entry.js";
 

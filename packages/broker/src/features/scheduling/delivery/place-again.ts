@@ -1,6 +1,6 @@
 // Moves due records to the partitions that their keys have today, after their topic has grown.
 
-import { partitionsAddedAtMs } from "@millrace/controller/internal";
+import { partitionsAddedAtMs } from "@millrace/controller";
 import type { Offset } from "@millrace/protocol";
 import type { InternalTopicServices } from "../../../partitions/internal-topic.js";
 import { partitionCountOf } from "../../../partitions/record-ids/other-partitions.js";

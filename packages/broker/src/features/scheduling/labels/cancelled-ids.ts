@@ -2,8 +2,8 @@
 // cancellation of its id, or a delivered replacement, therefore leaves a note, which a reversed mirror
 // carries back (ADR 34).
 
-import { mirroredTopics, mirrorsOf } from "@millrace/controller/internal";
-import { copyOriginOf, labelOf } from "@millrace/protocol/internal";
+import { mirroredTopics, mirrorsOf } from "@millrace/controller";
+import { copyOriginOf, labelOf } from "@millrace/protocol";
 import type { SchedulerContext } from "../context.js";
 import { type EntryHead, enclose, type NewRecord, newKey, originOf } from "../waiting/entry.js";
 

@@ -4,8 +4,8 @@
 
 import { textBytes } from "@millrace/client-core";
 import type { Offset, TopicId } from "@millrace/protocol";
-import { decodeDuplicates } from "@millrace/protocol/internal";
-import { Budget, groupBy, retry, stallReport } from "@millrace/runtime/internal";
+import { decodeDuplicates } from "@millrace/protocol";
+import { Budget, groupBy, retry, stallReport } from "@millrace/runtime";
 import type { SchedulerContext } from "../context.js";
 import type { Doubt } from "../waiting/conflicts.js";
 

@@ -3,7 +3,7 @@
 
 import { MillraceError } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
-import { RETRY_PAUSE_MS } from "@millrace/runtime/internal";
+import { RETRY_PAUSE_MS } from "@millrace/runtime";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import type { ScheduleLog } from "../log/schedule-log.js";
 

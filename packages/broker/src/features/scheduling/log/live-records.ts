@@ -2,7 +2,7 @@
 // the last whole checkpoint, it reads only the records that the checkpoint lists.
 
 import type { Offset } from "@millrace/protocol";
-import { firstIndexWhere } from "@millrace/runtime/internal";
+import { firstIndexWhere } from "@millrace/runtime";
 import type { CheckpointPage } from "./checkpoint.js";
 
 /** One large read is cheaper than this many lookups among that many offsets. */

@@ -1,4 +1,4 @@
-import { mayHaveUniqueSchedules } from "@millrace/controller/internal";
+import { mayHaveUniqueSchedules } from "@millrace/controller";
 import type { Needs } from "../../../broker-services.js";
 
 /** Stores the metadata's mark before the first unique schedule. */

@@ -12,6 +12,10 @@ import {
   batchHeaders,
   checkedItem,
   type DecodedRecord,
+  decodeEnvelope,
+  dueTimeOf,
+  ENVELOPE_KEY_BYTES,
+  type EnvelopeLabel,
   encodeCbor,
   encodeRecordValue,
   type Infer,
@@ -24,20 +28,21 @@ import {
   RecordBatchBuilder,
   RecordWalker,
   readBatch,
+  readJobToken,
   readRecordHeaders,
+  readRecordId,
   tuple,
   uuid,
 } from "@millrace/protocol";
 import {
-  decodeEnvelope,
-  dueTimeOf,
-  ENVELOPE_KEY_BYTES,
-  type EnvelopeLabel,
-  readJobToken,
-  readRecordId,
-} from "@millrace/protocol/internal";
-import { type Compute, createTextDecoder, type ServerRuntime } from "@millrace/runtime";
-import { Budget, retry, stallReport, timeSlices } from "@millrace/runtime/internal";
+  Budget,
+  type Compute,
+  createTextDecoder,
+  retry,
+  type ServerRuntime,
+  stallReport,
+  timeSlices,
+} from "@millrace/runtime";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import { BatchCursor } from "../../../partitions/batch-cursor.js";
 import { COMMITTED, type Partition } from "../../../partitions/partition.js";

@@ -2,7 +2,7 @@
 
 import { batchHeaders, MillraceError, type Offset } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import type { Partition } from "../../../partitions/partition.js";
 import type { CheckpointPage } from "./checkpoint.js";
 import { LiveRecords } from "./live-records.js";

@@ -3,13 +3,16 @@
 // interchangeable, so their content identifies them.
 
 import type { TopicImage } from "@millrace/controller";
-import { batchHeaders, type DecodedRecord, type RequestOf, readBatch } from "@millrace/protocol";
 import {
+  batchHeaders,
+  type DecodedRecord,
   RECORD_ID_BYTES_MAX,
+  type RequestOf,
+  readBatch,
   SCHEDULE_ID_HEADER,
   SCHEDULE_TIME_HEADER,
-} from "@millrace/protocol/internal";
-import { LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
+} from "@millrace/protocol";
+import { LASTING_PRODUCER_EPOCH } from "@millrace/storage";
 import { type StoredCut, topicsAtCut } from "../../../cuts/stored-cut.js";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import { STORED } from "../../../partitions/partition.js";

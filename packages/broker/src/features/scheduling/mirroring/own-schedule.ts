@@ -1,7 +1,7 @@
 // This cluster's schedule, as a mirror changes it through the leaders of its partitions.
 
 import type { RequestOf, ResponseOf } from "@millrace/protocol";
-import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
+import { SCHEDULED_TOPIC } from "@millrace/protocol";
 import type { StoredCut } from "../../../cuts/stored-cut.js";
 import { demandFeature } from "../../../util/missing-feature.js";
 import type { Switch } from "../../feature-state.js";

@@ -2,8 +2,7 @@
 // where its topic would drop it as a duplicate. Such a job becomes a replacement, which is always stored.
 
 import { textBytes } from "@millrace/client-core";
-import { MillraceError } from "@millrace/protocol";
-import { formatIdMark, RECORD_MARK_HEADER } from "@millrace/protocol/internal";
+import { formatIdMark, MillraceError, RECORD_MARK_HEADER } from "@millrace/protocol";
 import type { SchedulerServices } from "../delivery/spool.js";
 import type { Entry } from "../waiting/entry.js";
 import { takenIds } from "./topic-questions.js";

@@ -2,7 +2,7 @@
 // end and settled, so a cancellation that was committed in time always wins.
 
 import type { Offset, TopicId } from "@millrace/protocol";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import type { SchedulerContext } from "../context.js";
 import { Names } from "../labels/names.js";
 import { ReceiptChecks } from "../labels/receipt-checks.js";

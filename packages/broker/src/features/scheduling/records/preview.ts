@@ -2,7 +2,7 @@
 
 import type { MetadataImage } from "@millrace/controller";
 import type { ResponseOf } from "@millrace/protocol";
-import { priorityIn } from "@millrace/protocol/internal";
+import { priorityIn } from "@millrace/protocol";
 import { type Entry, shownTokenOf } from "../waiting/entry.js";
 
 export type Preview = ResponseOf<"listScheduled">["records"][number];

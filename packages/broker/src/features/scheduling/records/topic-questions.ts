@@ -2,9 +2,8 @@
 // must work while that leader is away, so each question has a short time limit, and may stay unanswered.
 
 import { textBytes } from "@millrace/client-core";
-import { LATEST_TIMESTAMP, type Offset, type TopicId } from "@millrace/protocol";
-import { decodeDuplicates } from "@millrace/protocol/internal";
-import { groupBy } from "@millrace/runtime/internal";
+import { decodeDuplicates, LATEST_TIMESTAMP, type Offset, type TopicId } from "@millrace/protocol";
+import { groupBy } from "@millrace/runtime";
 import { haveIdsMoved } from "../../../partitions/record-ids/other-partitions.js";
 import { within } from "../../../util/within.js";
 import type { SchedulerServices } from "../delivery/spool.js";

@@ -2,8 +2,14 @@
 // delayed job, and may then store new ones. Each question fences the writes of the questions before it,
 // so a write that arrives late cannot make an answer wrong.
 
-import { MillraceError, type RequestOf, type ResponseOf, type TopicId } from "@millrace/protocol";
-import { labelOf, tokenOf } from "@millrace/protocol/internal";
+import {
+  labelOf,
+  MillraceError,
+  type RequestOf,
+  type ResponseOf,
+  type TopicId,
+  tokenOf,
+} from "@millrace/protocol";
 import type { SchedulerContext } from "../context.js";
 import { holderOf } from "../log/dropped-duplicates.js";
 import type { DelayedJob } from "../replica/schedule-index.js";

@@ -5,8 +5,8 @@
 //   stays, because the present clock may be the wrong one.
 
 import type { DecodedRecord, Offset } from "@millrace/protocol";
-import { decodeEnvelope } from "@millrace/protocol/internal";
-import { jobClock } from "@millrace/runtime/internal";
+import { decodeEnvelope } from "@millrace/protocol";
+import { jobClock } from "@millrace/runtime";
 import type { SchedulerContext } from "../context.js";
 import { type WaitingRecord, WaitingRecords } from "../waiting/waiting-records.js";
 import { CLOCK_SLACK_MS } from "./run-times.js";

@@ -1,12 +1,13 @@
 // The times of a schedule's runs.
 
-import { zoneDoubt } from "@millrace/client-core/internal";
-import { MillraceError, reasonOf } from "@millrace/protocol";
+import { zoneDoubt } from "@millrace/client-core";
 import {
   DELAY_MS_MAX,
+  MillraceError,
   type Recurrence,
+  reasonOf,
   SCHEDULE_INTERVAL_MS_MIN,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import { Cron } from "croner";
 
 /** Names that BullMQ knows beside those of cron. */

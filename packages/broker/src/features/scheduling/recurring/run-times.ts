@@ -2,11 +2,7 @@
 // it has skipped. When the clock returns to such a period, those runs take place, and no other run
 // comes twice. Pure.
 
-import {
-  type EnvelopeLabel,
-  type Recurrence,
-  SKIPPED_PERIODS_MAX,
-} from "@millrace/protocol/internal";
+import { type EnvelopeLabel, type Recurrence, SKIPPED_PERIODS_MAX } from "@millrace/protocol";
 import { nextRunOf, runAfter } from "./recurrence.js";
 
 /** Clocks that differ by less than this count as equal, and a run that is less late is on time. */

@@ -2,25 +2,23 @@
 // When it is due, one batch replaces it by its successor and by a run, which a spool delivers.
 
 import { textBytes } from "@millrace/client-core";
-import { readBarrier } from "@millrace/controller/internal";
+import { readBarrier } from "@millrace/controller";
 import {
   encodeCbor,
-  type Offset,
-  partitionForKey,
-  type RequestOf,
-  reasonOf,
-} from "@millrace/protocol";
-import {
   formatIdMark,
   labelOf,
+  type Offset,
+  partitionForKey,
   RECORD_COPY_HEADER,
   RECORD_ID_HEADER,
   RECORD_MARK_HEADER,
   type Recurrence,
+  type RequestOf,
+  reasonOf,
   SCHEDULE_ID_HEADER,
   SCHEDULE_TIME_HEADER,
-} from "@millrace/protocol/internal";
-import { inSlices, timeSlices } from "@millrace/runtime/internal";
+} from "@millrace/protocol";
+import { inSlices, timeSlices } from "@millrace/runtime";
 import { sameBytes } from "../../../util/same-bytes.js";
 import type { SchedulerContext } from "../context.js";
 import type { Names } from "../labels/names.js";

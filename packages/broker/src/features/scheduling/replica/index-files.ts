@@ -27,7 +27,7 @@ import {
   replaceFile,
   SCHEDULE_INDEX_SUFFIX,
   segmentFileName,
-} from "@millrace/storage/internal";
+} from "@millrace/storage";
 import type { Partition } from "../../../partitions/partition.js";
 import { sameBytes } from "../../../util/same-bytes.js";
 import { bytesOf, Columns, joinColumns } from "../waiting/columns.js";

@@ -1,4 +1,4 @@
-import { inSlices } from "@millrace/runtime/internal";
+import { inSlices } from "@millrace/runtime";
 import { expect, it } from "vitest";
 import { OrderedSchedules } from "./ordered-schedules.js";
 

@@ -1,7 +1,7 @@
 // The schedules of a partition in the order of their ids, so that a page costs what it returns.
 
 import type { Offset } from "@millrace/protocol";
-import { Budget, firstIndexWhere } from "@millrace/runtime/internal";
+import { Budget, firstIndexWhere } from "@millrace/runtime";
 
 /** A change moves at most this many entries. */
 const CHUNK_ENTRIES = new Budget("delay.schedules.chunk", 1_024);

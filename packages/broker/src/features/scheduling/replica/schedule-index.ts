@@ -5,7 +5,7 @@
 // take effect as soon as they are durable.
 
 import type { Offset, ResponseOf, TopicId } from "@millrace/protocol";
-import { copyOriginOf, type Recurrence, tokenOf } from "@millrace/protocol/internal";
+import { copyOriginOf, type Recurrence, tokenOf } from "@millrace/protocol";
 import type { PartitionName } from "../../../util/partition-map.js";
 import { type CheckpointPage, finishedBy } from "../log/checkpoint.js";
 import type {

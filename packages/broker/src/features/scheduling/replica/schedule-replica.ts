@@ -3,15 +3,8 @@
 
 import type { Offset } from "@millrace/protocol";
 import type { ServerRuntime, Timer } from "@millrace/runtime";
-import {
-  Budget,
-  Mutex,
-  RETRY_PAUSE_MS,
-  retry,
-  stallReport,
-  timeSlices,
-} from "@millrace/runtime/internal";
-import type { NameIndexes } from "@millrace/storage/internal";
+import { Budget, Mutex, RETRY_PAUSE_MS, retry, stallReport, timeSlices } from "@millrace/runtime";
+import type { NameIndexes } from "@millrace/storage";
 import type { Partition } from "../../../partitions/partition.js";
 import { LiveRecords } from "../log/live-records.js";
 import type { ScheduleListener } from "../log/schedule-log.js";

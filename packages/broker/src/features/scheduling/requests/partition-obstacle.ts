@@ -1,9 +1,8 @@
 // A unique schedule needs a queue of one partition. Only the schedule's leaders know which exist.
 
 import type { TopicImage } from "@millrace/controller";
-import { mayHaveUniqueSchedules } from "@millrace/controller/internal";
-import { MillraceError, reasonOf } from "@millrace/protocol";
-import { pasteable, SCHEDULED_TOPIC } from "@millrace/protocol/internal";
+import { mayHaveUniqueSchedules } from "@millrace/controller";
+import { MillraceError, pasteable, reasonOf, SCHEDULED_TOPIC } from "@millrace/protocol";
 import type { Needs } from "../../../broker-services.js";
 
 const options = { channel: "control", timeoutMs: 5_000 } as const;

@@ -2,17 +2,15 @@
 
 import {
   type DecodedRecord,
+  decodeEnvelope,
+  type Envelope,
   MillraceError,
   readBatch,
   readBatchHeader,
   type TopicId,
-} from "@millrace/protocol";
-import {
-  decodeEnvelope,
-  type Envelope,
   tokenOf,
   UNIQUE_JOBS_MAX,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
 import type { Access } from "../../../security/access.js";
 import type { SentJob } from "../records/unique-ids.js";

@@ -2,9 +2,9 @@
 // target would not recognize the repetition. The restore finishes those that had arrived.
 
 import type { Offset, RecordInput } from "@millrace/protocol";
-import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
+import { SCHEDULED_TOPIC } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import type { Log } from "@millrace/storage";
 import type { PartitionName } from "../../../util/partition-map.js";
 import type { RestoredCluster } from "../../feature-state.js";

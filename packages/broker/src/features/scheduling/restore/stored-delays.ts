@@ -1,8 +1,7 @@
 // Reads a topic's delayed records from a backup.
 
-import { type DecodedRecord, type Offset, readBatch } from "@millrace/protocol";
-import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
-import { firstIndexWhere } from "@millrace/runtime/internal";
+import { type DecodedRecord, type Offset, readBatch, SCHEDULED_TOPIC } from "@millrace/protocol";
+import { firstIndexWhere } from "@millrace/runtime";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import type { TopicPart } from "../../feature-state.js";
 import { type Delivery, replayBatches, type ScheduleListener } from "../log/schedule-log.js";

@@ -1,7 +1,7 @@
 // Decides when a leader of the schedule writes a checkpoint, and which records that lists.
 
 import type { Timer } from "@millrace/runtime";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import type { SchedulerContext } from "../context.js";
 import { pagesOf } from "../log/checkpoint.js";
 

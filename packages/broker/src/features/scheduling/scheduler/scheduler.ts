@@ -25,10 +25,9 @@
 //   2. Nothing is delivered while loading. An earlier leader may have begun a delivery, and only its
 //      last records in the log show whether that delivery must be repeated or has finished.
 
-import { MillraceError, type Offset, type TopicId } from "@millrace/protocol";
-import { tokenOf } from "@millrace/protocol/internal";
+import { MillraceError, type Offset, type TopicId, tokenOf } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
-import { Budget, jobClock, RETRY_PAUSE_MS, type Work } from "@millrace/runtime/internal";
+import { Budget, jobClock, RETRY_PAUSE_MS, type Work } from "@millrace/runtime";
 import { ClusterClock } from "../../../fitness/cluster-clock.js";
 import type { Partition } from "../../../partitions/partition.js";
 import type { PartitionName } from "../../../util/partition-map.js";

@@ -7,9 +7,9 @@ import {
   MAX_MESSAGE_BYTES_DEFAULT,
   MillraceError,
   partitionForKey,
+  SCHEDULED_TOPIC,
   type TopicId,
 } from "@millrace/protocol";
-import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import { createInternalTopic, takenByUser } from "../../../partitions/internal-topic.js";
 import type { Leaderships } from "../../../partitions/leaderships.js";
 import type { PartitionName } from "../../../util/partition-map.js";

@@ -2,7 +2,7 @@
 // cluster or a restore decides about them.
 
 import type { MetadataImage } from "@millrace/controller";
-import { readOnlyReason } from "@millrace/controller/internal";
+import { readOnlyReason } from "@millrace/controller";
 import type { Offset, TopicId } from "@millrace/protocol";
 
 export const isReadOnly = (image: MetadataImage, topicId: TopicId): boolean =>

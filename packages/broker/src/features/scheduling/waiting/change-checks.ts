@@ -1,7 +1,7 @@
 // The checks before a request changes a waiting record or a schedule.
 
 import type { MetadataImage } from "@millrace/controller";
-import { readOnlyReason } from "@millrace/controller/internal";
+import { readOnlyReason } from "@millrace/controller";
 import { MillraceError, type TopicId } from "@millrace/protocol";
 import type { Access } from "../../../security/access.js";
 import type { Entry } from "./entry.js";

@@ -1,4 +1,4 @@
-import { labelOf, sentKey } from "@millrace/protocol/internal";
+import { labelOf, sentKey } from "@millrace/protocol";
 import { expect, it } from "vitest";
 import { judgeRecords, judgeSchedules } from "./conflicts.js";
 

@@ -2,7 +2,7 @@
 // wait, so it is the same after a compaction, on a new leader, in a restore and on a mirror. A receipt
 // is only a hint: the topic decides whether a delivered id is still taken.
 
-import { copyOriginOf } from "@millrace/protocol/internal";
+import { copyOriginOf } from "@millrace/protocol";
 import { type EntryHead, isCancellationNote, originOf } from "./entry.js";
 
 export interface Verdict {

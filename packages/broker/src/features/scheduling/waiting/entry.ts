@@ -21,7 +21,7 @@ import {
   RECORD_MARK_HEADER,
   sentKey,
   tokenOf,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import { createTextDecoder, type Random } from "@millrace/runtime";
 import { type LogConfig, topicConfigKeys } from "@millrace/storage";
 import { headerText } from "../../../util/header-text.js";

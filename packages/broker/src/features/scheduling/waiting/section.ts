@@ -5,9 +5,8 @@
 // one caller can reserve it, so an entry has one outcome.
 
 import type { MetadataImage } from "@millrace/controller";
-import { mirroredTopics } from "@millrace/controller/internal";
-import type { Offset, TopicId } from "@millrace/protocol";
-import type { EnvelopeLabel } from "@millrace/protocol/internal";
+import { mirroredTopics } from "@millrace/controller";
+import type { EnvelopeLabel, Offset, TopicId } from "@millrace/protocol";
 import type { PartitionName } from "../../../util/partition-map.js";
 import { isDeliverable } from "./entry.js";
 import type { WaitingRecords } from "./waiting-records.js";

@@ -1,7 +1,7 @@
 // Looks at all waiting records of a partition, with turns of the event loop between their blocks.
 
 import type { Clock } from "@millrace/runtime";
-import { timeSlices } from "@millrace/runtime/internal";
+import { timeSlices } from "@millrace/runtime";
 import type { Mark } from "./waiting-block.js";
 import type { WaitingRecord, WaitingRecords } from "./waiting-records.js";
 

@@ -7,14 +7,14 @@
 import {
   boolean,
   bytes,
+  ENVELOPE_KEY_BYTES,
   type Infer,
   integer,
   map,
   type Offset,
   type TimestampMs,
 } from "@millrace/protocol";
-import { ENVELOPE_KEY_BYTES } from "@millrace/protocol/internal";
-import { firstIndexWhere } from "@millrace/runtime/internal";
+import { firstIndexWhere } from "@millrace/runtime";
 import { BlockNames } from "./block-names.js";
 import { bytesOf, Columns, hasBit, joinColumns, resized, setBit } from "./columns.js";
 

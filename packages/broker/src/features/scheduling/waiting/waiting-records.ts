@@ -2,7 +2,7 @@
 // in blocks with consecutive offsets, so no step sorts or copies more than one block.
 
 import type { Offset, TimestampMs } from "@millrace/protocol";
-import { assertInvariant, Budget, firstIndexWhere } from "@millrace/runtime/internal";
+import { assertInvariant, Budget, firstIndexWhere } from "@millrace/runtime";
 import { hashOf } from "./block-names.js";
 import {
   type DuePosition,

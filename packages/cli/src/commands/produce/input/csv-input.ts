@@ -1,9 +1,9 @@
 // `produce --input-format csv` and `tsv`: each row is a record. Fields stay text, unless the
 // topic's schema gives them another type.
 
-import { quoteInput } from "@millrace/client-core/internal";
-import type { RecordPart, ValueShape } from "@millrace/client-schemas/internal";
-import { counted } from "@millrace/runtime/internal";
+import { quoteInput } from "@millrace/client-core";
+import type { RecordPart, ValueShape } from "@millrace/client-schemas";
+import { counted } from "@millrace/runtime";
 import { CliError } from "../../../cli-error.js";
 import { type Row, readRows } from "./csv-rows.js";
 import { fieldJson, type NumberStyle, wholeFieldJson } from "./field-conversion.js";

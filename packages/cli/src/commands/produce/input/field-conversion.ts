@@ -1,7 +1,7 @@
 // Converts the text of a CSV field to the JSON that the topic's schema expects there.
 
-import { quoteInput } from "@millrace/client-core/internal";
-import type { ValueKind, ValueShape } from "@millrace/client-schemas/internal";
+import { quoteInput } from "@millrace/client-core";
+import type { ValueKind, ValueShape } from "@millrace/client-schemas";
 import { CliError } from "../../../cli-error.js";
 import { exitCodes } from "../../../exit-codes.js";
 

@@ -2,7 +2,7 @@
 // sequence, such as one object or JSON Lines. An item loses its white space and keeps all else, so
 // large numbers stay exact. Only one item is in memory at a time.
 
-import { quoteInput } from "@millrace/client-core/internal";
+import { quoteInput } from "@millrace/client-core";
 import { peek } from "./input-encoding.js";
 import { encodingError, type InputRecord, isText, lineError } from "./input-line.js";
 import { fieldOf } from "./json-field.js";

@@ -2,9 +2,9 @@
 // refused or noted, unless the user has asked for lines.
 
 import { isUtf8 } from "node:buffer";
-import { quoteInput } from "@millrace/client-core/internal";
-import type { RecordPart, ValueShape } from "@millrace/client-schemas/internal";
-import { counted } from "@millrace/runtime/internal";
+import { quoteInput } from "@millrace/client-core";
+import type { RecordPart, ValueShape } from "@millrace/client-schemas";
+import { counted } from "@millrace/runtime";
 import { CliError } from "../../../cli-error.js";
 import { encodingError, type InputRecord, isText, lineError, type Note } from "./input-line.js";
 import { fieldOf } from "./json-field.js";

@@ -5,13 +5,9 @@ import {
   decodeRecordObject,
   InputError,
   parseRecordLine,
-} from "@millrace/client-core/internal";
-import { IMPORTED } from "@millrace/client-producer/internal";
-import {
-  REPLAY_TARGET_HEADER,
-  replayGroupIn,
-  replayTargetHeader,
-} from "@millrace/protocol/internal";
+} from "@millrace/client-core";
+import { IMPORTED } from "@millrace/client-producer";
+import { REPLAY_TARGET_HEADER, replayGroupIn, replayTargetHeader } from "@millrace/protocol";
 import { encodingError, type InputRecord, isText, lineError } from "./input-line.js";
 import { encodeHeaders, type LineRecordOptions } from "./line-record.js";
 import { splitLines } from "./line-splitter.js";

@@ -1,7 +1,7 @@
 // A projection of the bank's accounts, which fails on some entries. An operator replays their letters,
 // as the command line does, for its group or for all. Neither may change an account.
 
-import { planReplay, replayOf } from "@millrace/client-consumer/internal";
+import { planReplay, replayOf } from "@millrace/client-consumer";
 import type { Millrace } from "millrace";
 import { Client } from "millrace/internal";
 

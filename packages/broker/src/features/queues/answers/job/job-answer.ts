@@ -8,9 +8,9 @@
 //   2. A job's state is read before its result, because a worker stores the result first. In the other
 //      order, a job that ends in between would seem to be done without a result.
 
-import { partitionsAddedAtMs, readOnlyReason } from "@millrace/controller/internal";
+import { partitionsAddedAtMs, readOnlyReason } from "@millrace/controller";
 import type { ResponseOf } from "@millrace/protocol";
-import { jobIdAt, resultsTopicOf, scheduleIdOf } from "@millrace/protocol/internal";
+import { jobIdAt, resultsTopicOf, scheduleIdOf } from "@millrace/protocol";
 import { topicResource } from "../../../../requests/authorization.js";
 import { within } from "../../../../util/within.js";
 import { inState } from "../leader/queue-jobs.js";

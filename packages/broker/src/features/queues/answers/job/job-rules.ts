@@ -1,8 +1,13 @@
 // The rules that decide which records are the jobs of an id, and which job is the newest. They are pure.
 
 import { textBytes } from "@millrace/client-core";
-import { type Offset, partitionForKey, type ResponseOf } from "@millrace/protocol";
-import { JOB_PREVIEW_BYTES, jobStates } from "@millrace/protocol/internal";
+import {
+  JOB_PREVIEW_BYTES,
+  jobStates,
+  type Offset,
+  partitionForKey,
+  type ResponseOf,
+} from "@millrace/protocol";
 import type { LeaderJob } from "../leader/read-jobs.js";
 
 export interface FoundJob extends LeaderJob {

@@ -3,15 +3,16 @@
 // asked first, and no job is missed.
 
 import { textBytes } from "@millrace/client-core";
-import { readOnlyReason } from "@millrace/controller/internal";
-import { partitionForKey, type ResponseOf } from "@millrace/protocol";
+import { readOnlyReason } from "@millrace/controller";
 import {
   delayedJobId,
   parseDelayedJobId,
   parseJobRecord,
   parseScheduleId,
+  partitionForKey,
+  type ResponseOf,
   type ScheduleId,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import {
   type FoundJob,
   hasFailed,

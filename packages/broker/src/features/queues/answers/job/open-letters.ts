@@ -2,14 +2,14 @@
 
 import { errorFromItem } from "@millrace/client-core";
 import type { TopicImage } from "@millrace/controller";
-import { visibleTopic } from "@millrace/controller/internal";
+import { visibleTopic } from "@millrace/controller";
 import {
   deadLetterMarksGroup,
   deadLetterTopicOf,
   finishedLetters,
   HAS_RETRIES,
   type LetterSpan,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import { within } from "../../../../util/within.js";
 import type { QueueBroker } from "../../services.js";
 import { askNode, leaderOf } from "./peer-requests.js";

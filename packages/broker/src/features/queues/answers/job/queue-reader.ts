@@ -3,7 +3,7 @@
 
 import type { TopicImage } from "@millrace/controller";
 import type { Offset, RequestOf, ResponseOf } from "@millrace/protocol";
-import { READ_JOBS_MAX } from "@millrace/protocol/internal";
+import { READ_JOBS_MAX } from "@millrace/protocol";
 import { groupResource, topicResource } from "../../../../requests/authorization.js";
 import type { Access } from "../../../../security/access.js";
 import type { QueueBroker } from "../../services.js";

@@ -1,7 +1,7 @@
 // Finds what workers have written about a job: its result in `NAME-results`, and its dead letter in `NAME-dead`.
 
 import type { TopicImage } from "@millrace/controller";
-import { visibleTopic } from "@millrace/controller/internal";
+import { visibleTopic } from "@millrace/controller";
 import type { Offset, RequestOf, ResponseOf } from "@millrace/protocol";
 import {
   deadLetterHeaders,
@@ -19,7 +19,7 @@ import {
   priorityIn,
   RECORD_ID_HEADER,
   resultsTopicOf,
-} from "@millrace/protocol/internal";
+} from "@millrace/protocol";
 import { jobName, mayHaveName } from "../leader/named-records.js";
 import type { LeaderJob } from "../leader/read-jobs.js";
 import { FAILED, type RecordPlace } from "./job-rules.js";

@@ -1,8 +1,8 @@
 // The whole value and the headers of a job's record, for a response.
 
 import type { DecodedRecord, ResponseOf } from "@millrace/protocol";
-import { JOB_PREVIEW_BYTES } from "@millrace/protocol/internal";
-import { Budget } from "@millrace/runtime/internal";
+import { JOB_PREVIEW_BYTES } from "@millrace/protocol";
+import { Budget } from "@millrace/runtime";
 
 export type JobContent = NonNullable<ResponseOf<"findJob">["content"]>;
 

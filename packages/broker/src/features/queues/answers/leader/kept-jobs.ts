@@ -5,10 +5,10 @@
 //   2. The leader goes by the queue's stored position, because a failover can take back a later one.
 //   3. A leader that cannot learn the position deletes nothing by age.
 
-import { isHidden, mirroredTopics } from "@millrace/controller/internal";
+import { isHidden, mirroredTopics } from "@millrace/controller";
 import type { Offset } from "@millrace/protocol";
-import { jobIdAt } from "@millrace/protocol/internal";
-import { deletionTime } from "@millrace/runtime/internal";
+import { jobIdAt } from "@millrace/protocol";
+import { deletionTime } from "@millrace/runtime";
 import type { KeptJob, KeptJobs } from "../../../../extensions.js";
 import { BatchCursor } from "../../../../partitions/batch-cursor.js";
 import { COMMITTED, type Partition } from "../../../../partitions/partition.js";

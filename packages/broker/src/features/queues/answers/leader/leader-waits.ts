@@ -1,7 +1,7 @@
 // A partition's leader states why the jobs of a queue do not finish, and how their attempts have fared.
 
-import type { QueueActivity, Wait } from "@millrace/protocol/internal";
-import { jobClock } from "@millrace/runtime/internal";
+import type { QueueActivity, Wait } from "@millrace/protocol";
+import { jobClock } from "@millrace/runtime";
 import { openEnd } from "../../../../coordinators/group-lags.js";
 import type { Partition } from "../../../../partitions/partition.js";
 import type { AttemptHistory } from "../../jobs/attempt-history.js";

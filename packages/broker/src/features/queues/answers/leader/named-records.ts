@@ -4,16 +4,14 @@ import { textBytes } from "@millrace/client-core";
 import {
   type DecodedRecord,
   isMillraceError,
-  MillraceError,
-  type Offset,
-} from "@millrace/protocol";
-import {
   JOB_TOKEN_HEADER,
   LETTER_OFFSET_HEADER,
+  MillraceError,
   nameKinds,
+  type Offset,
   RECORD_ID_HEADER,
-} from "@millrace/protocol/internal";
-import { Budget } from "@millrace/runtime/internal";
+} from "@millrace/protocol";
+import { Budget } from "@millrace/runtime";
 import { BatchCursor, type OpenBatch } from "../../../../partitions/batch-cursor.js";
 import { type Isolation, type Partition, UNCOMMITTED } from "../../../../partitions/partition.js";
 import { sameBytes } from "../../../../util/same-bytes.js";

@@ -1,17 +1,18 @@
 // The waiting, running and delayed records of a share group. The group's coordinator knows its
 // partitions, and each partition's leader counts them.
 
-import { definedTopicOf } from "@millrace/controller/internal";
+import { definedTopicOf } from "@millrace/controller";
 import {
   errorCode,
+  knownWaits,
   MillraceError,
   NO_TIMESTAMP,
+  queueWaits,
   type RequestOf,
   type ResponseOf,
 } from "@millrace/protocol";
-import { knownWaits, queueWaits } from "@millrace/protocol/internal";
 import type { Clock } from "@millrace/runtime";
-import { groupBy, jobClock, SharedRun } from "@millrace/runtime/internal";
+import { groupBy, jobClock, SharedRun } from "@millrace/runtime";
 import { openRecords } from "../../../../coordinators/group-lags.js";
 import { BatchCursor } from "../../../../partitions/batch-cursor.js";
 import { COMMITTED, type Isolation, type Partition } from "../../../../partitions/partition.js";

@@ -13,9 +13,8 @@ import {
   RECORD_COPY_HEADER,
   RECORD_ID_BYTES_MAX,
   RECORD_ID_HEADER,
-} from "@millrace/protocol/internal";
-import { type Clock, createTextDecoder } from "@millrace/runtime";
-import { Budget, jobClock } from "@millrace/runtime/internal";
+} from "@millrace/protocol";
+import { Budget, type Clock, createTextDecoder, jobClock } from "@millrace/runtime";
 import { BatchCursor, type OpenBatch } from "../../../../partitions/batch-cursor.js";
 import { type Isolation, type Partition, UNCOMMITTED } from "../../../../partitions/partition.js";
 import type { JobNote, QueueNotes } from "../../jobs/job-notes.js";

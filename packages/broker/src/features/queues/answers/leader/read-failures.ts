@@ -2,8 +2,13 @@
 // of other groups, and two letters of one failure. Its result is kept, so an open letter is read once.
 
 import { textBytes } from "@millrace/client-core";
-import { type DecodedRecord, murmur2, type Offset } from "@millrace/protocol";
-import { deadLetterHeaders, type LetterSpan } from "@millrace/protocol/internal";
+import {
+  type DecodedRecord,
+  deadLetterHeaders,
+  type LetterSpan,
+  murmur2,
+  type Offset,
+} from "@millrace/protocol";
 import type { NativeOperation } from "../../../../handlers/base/handler.js";
 import { BatchCursor } from "../../../../partitions/batch-cursor.js";
 import { COMMITTED, type Partition } from "../../../../partitions/partition.js";

@@ -8,9 +8,9 @@ import {
   RECORD_COPY_HEADER,
   replayGroupIn,
   replayOriginIn,
-} from "@millrace/protocol/internal";
-import { jobClock } from "@millrace/runtime/internal";
-import { LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
+} from "@millrace/protocol";
+import { jobClock } from "@millrace/runtime";
+import { LASTING_PRODUCER_EPOCH } from "@millrace/storage";
 import type { NativeOperation } from "../../../../handlers/base/handler.js";
 import { BatchCursor, type OpenBatch } from "../../../../partitions/batch-cursor.js";
 import type { Isolation, Partition } from "../../../../partitions/partition.js";

@@ -3,7 +3,7 @@
 
 import { textBytes } from "@millrace/client-core";
 import type { DecodedRecord, ResponseOf } from "@millrace/protocol";
-import { cutBatch, LETTER_OFFSET_HEADER } from "@millrace/protocol/internal";
+import { cutBatch, LETTER_OFFSET_HEADER } from "@millrace/protocol";
 import { type Compute, createTextDecoder } from "@millrace/runtime";
 import type { NativeOperation } from "../../../../handlers/base/handler.js";
 import type { OpenBatch } from "../../../../partitions/batch-cursor.js";

@@ -1,9 +1,8 @@
 // Counts the jobs that the list of done jobs has in a led partition. Only a read shows which offsets
 // stand for a job, so the partition remembers those, and each record is read once.
 
-import { MillraceError, type Offset, type RequestOf } from "@millrace/protocol";
-import { resultsTopicOf } from "@millrace/protocol/internal";
-import { Budget } from "@millrace/runtime/internal";
+import { MillraceError, type Offset, type RequestOf, resultsTopicOf } from "@millrace/protocol";
+import { Budget } from "@millrace/runtime";
 import type { NativeOperation } from "../../../../handlers/base/handler.js";
 import { BatchCursor } from "../../../../partitions/batch-cursor.js";
 import { OffsetSet } from "../../../../partitions/offset-set.js";

@@ -11,8 +11,8 @@ import {
   parseJobRecord,
   parseJobRun,
   recordIdProblem,
-} from "@millrace/protocol/internal";
-import { firstIndexWhere } from "@millrace/runtime/internal";
+} from "@millrace/protocol";
+import { firstIndexWhere } from "@millrace/runtime";
 import { COMMITTED, type Isolation, type Partition } from "../../../../partitions/partition.js";
 import type { QueueBroker } from "../../services.js";
 import { QueueSettings } from "../../settings/queue-settings.js";

@@ -1,7 +1,7 @@
 // A leader's part of a list of ended jobs: it reads its partition backwards, for a bounded while.
 
 import type { Offset, RequestOf } from "@millrace/protocol";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import type { NativeOperation } from "../../../../handlers/base/handler.js";
 import { BatchCursor } from "../../../../partitions/batch-cursor.js";
 import type { Partition } from "../../../../partitions/partition.js";

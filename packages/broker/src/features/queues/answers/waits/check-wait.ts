@@ -1,9 +1,8 @@
 // Checks once whether a job that a client waits for has ended, and how.
 
-import { mirroredTopics, readOnlyReason } from "@millrace/controller/internal";
-import { MillraceError, type ResponseOf } from "@millrace/protocol";
-import { jobIdAt } from "@millrace/protocol/internal";
-import { assertInvariant } from "@millrace/runtime/internal";
+import { mirroredTopics, readOnlyReason } from "@millrace/controller";
+import { jobIdAt, MillraceError, type ResponseOf } from "@millrace/protocol";
+import { assertInvariant } from "@millrace/runtime";
 import { noError } from "../../../../util/wire-error.js";
 import {
   answerForId,

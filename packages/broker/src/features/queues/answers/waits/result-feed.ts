@@ -1,9 +1,8 @@
 // Reads the new records of a topic of results that this node leads, once for all sessions that wait there.
 
 import type { DecodedRecord, Offset } from "@millrace/protocol";
-import { JOB_ERROR_HEADER, JOB_RECORD_HEADER } from "@millrace/protocol/internal";
-import { type Compute, createTextDecoder } from "@millrace/runtime";
-import { Budget } from "@millrace/runtime/internal";
+import { JOB_ERROR_HEADER, JOB_RECORD_HEADER } from "@millrace/protocol";
+import { Budget, type Compute, createTextDecoder } from "@millrace/runtime";
 import { BatchCursor } from "../../../../partitions/batch-cursor.js";
 import { COMMITTED, type Partition } from "../../../../partitions/partition.js";
 import { headerText } from "../../../../util/header-text.js";

@@ -9,10 +9,15 @@
 //   2. `#endedBytes` counts exactly the results that the client has not got. A remainder would in the
 //      end stop all checks. `takeResponse` asserts that none is left.
 
-import { isMillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
-import { JOB_WAITS_MAX, WATCHED_JOBS_MAX } from "@millrace/protocol/internal";
+import {
+  isMillraceError,
+  JOB_WAITS_MAX,
+  type RequestOf,
+  type ResponseOf,
+  WATCHED_JOBS_MAX,
+} from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
-import { assertInvariant, Budget, groupBy, YoungMap, YoungSet } from "@millrace/runtime/internal";
+import { assertInvariant, Budget, groupBy, YoungMap, YoungSet } from "@millrace/runtime";
 import { itemError } from "../../../../util/wire-error.js";
 import type { QueueReader } from "../job/queue-reader.js";
 import {

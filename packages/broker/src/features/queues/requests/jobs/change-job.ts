@@ -1,9 +1,16 @@
 // Retries or removes all unfinished jobs of an id. The rights and the ownership are checked before the
 // first change, and a failure after it is reported together with the number of changed jobs.
 
-import { MillraceError, type RequestOf, type ResponseOf, type TopicId } from "@millrace/protocol";
-import { changeResults, jobChanges, LISTED_JOBS_MAX } from "@millrace/protocol/internal";
-import { groupBy } from "@millrace/runtime/internal";
+import {
+  changeResults,
+  jobChanges,
+  LISTED_JOBS_MAX,
+  MillraceError,
+  type RequestOf,
+  type ResponseOf,
+  type TopicId,
+} from "@millrace/protocol";
+import { groupBy } from "@millrace/runtime";
 import { itemError, noError } from "../../../../util/wire-error.js";
 import { within } from "../../../../util/within.js";
 import { asWriter } from "../../../scheduling/shared.js";

@@ -4,13 +4,13 @@
 import { errorFromItem } from "@millrace/client-core";
 import type { TopicImage } from "@millrace/controller";
 import {
+  jobChanges,
   LATEST_TIMESTAMP,
   MillraceError,
   type RequestOf,
   type ResponseOf,
 } from "@millrace/protocol";
-import { jobChanges } from "@millrace/protocol/internal";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import type { Access } from "../../../../security/access.js";
 import { itemError, noError } from "../../../../util/wire-error.js";
 import { asWriter } from "../../../scheduling/shared.js";

@@ -2,8 +2,7 @@
 // one partition take effect together or not at all.
 
 import type { RequestOf } from "@millrace/kafka-protocol";
-import { MillraceError } from "@millrace/protocol";
-import { queueActions } from "@millrace/protocol/internal";
+import { MillraceError, queueActions } from "@millrace/protocol";
 import type { KafkaCall } from "../../../../kafka/translation/handler.js";
 import type { PartitionName } from "../../../../util/partition-map.js";
 import type { QueueHolder } from "../../jobs/queue-holder.js";

@@ -5,7 +5,7 @@ import {
   type QueueSettingName,
   queueSettings,
   rateLimitText,
-} from "@millrace/controller/internal";
+} from "@millrace/controller";
 import { MillraceError, type RequestOf } from "@millrace/protocol";
 import type { NativeOperation } from "../../../../handlers/base/handler.js";
 import { groupText } from "../../../../requests/audit-texts.js";

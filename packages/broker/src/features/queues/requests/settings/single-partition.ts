@@ -4,7 +4,7 @@
 // The same goes for the order of a prioritized queue.
 
 import type { TopicImage } from "@millrace/controller";
-import { groupConfig, limitedTopicOf, partitionNeedOf } from "@millrace/controller/internal";
+import { groupConfig, limitedTopicOf, partitionNeedOf } from "@millrace/controller";
 import type { QueueBroker } from "../../services.js";
 import { coveredTopics } from "../../settings/queue-object.js";
 import { unlessMissingGroup } from "../../storage/refusals.js";

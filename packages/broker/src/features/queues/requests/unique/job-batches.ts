@@ -6,7 +6,7 @@ import {
   type RecordInput,
 } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget } from "@millrace/runtime";
 import type { SentJob } from "../../../scheduling/shared.js";
 
 const BATCH_BYTES = new Budget("queue.unique.batch.bytes", 256 * 1024);

@@ -1,8 +1,8 @@
 // Finds the jobs in a led partition that have the ids of new unique jobs.
 
 import type { DecodedRecord } from "@millrace/protocol";
-import { delayedJobId, EXPIRY_HEADER, jobStates } from "@millrace/protocol/internal";
-import { groupBy } from "@millrace/runtime/internal";
+import { delayedJobId, EXPIRY_HEADER, jobStates } from "@millrace/protocol";
+import { groupBy } from "@millrace/runtime";
 import { inParallel } from "../../../../partitions/in-parallel.js";
 import type { Partition } from "../../../../partitions/partition.js";
 import { headerText } from "../../../../util/header-text.js";

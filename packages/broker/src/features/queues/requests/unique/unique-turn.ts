@@ -7,9 +7,8 @@
 //   3. A write takes effect before the next turn's search, or never. The leader's epoch ensures that
 //      in the topic, and a fencing token in the schedule.
 
-import { MillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
-import { scheduleIdOf } from "@millrace/protocol/internal";
-import { assertInvariant, groupBy } from "@millrace/runtime/internal";
+import { MillraceError, type RequestOf, type ResponseOf, scheduleIdOf } from "@millrace/protocol";
+import { assertInvariant, groupBy } from "@millrace/runtime";
 import { Sender } from "../../../../partitions/appending/sender.js";
 import type { Partition } from "../../../../partitions/partition.js";
 import { InternalProducer } from "../../../../partitions/producers/internal-producer.js";

@@ -1,6 +1,6 @@
 // Runs one turn at a time for each queue. The requests that arrive meanwhile share the next.
 
-import { UNIQUE_JOBS_MAX } from "@millrace/protocol/internal";
+import { UNIQUE_JOBS_MAX } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
 import type { Partition } from "../../../../partitions/partition.js";
 import { within } from "../../../../util/within.js";

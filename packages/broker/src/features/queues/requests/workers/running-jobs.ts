@@ -3,7 +3,7 @@
 // removed job, and the queue does not deliver it again.
 
 import type { Offset } from "@millrace/protocol";
-import { queueActions } from "@millrace/protocol/internal";
+import { queueActions } from "@millrace/protocol";
 import type { AcknowledgedRecord } from "../../delivery/acknowledged-record.js";
 import type { QueuePartition } from "../../delivery/queue-partition.js";
 import type { QueueHolder } from "../../jobs/queue-holder.js";
