@@ -1,6 +1,6 @@
 // Computes the delays of each airport and hour, and writes every change to the topic "delays".
 
-import { Streams, tumbling } from "@millrace/streams";
+import { Streams, tumbling } from "millrace/streams";
 import { connect } from "./topics.js";
 
 const HOUR_MS = 3_600_000;

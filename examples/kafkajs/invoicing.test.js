@@ -1,9 +1,9 @@
-import { createTestBroker } from "@millrace/testing";
 import { Kafka, Partitioners } from "kafkajs";
+import { createTestBroker } from "millrace/testing";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { startInvoicing } from "./invoicing.js";
 
-/** @type {import("@millrace/testing").TestBroker} */
+/** @type {import("millrace/testing").TestBroker} */
 let broker;
 let invoicing;
 

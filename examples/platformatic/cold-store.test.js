@@ -1,9 +1,9 @@
-import { createTestBroker } from "@millrace/testing";
 import { Producer, stringSerializers } from "@platformatic/kafka";
+import { createTestBroker } from "millrace/testing";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { watchColdStore } from "./cold-store.js";
 
-/** @type {import("@millrace/testing").TestBroker} */
+/** @type {import("millrace/testing").TestBroker} */
 let broker;
 let coldStore;
 

@@ -1,8 +1,8 @@
-import { createTestBroker } from "@millrace/testing";
+import { createTestBroker } from "millrace/testing";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { Outbox } from "./outbox.js";
 
-/** @type {import("@millrace/testing").TestBroker} */
+/** @type {import("millrace/testing").TestBroker} */
 let broker;
 
 // A broker of its own for each test: it is ready in milliseconds.

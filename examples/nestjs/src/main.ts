@@ -1,6 +1,6 @@
-import { MillraceModule } from "@millrace/nestjs";
 import { Module } from "@nestjs/common";
 import { NestFactory } from "@nestjs/core";
+import { MillraceModule } from "millrace/nestjs";
 import { Shop } from "./shop.js";
 import { Workers } from "./workers.js";
 

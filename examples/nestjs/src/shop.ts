@@ -1,7 +1,7 @@
-import { GroupHandler } from "@millrace/nestjs";
 import { Injectable } from "@nestjs/common";
 // biome-ignore lint/style/useImportType: NestJS injects by the class, which must exist at run time.
 import { type ConsumerRecord, Millrace, type Producer } from "millrace";
+import { GroupHandler } from "millrace/nestjs";
 import { emails, indexing } from "./queues.js";
 
 @Injectable()

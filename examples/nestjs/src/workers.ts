@@ -1,6 +1,6 @@
-import { QueueHandler } from "@millrace/nestjs";
 import { Injectable } from "@nestjs/common";
 import type { Job } from "millrace";
+import { QueueHandler } from "millrace/nestjs";
 import { emails, indexing } from "./queues.js";
 
 @Injectable()
