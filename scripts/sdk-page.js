@@ -17,7 +17,7 @@ const leading = [
 const platform = new Set(["AbortSignalLike", "ConsoleLike", "LineLogger", "Logger"]);
 
 /** @param {string} name the package's */
-const introduction = (name) => `# Reference: \`${name}\`
+const introduction = (name) => `# Reference: \`${name.replace(/^@/, "")}\`
 
 <!-- Generated from the doc comments by \`npm run docs:update\`. -->
 
