@@ -97,8 +97,8 @@ export interface ConsumerOptions extends GroupOptions {
    */
   readonly onCorrupt?: "fail" | "skip" | undefined;
   /**
-   * The response to a record whose `ttlMs` is over by this machine's clock: skip and count it, or
-   * deliver it like any other. Default `"skip"`.
+   * The response to a record whose `ttlMs` is over by the brokers' clock and by this machine's: skip and
+   * count it, or deliver it like any other. Default `"skip"`.
    */
   readonly onExpired?: "skip" | "deliver" | undefined;
   /**

@@ -99,6 +99,17 @@ describe.each([true, false])("every route, with requiresLogin %s", (requiresLogi
     }));
 });
 
+it("asks for a password only without a token or a link", () =>
+  withRoutes(true, async ({ send }) => {
+    const schemeOf = async (line: string, headers = {}) =>
+      (await send(line, { headers })).headers["www-authenticate"]?.split(" ")[0];
+    expect([
+      await schemeOf("GET /v1/topics/t"),
+      await schemeOf("GET /v1/topics/t", { authorization: "Bearer expired" }),
+      await schemeOf("GET /v1/topics/t?link=expired.link"),
+    ]).toEqual(["Basic", "Bearer", "Bearer"]);
+  }));
+
 describe("an unknown path or method", () => {
   it("needs a login where logins are required", () =>
     withRoutes(true, async ({ send, statusOf, world }) => {

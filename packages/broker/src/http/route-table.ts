@@ -45,6 +45,13 @@ function responseTo(error: unknown, route?: OperationRoute): HttpResponse {
   throw error;
 }
 
+/** For the challenge `Basic`, a browser would ask a site's visitor for a password. */
+const BEARER_CHALLENGE = { "www-authenticate": 'Bearer realm="millrace", error="invalid_token"' };
+
+const hasToken = (route: OperationRoute, request: RouteRequest): boolean =>
+  /^bearer /i.test(request.http.headers["authorization"] ?? "") ||
+  route.loginFromUrl?.(request) !== undefined;
+
 export class RouteTable {
   readonly #router = new Router<Route>();
   readonly #bodies = new RequestBodies();
@@ -99,7 +106,8 @@ export class RouteTable {
       broker,
       bodies: this.#bodies,
     }).catch((error: unknown) => responseTo(error, route));
-    return { ...response, headers: { ...response.headers, ...route.headers } };
+    const challenge = response.status === 401 && hasToken(route, request) && BEARER_CHALLENGE;
+    return { ...response, headers: { ...response.headers, ...challenge, ...route.headers } };
   }
 
   /** Where logins are required, only users learn which paths exist. */

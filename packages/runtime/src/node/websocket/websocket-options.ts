@@ -25,8 +25,11 @@ export const webSocketOptions = {
  * message that ws let through is cut there.
  */
 export function setReceiverLimit(webSocket: WebSocket, maxFrameBytes: number): void {
-  const { _receiver: receiver } = webSocket as unknown as { _receiver?: { _maxPayload?: number } };
-  if (receiver !== undefined) {
+  const { _receiver: receiver } = webSocket as unknown as {
+    _receiver?: { _maxPayload?: number } | null;
+  };
+  // Bun's own `ws` has null there.
+  if (receiver) {
     // 0 would mean "no limit" to ws.
     receiver._maxPayload = Math.max(1, Math.floor(maxFrameBytes));
   }
@@ -39,9 +42,9 @@ export function setReceiverLimit(webSocket: WebSocket, maxFrameBytes: number): v
  */
 export function dropUnfinishedMessage(webSocket: WebSocket): void {
   const { _receiver: receiver } = webSocket as unknown as {
-    _receiver?: { _buffers?: unknown; _bufferedBytes?: unknown; _fragments?: unknown };
+    _receiver?: { _buffers?: unknown; _bufferedBytes?: unknown; _fragments?: unknown } | null;
   };
-  if (receiver !== undefined) {
+  if (receiver) {
     receiver._buffers = [];
     receiver._bufferedBytes = 0;
     receiver._fragments = [];

@@ -37,7 +37,8 @@ function remembered<T>(known: Map<string, T>, key: string, compute: () => T): T 
 function expanded(cron: string): string {
   const fields = (cronNames.get(cron.trim().toLowerCase()) ?? cron).trim().split(/\s+/);
   const weekdayAt = Math.min(fields.length, 6) - 1;
-  const withSunday = (field: string): string => field.replace(/(^|,)([1-6])\//g, "$1$2-7/");
+  const withSunday = (field: string): string =>
+    field.replace(/(?<=^|,)([1-6]|mon|tue|wed|thu|fri|sat)\//gi, "$1-7/");
   return fields.map((field, at) => (at === weekdayAt ? withSunday(field) : field)).join(" ");
 }
 

@@ -38,6 +38,8 @@ it("keeps a daily run that a wrong clock has brought forward from coming again",
 it.each([
   ["0 0 * * 1/2", [0, 1, 3, 5]],
   ["0 0 0 * * 2/5,4", [0, 2, 4]],
+  ["0 0 * * FRI/2", [0, 5]],
+  ["0 0 * * mon/2", [0, 1, 3, 5]],
   ["0 0 * * 0/3", [0, 3, 6]],
   ["@weekdays", [1, 2, 3, 4, 5]],
   ["@Weekends", [0, 6]],
