@@ -125,6 +125,17 @@ describe("reading JSON", () => {
     expect(toSerde(schema).serialize({ id: ID, amount: 1e18 })).toBe(text);
   });
 
+  it("gives a number back to a validator that hides its refusal", () => {
+    const amount = z.number().catch(0);
+    const schema = z.object({ id: z.coerce.bigint(), strict: z.bigint(), amount });
+    const value = { id: BigInt(String(2 ** 60)), strict: 10n ** 18n, amount: 2 ** 60 };
+    expect(read(schema, json().serialize({ ...value, unread: 1e18 }))).toEqual(value);
+    const amounts = Array(500).fill(1e20);
+    expect(read(z.array(amount), JSON.stringify(amounts))).toEqual(amounts);
+    const hex = z.union([z.number(), z.bigint().transform((id) => `#${id.toString(16)}`)]);
+    expect(read(hex, `${ID}`)).toBe("#20000000000001");
+  });
+
   it("serves a validator that stops at its first issue", () => {
     const validate = (value) => {
       const key = value.findIndex((it) => typeof it !== "number");

@@ -1,5 +1,5 @@
 // Lets a validator decide the type of each integer beyond 2^53 in JSON. It is first offered the exact
-// `bigint`, and only the integers that its refusal names become numbers.
+// `bigint`, and only the integers that its refusal names, or that it would drop, become numbers.
 
 import { exactInteger, parseJson } from "@millrace/client-core";
 import type { Issue } from "./standard-schema.js";
@@ -33,6 +33,8 @@ export function acceptJson<Out>(text: string, accept: (value: unknown) => Out): 
       return { error };
     }
   };
+  const isLossy = (index: number): boolean =>
+    typeof exactInteger(all[index] as string) === "bigint";
   const guessed: number[] = [];
   let outcome = offer();
   let refusal: unknown;
@@ -44,8 +46,6 @@ export function acceptJson<Out>(text: string, accept: (value: unknown) => Out): 
     const named = exactIn(members.filter((member) => typeof member === "bigint"));
     // A union names only itself, and a conversion that throws names nothing.
     const below = named.length > 0 ? [] : exactIn(members);
-    const isLossy = (index: number): boolean =>
-      typeof exactInteger(all[index] as string) === "bigint";
     const isTooMany = guessed.length + below.length > GUESSES_MAX;
     if (named.length + below.length === 0 || (isTooMany && below.some(isLossy))) {
       throw refusal;
@@ -56,7 +56,52 @@ export function acceptJson<Out>(text: string, accept: (value: unknown) => Out): 
     guessed.push(...(isTooMany ? [] : below));
     outcome = offer();
   }
-  return withoutNeedless(guessed, numbers, offer) ?? outcome.value;
+  const value = withoutNeedless(guessed, numbers, offer) ?? outcome.value;
+  const exact = [...all.keys()].filter((index) => !numbers.has(index) && !isLossy(index));
+  return withDropped(value, exact, numbers, offer);
+}
+
+/**
+ * A validator may hide its refusal behind a fallback, as `z.number().catch(0)` does. So an integer
+ * that keeps its digits as a number becomes one, if it reaches the output only in that way.
+ */
+function withDropped<Out>(
+  accepted: Out,
+  indexes: readonly number[],
+  numbers: Set<number>,
+  offer: () => Outcome<Out>,
+): Out {
+  let value = accepted;
+  const groups = indexes.length > 0 ? [indexes] : [];
+  for (let left = GUESSES_MAX; left > 0 && groups.length > 0; left--) {
+    const group = groups.pop() as readonly number[];
+    for (const index of group) {
+      numbers.add(index);
+    }
+    const outcome = offer();
+    const gain = "value" in outcome ? largeCount(outcome.value) - largeCount(value) : -1;
+    if ("value" in outcome && gain >= group.length) {
+      ({ value } = outcome);
+      continue;
+    }
+    for (const index of group) {
+      numbers.delete(index);
+    }
+    if (gain !== 0 && group.length > 1) {
+      groups.push(group.slice(group.length >> 1), group.slice(0, group.length >> 1));
+    }
+  }
+  return value;
+}
+
+/** Counts the members that are beyond 2^53, as numbers, as `bigint` or as text. */
+function largeCount(value: unknown, seen = new Set<unknown>()): number {
+  if (typeof value !== "object" || value === null) {
+    return Number(Math.abs(Number(String(value))) > Number.MAX_SAFE_INTEGER);
+  }
+  const members = seen.has(value) ? [] : Object.values(value);
+  seen.add(value);
+  return members.reduce<number>((sum, member) => sum + largeCount(member, seen), 0);
 }
 
 /** Offers each guessed number as a `bigint` again. Returns the last accepted value, if there is one. */
