@@ -1,7 +1,7 @@
 // A `for await` loop over a queue. It holds one record at a time, and accepts it when the next one
 // is requested.
 
-import { onAbort } from "@millrace/client-core";
+import { AbortSource, onAbort } from "@millrace/client-core";
 import { queueActions } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { JobSink } from "./queue-fetcher.js";
@@ -13,7 +13,7 @@ export class QueueLoop implements JobSink {
   /** Ends the wait for a job; defined while the loop waits. */
   #receive: ((job: Job | undefined) => void) | undefined;
   #failure: { readonly error: unknown } | undefined;
-  #isOver = false;
+  readonly #end = new AbortSource();
   #bodyEnded: Promise<void> = Promise.resolve();
   #onBodyEnded: (() => void) | undefined;
 
@@ -54,7 +54,7 @@ export class QueueLoop implements JobSink {
   }
 
   end(): void {
-    this.#isOver = true;
+    this.#end.abort("the loop has ended");
     this.begin(undefined);
   }
 
@@ -66,13 +66,17 @@ export class QueueLoop implements JobSink {
     let job: Job | undefined;
     try {
       fetcher.start(this);
-      while (!this.#isOver && signal?.aborted !== true) {
+      while (!this.#end.signal.aborted && signal?.aborted !== true) {
         job = await new Promise<Job | undefined>((resolve) => {
           this.#receive = resolve;
           fetcher.wake();
         });
         if (job !== undefined && expiry?.isInDoubt(job.record) === true) {
-          await expiry.whenTimeIsKnown(job.signal);
+          await expiry.whenTimeIsKnown(this.#end.signal);
+          if (this.#end.signal.aborted || job.isLost) {
+            job.giveBack();
+            job = undefined;
+          }
         }
         if (job !== undefined && expiry?.hasExpired(job.record) === true) {
           expiry.report(job.record);

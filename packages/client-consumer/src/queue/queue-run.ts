@@ -246,6 +246,9 @@ export class QueueRun implements JobSink {
       if (expiry?.isInDoubt(record) === true) {
         await expiry.whenTimeIsKnown(this.#stop.signal);
         await this.#pacer.ownTurn();
+        if (this.#stop.signal.aborted) {
+          throw new AttemptStopped();
+        }
       }
       const fate = this.#fateOnArrival(job);
       if (record.topic === deadLetter) {

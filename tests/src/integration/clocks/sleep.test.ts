@@ -1,7 +1,8 @@
 // A machine's sleep stops its monotonic clock, so what it knew of other clocks is wrong afterwards.
 
+import { ClusterClient } from "@millrace/client-core";
 import { defineQueue } from "millrace";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { simulated } from "../sdk/sdk-world.js";
 
 const HOUR_MS = 3_600_000;
@@ -103,6 +104,48 @@ it.each(cases)("%s that %s skips only what has expired", (name, what, expected) 
     await sleep(10_000);
     await Promise.all([client.close(), reading]);
     expect(handled).toEqual(expected);
+  }),
+);
+
+const queueLoop = async (client, handle, signal) => {
+  const consumer = client.consumer({ topics: "commands", group: "commands", mode: "queue" });
+  for await (const record of consumer.records({ signal })) {
+    handle(record.json());
+  }
+};
+const stoppable = {
+  "a worker": (client, handle, signal) =>
+    queueOf(client).work(({ data }) => handle(data), { signal }),
+  "a queue's loop": queueLoop,
+};
+
+it.each(
+  Object.keys(stoppable).flatMap((name) => [
+    [name, "close"],
+    [name, "signal"],
+  ]),
+)("%s that lacks the brokers' time hands out no expired job at its %s", (name, end) =>
+  simulated(async ({ client, sleep, world }) => {
+    await queueOf(client).add("brief", { ttlMs: "1m" });
+    const { request } = ClusterClient.prototype;
+    const spy = vi.spyOn(ClusterClient.prototype, "request");
+    onTestFinished(() => spy.mockRestore());
+    let hasSlept = false;
+    spy.mockImplementation(async function (this: ClusterClient, ...call) {
+      const response = await request.apply(this, call);
+      if (!hasSlept && /fetch$/i.test(call[1]) && response.records?.length > 0) {
+        hasSlept = true;
+        world.simulation.suspend(8 * HOUR_MS);
+        world.prod.machines[0].pause(10_000);
+      }
+      return response;
+    });
+    const handled = [];
+    const stop = new AbortController();
+    const reading = stoppable[name](client, (value) => handled.push(value), stop.signal);
+    await sleep(3_000);
+    await Promise.all([end === "close" ? client.close() : stop.abort(), reading]);
+    expect({ handled, hasSlept }).toEqual({ handled: [], hasSlept: true });
   }),
 );
 

@@ -31,6 +31,7 @@ const kinds = [
 const CALM_EVERY = 4;
 /** More than all backward jumps of a schedule together. */
 const LAST_JUMP_MS = 2 * 86_400_000;
+const SLEEP_MS = 8 * 3_600_000;
 
 export class World {
   readonly host: ClusterHost;
@@ -84,7 +85,8 @@ export class World {
       this.#witness.problem ?? workers.problem ?? delays.problem;
     const untilMs = simulation.nowMs + STORM_MS;
     const sending = Promise.all([this.#sendJobs(client, untilMs), delays.send(untilMs)]);
-    await Promise.all([host.unleash(this.#schedule, () => undefined), workers.harass(untilMs)]);
+    const storm = host.unleash(this.#schedule, () => undefined);
+    await Promise.all([storm, workers.harass(untilMs), this.#sleepTogether()]);
     host.calm();
     this.#phase = "waiting for the senders";
     await sending;
@@ -136,6 +138,15 @@ export class World {
         network: { ...network, partitionEveryMs: 0, maxSpikeMs: Math.min(network.maxSpikeMs, 500) },
         node: { ...node, pauseEveryMs: 0, clockJumpEveryMs: 0 },
       });
+    }
+  }
+
+  /** Every second seed puts all machines to sleep once, at a moment that its number decides. */
+  async #sleepTogether(): Promise<void> {
+    const simulation = this.#simulation;
+    if (simulation.seed % 2 === 1) {
+      await simulation.sleep((simulation.seed * 997) % STORM_MS);
+      simulation.suspend(SLEEP_MS);
     }
   }
 
