@@ -13,7 +13,7 @@ export function When({ atMs }: { readonly atMs: number }): JSX.Element {
 export function progressText(progress: unknown): string {
   const { percent, ...rest } = Object(progress);
   if (typeof percent === "number") {
-    const more = Object.keys(rest).length === 0 ? "" : ` ${JSON.stringify(rest)}`;
+    const more = Object.keys(rest).length === 0 ? "" : ` ${json().serialize(rest)}`;
     return `${Math.floor(percent)} %${more}`;
   }
   return typeof progress === "string" ? progress : String(json().serialize(progress));
