@@ -179,6 +179,11 @@ describe("a file's name", () => {
     expect([error?.message.slice(0, 7), pairs.length]).toEqual(["Line 2:", 1]);
   });
 
+  it("points to the record format for the output of consume --json", async () => {
+    const line = '{"topic":"a","partition":0,"offset":0,"timestamp":1,"key":"k","value":"v"}';
+    expect((await produceFile("dump.json", line)).stderr).toContain("--input-format records");
+  });
+
   it("yields to an option of lines", async () => {
     expect((await produceFile("a.json", "k:{}\n", "-k :")).pairs).toEqual([["k", "{}"]]);
   });

@@ -99,7 +99,7 @@ export function readInput(
     return readRecordLines(chunks, options);
   }
   if (inputFormat === "json") {
-    return readJson(chunks, options);
+    return readJson(chunks, options, note);
   }
   const separator = inputFormat === "tsv" ? "\t" : options.separator;
   return readCsv(chunks, { ...options, separator }, note);

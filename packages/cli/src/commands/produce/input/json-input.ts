@@ -4,9 +4,10 @@
 
 import { quoteInput } from "@millrace/client-core";
 import { peek } from "./input-encoding.js";
-import { encodingError, type InputRecord, isText, lineError } from "./input-line.js";
+import { encodingError, type InputRecord, isText, lineError, type Note } from "./input-line.js";
 import { fieldOf } from "./json-field.js";
 import { type LineRecordOptions, lineToRecord } from "./line-record.js";
+import { noteRecordLines } from "./lines-input.js";
 
 /** A record may have 64 MiB, and its indentation as much again. */
 const ITEM_BYTES_MAX = 128 * 1024 * 1024;
@@ -197,6 +198,7 @@ function scannerFor(head: string): Scanner {
 export async function* readJson(
   chunks: AsyncIterable<Buffer>,
   options: JsonOptions,
+  note: Note,
 ): AsyncGenerator<InputRecord> {
   const { keyField } = options;
   const toRecord = lineToRecord(options);
@@ -208,6 +210,7 @@ export async function* readJson(
   };
   const { all, head } = await peek(chunks, showsLayout);
   const scanner = scannerFor(head.toString());
+  noteRecordLines(head.toString(), note);
   for await (const chunk of all) {
     for (const byte of chunk) {
       const item = scanner.push(byte);

@@ -37,6 +37,14 @@ export const isBlank = (line: Uint8Array): boolean =>
 const hasOnlyCarriageReturns = (text: string): boolean =>
   text.trim().includes("\r") && !/\p{Cc}/u.test(text.replace(/[\t\r]/g, ""));
 
+export function noteRecordLines(start: string, note: Note): void {
+  if (RECORD_LINE.test(start)) {
+    note(
+      "the input looks like the output of `consume --json`, and each line becomes a value. --input-format records restores its keys, values and headers.",
+    );
+  }
+}
+
 /** @throws CliError when the first line shows that the input is not split as the user expects */
 function checkFirstLine(
   line: Buffer,
@@ -45,11 +53,7 @@ function checkFirstLine(
   note: Note,
 ): void {
   const text = isUtf8(line) ? line.toString() : "";
-  if (RECORD_LINE.test(text)) {
-    note(
-      "the input looks like the output of `consume --json`, and each line becomes a value. --input-format records restores its keys, values and headers.",
-    );
-  }
+  noteRecordLines(text, note);
   if (JSON_START.test(text)) {
     note(
       "the input looks like a JSON document, and each of its lines becomes a record. --input-format json makes a record of each item or object.",
