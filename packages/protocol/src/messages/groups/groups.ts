@@ -236,7 +236,7 @@ export const offsetFetchRequest = withOptional<
      * commit is refused with `UNSTABLE_OFFSET_COMMIT`.
      */
     withProgress: optional(boolean, false),
-    /** The caller can store the pages of a queue's failed jobs. Others do not get them. */
+    /** Only a broker of 0.10.0 reads it, and needs true. */
     knowsFailures: sparse<boolean | undefined>(boolean, undefined),
     /** The response has `standstills`. */
     withStandstills: sparse<boolean | undefined>(boolean, undefined),

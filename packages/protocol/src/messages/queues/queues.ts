@@ -152,7 +152,7 @@ export const queueFetchResponse = withOptional<"hasJobControl" | "waitingRank">(
         errorMessage,
       }),
     ),
-    /** Whether all brokers know `ranks` and the action 6. */
+    /** Always true. Only an SDK of 0.10.0 reads it. */
     hasJobControl: sparse(boolean, false),
     /** With `ranks`: the lowest one in which records still wait; -1 for none. */
     waitingRank: sparse(int32, -1),

@@ -25,9 +25,9 @@ export const LISTED_SCHEDULED_MAX = 1_000;
 export const prepareScheduleRequest = withOptional<"replaces">()(
   map({
     topicId,
-    /** The caller will send envelopes with labels, which need `metadata.version` 11. */
+    /** An SDK of 0.10.0 sends it. It has no effect. */
     hasLabels: sparse(boolean, false),
-    /** The caller will send records with `replace`, which need `metadata.version` 13. */
+    /** An SDK of 0.10.0 sends it. It has no effect. */
     replaces: sparse(boolean, false),
   }),
 );
@@ -36,11 +36,11 @@ export const prepareScheduleResponse = withOptional<"canBeUnique">()(
   map({
     /** The topic is compacted, so each record needs a key. */
     requiresKey: boolean,
-    /** All brokers know replacements, and the headers `__placed.by.key` and `__expires.after`. */
+    /** Always true. Only an SDK of 0.10.0 reads it. */
     canReplace: sparse(boolean, false),
-    /** All brokers know the header `__delay.max`. */
+    /** Always true. Only an SDK of 0.10.0 reads it. */
     canLimitDelay: sparse(boolean, false),
-    /** All brokers know `isUnique` and `runsAtOnce` of `upsertSchedule`. */
+    /** Always true. Only an SDK of 0.10.0 reads it. */
     canBeUnique: sparse<boolean | undefined>(boolean, undefined),
   }),
 );

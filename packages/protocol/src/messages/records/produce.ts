@@ -50,7 +50,7 @@ export const produceRequest = withOptional<"deduplicate" | "knowsDiffers">()(
     partitions: array(tuple({ topicId, partition: count, recordsLength: count })),
     /** Whether the broker drops records whose ids it has. A client that passes ids on unknowingly leaves it out. */
     deduplicate: sparse(boolean, false),
-    /** Whether the client reads the highest bit of an index in `duplicates`. */
+    /** Only a broker of 0.10.0 reads it, and needs true. */
     knowsDiffers: sparse(boolean, false),
   }),
 );
@@ -76,7 +76,7 @@ export const produceResponse = map({
         errorMessage,
         /** With an error that says that this broker does not lead: who does, as far as it knows (KIP-951); else null. */
         currentLeader: optional(nullable(tuple({ leaderId: int32, leaderEpoch: int32 })), null),
-        /** For a batch with record ids, 24 bytes for each dropped record: its index (int32), and the first record's partition (int32), offset and timestamp (int64). With `knowsDiffers`, the index's highest bit is set if the two records differ in key or value. */
+        /** For a batch with record ids, 24 bytes for each dropped record: its index (int32), and the first record's partition (int32), offset and timestamp (int64). The index's highest bit is set if the two records differ in key or value. */
         duplicates: optional(nullable(bytes(DUPLICATES_BYTES_MAX)), null),
       }),
     ),

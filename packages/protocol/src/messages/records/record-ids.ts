@@ -43,7 +43,7 @@ export const findDuplicatesRequest = withOptional<"wantsRests">()(
     producerId: safeInteger,
     producerEpoch: int32,
     recordIds: array(bytes(RECORD_ID_BYTES_MAX), BATCH_RECORD_IDS_MAX),
-    /** For each id: the checksum of its record's key and value, and its HTTP request's digest or an empty text. A list that is not empty stands for `knowsDiffers`. */
+    /** For each id: the checksum of its record's key and value, and its HTTP request's digest or an empty text. */
     contents: sparse(
       array(tuple({ checksum: integer(0), digest: text(64) }), BATCH_RECORD_IDS_MAX),
       [],

@@ -60,7 +60,7 @@ export const readMirrorCutRequest = withOptional<"knowsFailures">()(
     cutId,
     /** Ends the cut on this broker. Only `intactPartitions` is filled in. */
     isRelease: optional(boolean, false),
-    /** The caller can store the pages of a queue's failed jobs. Others do not get them. */
+    /** Only a broker of 0.10.0 reads it, and needs true. */
     knowsFailures: sparse<boolean | undefined>(boolean, undefined),
   }),
 );
@@ -129,7 +129,7 @@ export const readMirrorScheduleRequest = map({
   topicIds,
   offset: integer(0),
   end: scheduleEnd,
-  /** Without it, the source refuses to send a record with a label. */
+  /** Only a broker of 0.10.0 reads it, and needs true. */
   knowsLabels: sparse(boolean, false),
 });
 

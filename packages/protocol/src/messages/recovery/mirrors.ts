@@ -156,9 +156,9 @@ const sourceQuestion = map({
   pattern: name,
   /** The response has `groupConfigs`. */
   withGroups: sparse<boolean | undefined>(boolean, undefined),
-  /** The caller can store the setting `share.prioritized`. Others do not get it. */
+  /** Only a broker of 0.10.0 reads it, and needs true. */
   knowsPriorities: sparse<boolean | undefined>(boolean, undefined),
-  /** The same for `share.keep.unfinished`. */
+  /** Only a broker of 0.10.0 reads it, and needs true. */
   knowsKeptJobs: sparse<boolean | undefined>(boolean, undefined),
 });
 

@@ -96,7 +96,7 @@ export const createLinkResponse = map({
 
 export const describeTokensRequest = withOptional<"knowsReadKeys">()(
   map({
-    /** Whether the client knows the operation "readKeys". If not, the response has "describe" in its place. */
+    /** Only a broker of 0.10.0 reads it, and needs true. */
     knowsReadKeys: sparse(boolean, false),
   }),
 );
