@@ -5,6 +5,7 @@ import { execFileSync } from "node:child_process";
 import {
   copyFileSync,
   cpSync,
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -36,7 +37,9 @@ function packageFolders() {
   const folders = ["packages", "apps"].flatMap((parent) =>
     readdirSync(join(root, parent)).map((name) => join(root, parent, name)),
   );
-  return new Map(folders.map((folder) => [manifestOf(folder).name, folder]));
+  // The build's output outlasts a package that git has deleted.
+  const packages = folders.filter((folder) => existsSync(join(folder, "package.json")));
+  return new Map(packages.map((folder) => [manifestOf(folder).name, folder]));
 }
 
 /** @param {string} cwd @param {string[]} options @returns {Packed[]} */
