@@ -14,7 +14,7 @@ import { watchMirror } from "./dashboard-mirrors.js";
 import { operate } from "./dashboard-operations.js";
 import { inspectQueue } from "./dashboard-queues.js";
 import { inspectSchemas } from "./dashboard-schemas.js";
-import { removeSuccessor, scrollToEnd } from "./dashboard-sizes.js";
+import { exportMatches, removeSuccessor, scrollToEnd } from "./dashboard-sizes.js";
 import { checkSlowFrames } from "./dashboard-slow-frames.js";
 import type { Report } from "./report.js";
 
@@ -87,6 +87,7 @@ export async function dashboardScenario(options: DashboardOptions): Promise<void
     await inspectKeys(page, client, { base, look });
     report.check("a key's history has pages, follows appends, and reports a trim", true);
     await scrollToEnd(page, client, { base, report });
+    await exportMatches(page, client, { base, report });
     await removeSuccessor(page, client, { base, report });
     await watchMirror(page, client, { directory: `${dataDirectory}-source`, look });
     report.check("a mirror is listed with its outage, and its topic offers no Send", true);

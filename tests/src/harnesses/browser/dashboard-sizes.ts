@@ -1,5 +1,6 @@
 // The dashboard with more rows than a screen has, and with two jobs of one id.
 
+import { text } from "node:stream/consumers";
 import { defineQueue, type Millrace } from "millrace";
 import type { Page } from "playwright-core";
 import type { Report } from "./report.js";
@@ -50,4 +51,22 @@ export async function removeSuccessor(
   const counts = await queue.counts();
   const isRight = counts.waiting === 1 && counts.delayed === 0;
   report.check("removing a delayed job leaves the older job of its id", isRight, counts);
+}
+
+export async function exportMatches(
+  page: Page,
+  client: Millrace,
+  { base, report }: Scene,
+): Promise<void> {
+  const topic = "haystack";
+  await client.admin().createTopic(topic, { partitions: 3 });
+  const values = Array.from({ length: 50_000 }, (_, at) => (at % 10 === 0 ? "needle" : "hay"));
+  await client.producer().send(values.map((value, at) => ({ topic, key: String(at), value })));
+  await page.goto(`${base}/#/topics/${topic}?q=needle`);
+  await page.getByRole("button", { name: "Load more" }).waitFor();
+  const download = page.waitForEvent("download");
+  await page.getByRole("button", { name: "JSON lines" }).click();
+  const lines = (await text(await (await download).createReadStream())).trimEnd().split("\n");
+  report.check("an export has all 5,000 matches", new Set(lines).size === 5_000, lines.length);
+  await client.admin().deleteTopic(topic);
 }

@@ -82,8 +82,11 @@ export class RecordSearch {
     this.#stop?.abort();
   }
 
-  /** Continues until `wanted` records are found in all. Never rejects. */
-  async find(wanted: number): Promise<void> {
+  /**
+   * Continues until `wanted` records are found in all. Never rejects.
+   * @returns the last state; undefined if the search was stopped, or has failed
+   */
+  async find(wanted: number): Promise<SearchState | undefined> {
     this.#stop?.abort();
     const stop = new AbortController();
     this.#stop = stop;
@@ -94,25 +97,27 @@ export class RecordSearch {
         this.#stretch = Math.min(LONGEST_STRETCH, this.#stretch * 2);
       }
       if (this.#stop === stop) {
-        this.#report(this.#open.length === 0 ? "done" : "waiting");
+        const state = this.#report(this.#open.length === 0 ? "done" : "waiting");
+        return stop.signal.aborted ? undefined : state;
       }
     } catch (error) {
       if (this.#stop === stop) {
         this.#report("failed", error);
       }
     }
+    return undefined;
   }
 
   get #open(): readonly PartitionScan[] {
     return this.#places.filter(({ from, hasFailed, to }) => from < to && !hasFailed);
   }
 
-  #report(status: SearchState["status"], error?: unknown): void {
+  #report(status: SearchState["status"], error?: unknown): SearchState {
     const isInterrupted = status === "failed" || this.#stop?.signal.aborted === true;
     const showsAll = isInterrupted || this.#options.likelyPartition !== undefined;
     const numbers = (places: readonly PartitionScan[]): number[] =>
       places.map((each) => each.partition);
-    this.#options.onState({
+    const state: SearchState = {
       status,
       found: showsAll ? this.#found : this.#gapless(),
       readRecords: this.#readRecords,
@@ -123,7 +128,9 @@ export class RecordSearch {
       failures: [...this.#failures],
       corruptRecords: this.#corruptRecords,
       error,
-    });
+    };
+    this.#options.onState(state);
+    return state;
   }
 
   /** Returns the matches up to the time that every readable partition has reached. */

@@ -10,8 +10,8 @@ import { shownBytes } from "../schemas/decoded-records.js";
 import { Button, Empty, Problem, Waiting } from "../ui/bits.js";
 import { type Column, Table } from "../ui/table.js";
 import { BytesPreview } from "./bytes-preview.js";
-import { asCsv, asJsonLines, save } from "./copies.js";
 import { coverageOf, failureTexts, isComplete, partitionList } from "./coverage.js";
+import { ExportButtons } from "./export-buttons.js";
 import { placeOf, RecordPanel } from "./record-panel.js";
 import { SendDialog } from "./send-dialog.js";
 import { readQuery, Toolbar } from "./toolbar.js";
@@ -203,24 +203,7 @@ function Foot({
       ) : null}
       {search === undefined ? null : <Progress search={search} records={records} />}
       <span class="fill" />
-      {found.length === 0 ? null : (
-        <>
-          <Button
-            icon="save"
-            look="link"
-            onClick={() => save(`${topic}.jsonl`, "application/jsonl", asJsonLines(found))}
-          >
-            JSON lines
-          </Button>
-          <Button
-            icon="save"
-            look="link"
-            onClick={() => save(`${topic}.csv`, "text/csv", asCsv(found))}
-          >
-            CSV
-          </Button>
-        </>
-      )}
+      {found.length === 0 ? null : <ExportButtons records={records} topic={topic} />}
     </footer>
   );
 }

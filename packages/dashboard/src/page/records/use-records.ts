@@ -21,6 +21,8 @@ export interface Records {
   readonly error: unknown;
   /** Looks for as many more. */
   more(): void;
+  /** Reads on until `count` records are found. Resolves to undefined after `stop`, or a failure. */
+  upTo(count: number): Promise<SearchState | undefined>;
   stop(): void;
   /** Starts the search again. */
   retry(): void;
@@ -44,7 +46,7 @@ const likelyPartitionOf = (key: string, partitionCount: number): number | undefi
 
 export function useRecords(topic: string, partitionCount: number, query: RecordQuery): Records {
   const [state, setState] = useState<Pick<Records, "search" | "live" | "error">>(nothing);
-  const running = useRef<{ search: RecordSearch; wanted: number } | undefined>(undefined);
+  const running = useRef<RecordSearch | undefined>(undefined);
   const [attempt, setAttempt] = useState(0);
   // A time such as "10m" is fixed when it is entered, so the page shows the moment that it read
   // from.
@@ -94,7 +96,7 @@ export function useRecords(topic: string, partitionCount: number, query: RecordQ
             matches,
             onState,
           });
-          running.current = { search, wanted: PAGE };
+          running.current = search;
           void search.find(PAGE);
         }
       },
@@ -106,21 +108,17 @@ export function useRecords(topic: string, partitionCount: number, query: RecordQ
     );
     return () => {
       isOver = true;
-      running.current?.search.stop();
+      running.current?.stop();
     };
   }, [topic, partitionCount, from, ...Object.values(query)]);
+  const upTo: Records["upTo"] = async (count) => await running.current?.find(count);
   return {
     ...state,
     from,
-    more() {
-      const now = running.current;
-      if (now !== undefined) {
-        now.wanted += PAGE * 5;
-        void now.search.find(now.wanted);
-      }
-    },
+    more: () => void upTo((state.search?.found.length ?? 0) + PAGE * 5),
+    upTo,
     retry: () => setAttempt(attempt + 1),
-    stop: () => running.current?.search.stop(),
+    stop: () => running.current?.stop(),
   };
 }
 
