@@ -36,7 +36,6 @@ import type { MoveLimits } from "../replication/move-limits.js";
 import type { Replication } from "../replication/replication.js";
 import type { AppendServices } from "./appending/appender.js";
 import { CompressedContents } from "./appending/compressed-contents.js";
-import { ExpiredBatches } from "./appending/expired-batches.js";
 import type { SubjectLookup } from "./appending/schema-check.js";
 import { CoordinatorLoads } from "./coordinator-loads.js";
 import { inParallel } from "./in-parallel.js";
@@ -153,7 +152,6 @@ export class PartitionSet {
       schemas: extensions ?? {},
       recordIds: this.recordIds,
       names: this.names,
-      expired: new ExpiredBatches(runtime.clock, this.#logger),
       readOnlyReason: (topicId) => readOnlyReason(controller.image, topicId),
     };
     this.#removals = new LogRemovals(options.logs, { ...options.runtime, logger: this.#logger });

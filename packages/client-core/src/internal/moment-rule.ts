@@ -10,8 +10,7 @@ export type Moment = number | Date;
 const DELIVERY_MS_MIN = 1e11;
 
 /** As milliseconds these numbers lie in early 1970, and as seconds between 2001 and 2286. */
-export const looksLikeSeconds = (timestamp: number): boolean =>
-  timestamp >= 1e9 && timestamp < 1e10;
+const looksLikeSeconds = (timestamp: number): boolean => timestamp >= 1e9 && timestamp < 1e10;
 
 /** Returns the milliseconds of a moment, or what was expected in its place. */
 function millisecondsSince1970(value: unknown): number | { readonly expected: string } {

@@ -29,8 +29,6 @@ export interface RecordLimits {
    * The broker's time, if the topic replaces the producer's timestamps. Those may then be anything.
    */
   readonly logAppendTimeMs?: TimestampMs | undefined;
-  /** @internal The check lowers `timestamp` to that of the oldest record that has one. */
-  readonly oldest?: { timestamp: TimestampMs } | undefined;
   /** @internal Sees each well-formed record, and may refuse the batch by throwing. */
   readonly visit?: ((record: VisitedRecord) => void) | undefined;
   /** @internal */
@@ -90,7 +88,7 @@ export class RecordCheck {
   advance(count = Number.POSITIVE_INFINITY): boolean {
     const reader = this.#reader;
     const { recordCount, baseTimestamp } = this.#header;
-    const { keyPrefixes, requireKeys, minTimestampMs = -1, oldest, visit } = this.#limits;
+    const { keyPrefixes, requireKeys, minTimestampMs = -1, visit } = this.#limits;
     const keepsTimestamps = this.#limits.logAppendTimeMs === undefined;
     const stopAt = Math.min(recordCount, this.#index + count);
     let maxTimestamp = this.#maxTimestamp;
@@ -109,7 +107,6 @@ export class RecordCheck {
         throw refuse("INVALID_TIMESTAMP", tooOldText(index, timestamp, minTimestampMs));
       }
       maxTimestamp = Math.max(maxTimestamp, timestamp);
-      noteTimestamp(oldest, timestamp);
       const keyLength = walkField(reader, end, index);
       if (keyPrefixes !== undefined && !hasPrefix(reader, keyLength, keyPrefixes)) {
         throw refuse(
@@ -175,12 +172,6 @@ export class RecordCheck {
       throw refuse("INVALID_RECORD", "has bytes behind its last record");
     }
     return true;
-  }
-}
-
-function noteTimestamp(oldest: RecordLimits["oldest"], timestamp: TimestampMs): void {
-  if (oldest !== undefined && timestamp >= 0 && timestamp < oldest.timestamp) {
-    oldest.timestamp = timestamp;
   }
 }
 

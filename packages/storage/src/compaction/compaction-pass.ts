@@ -347,7 +347,8 @@ export class CompactionPass {
       payload = await compute.compress(header.codec, payload);
     }
     const isStamped = header.timestampType === "LogAppendTime";
-    const maxTimestamp = isStamped ? header.maxTimestamp : kept.maxTimestamp;
+    // The header's time may be that of the batch's arrival, from which retention counts.
+    const maxTimestamp = Math.max(header.maxTimestamp, isStamped ? -1 : kept.maxTimestamp);
     const records = { payload, recordCount, maxTimestamp, deleteHorizonMs: horizon };
     return compactedBatch(bytes, records, compute);
   }

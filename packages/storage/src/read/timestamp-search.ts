@@ -80,8 +80,8 @@ export async function findMaxTimestamp(log: LogState): Promise<TimestampOffset |
   if (found !== undefined || largest < 0) {
     return found;
   }
-  // The record that had it lies before the log start, or a batch with record ids has the time of
-  // its append: look at what is left, batch by batch.
+  // The record that had it is deleted, or a late batch has the time of its arrival:
+  // look at what is left, batch by batch.
   return await scanForMaxTimestamp(log);
 }
 

@@ -62,7 +62,6 @@ export class Admission {
       maxMessageBytes: config.maxMessageBytes,
       requireKeys: this.requiresKey,
       visit: this.#schemas?.visit,
-      oldest: isStamped ? undefined : { timestamp: nowMs },
       logAppendTimeMs: isStamped ? nowMs : undefined,
       minTimestampMs: isStamped
         ? undefined

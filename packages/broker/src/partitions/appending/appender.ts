@@ -30,8 +30,8 @@ import { type LedPartition, PartitionIds } from "../record-ids/partition-ids.js"
 import { SentIds } from "../record-ids/sent-ids.js";
 import type { Traffic } from "../traffic.js";
 import { Admission } from "./admission.js";
+import { withArrival } from "./arrival-time.js";
 import type { CompressedContents } from "./compressed-contents.js";
-import type { ExpiredBatches } from "./expired-batches.js";
 import { checksSchemas, type SubjectLookup } from "./schema-check.js";
 import type { Sender } from "./sender.js";
 
@@ -71,7 +71,6 @@ export interface AppendServices {
   readonly schemas: { readonly subjects?: SubjectLookup };
   readonly recordIds: BrokerIds;
   readonly names: BrokerNames;
-  readonly expired: ExpiredBatches;
   /** Returns why a mirror keeps producers out of the topic. */
   readonly readOnlyReason: (topicId: string) => string | undefined;
 }
@@ -235,32 +234,24 @@ export class Appender {
     request: AppendRequest,
     { header, limits }: Validated,
   ): Appended | Promise<Appended> {
-    const { ids: sent, names, oldest } = limits;
+    const { ids: sent, names } = limits;
     if (sent === undefined || sent.hashes.length === 0) {
-      return this.#write(request, header, names, oldest?.timestamp);
+      return this.#write(request, header, names);
     }
     const outcome = this.#deduplicator.append({
       bytes: request.batch,
       header,
       idCount: sent.hashes.length,
       sent,
-      // Retention counts from the append of such a batch, so old records need no warning.
       store: (batch, stored) => {
         names.isOutdated ||= batch !== request.batch;
-        return (
-          this.#obstacle(request) ?? this.#write({ ...request, batch }, stored, names, undefined)
-        );
+        return this.#obstacle(request) ?? this.#write({ ...request, batch }, stored, names);
       },
     });
     return outcome instanceof Promise ? outcome.catch(refusalOf) : outcome;
   }
 
-  #write(
-    request: AppendRequest,
-    header: BatchHeader,
-    names: BatchNames,
-    oldestMs: number | undefined,
-  ): Appended {
+  #write(request: AppendRequest, sent: BatchHeader, names: BatchNames): Appended {
     const { leaderEpoch, log, traffic } = this.#target;
     const { batch, isBorrowed, nowMs } = request;
     if ((names.placement !== undefined) !== (log.config.hasKeyIndex === true)) {
@@ -269,6 +260,7 @@ export class Appender {
     if (request.precondition?.() === false) {
       return refuse("KEY_PENDING", "a key has changed during the check of its version");
     }
+    const header = withArrival(batch, sent, log.config, nowMs, this.#services.compute);
     const outcome = log.append(batch, { leaderEpoch, headers: [header], isBorrowed });
     if (!outcome.ok) {
       return outcome;
@@ -278,8 +270,7 @@ export class Appender {
       this.#services.producers.keep(header.producerId, request.writer);
       traffic.appended(header.recordCount, batch.length, nowMs);
     }
-    const warning = this.#services.expired.warningFor(log, oldestMs, nowMs);
-    return warning === undefined ? outcome : { ...outcome, warning };
+    return outcome;
   }
 
   #obstacle({ acks }: AppendRequest): Refusal | undefined {
@@ -307,7 +298,6 @@ export class Appender {
       maxMessageBytes: rules.maxMessageBytes,
       requireKeys: rules.requireKeys,
       visit: rules.visit,
-      oldest: rules.oldest,
       logAppendTimeMs: rules.logAppendTimeMs,
       minTimestampMs: rules.minTimestampMs,
       maxTimestampMs: rules.maxTimestampMs,

@@ -43,8 +43,8 @@ export class TierTimes {
     if (found !== undefined) {
       return found;
     }
-    // The record with the tier's largest timestamp is deleted, or on disk. A block with record ids
-    // may have the time of its append, which none of its records has.
+    // The record with the tier's largest timestamp is deleted, or on disk. A block with a late batch
+    // has the time of its arrival, which none of its records has.
     return (await this.#searchMax(log, "blocks")) ?? (await this.#searchMax(log, "records"));
   }
 
