@@ -20,7 +20,7 @@ const client = new Millrace({ bootstrap, auth: { token } });
 const admin = client.admin();
 
 for (const [topic, config] of [
-  ["accounts", { "retention.ms": "-1" }],
+  ["accounts", {}],
   ["balances", { "cleanup.policy": "compact" }],
 ]) {
   await admin.createTopic(topic, {

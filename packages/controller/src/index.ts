@@ -183,6 +183,7 @@ export {
   isInService,
   isSound,
   mayJoinIsr,
+  needsFullDisks,
   takesRecords,
 } from "./partitions/fitness.js";
 export { isStrandedOn } from "./partitions/former-disks.js";

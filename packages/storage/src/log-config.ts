@@ -72,7 +72,7 @@ export interface LogConfig {
 /** One entry of the time index. */
 const INDEX_BYTES_MIN = 12;
 /** As `local.retention.*`: the value of `retention.*`. */
-const AS_RETENTION = -2;
+export const AS_RETENTION = -2;
 
 /** The table offers the usual policies as choices; Kafka takes any list of the two words. */
 const cleanupPolicies: ListKey = {

@@ -191,7 +191,7 @@ export const topicConfigKeys = {
   ),
   "local.retention.ms": integer(
     { default: -2, min: -2, unit: "ms", example: 3_600_000 },
-    "With remote.storage.enable: how long a partition keeps uploaded segments on disk. -2: retention.ms. -1: no limit.",
+    "With remote.storage.enable: how long a partition keeps uploaded segments on disk. -2: retention.ms, or its default where `key.index` has lifted that. -1: no limit.",
   ),
   "max.compaction.lag.ms": integer(
     { default: UNLIMITED, min: 1, unit: "ms", example: 86_400_000, unlimited: "no limit" },
@@ -259,7 +259,7 @@ export const topicConfigKeys = {
   ),
   "retention.ms": integer(
     { default: 604_800_000, min: -1, unit: "ms", example: 86_400_000, unlimited: "for ever" },
-    "How long a partition keeps segments. -1: for ever.",
+    "How long a partition keeps segments, from the arrival of their records. -1: for ever. A topic with `key.index` inherits no limit, unless it has `cleanup.policy=compact,delete`.",
   ),
   "segment.bytes": integer(
     { default: 1_073_741_824, min: 14, max: INT32_MAX, unit: "bytes", example: 268_435_456 },

@@ -1,29 +1,24 @@
 // Tells whether retention deletes the unchanged keys of a table's topic, by mistake or by design.
 
-import { Admin } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
-import { pasteable } from "@millrace/protocol";
+import { MillraceError, pasteable } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 
-/** Never rejects: a table works without the right to read its topic's configuration. */
-export async function warnUnlessCompacted(
-  client: ClusterClient,
-  topic: string,
-  signal: AbortSignalLike,
-): Promise<void> {
-  const described = new Admin({ client }).describeTopic(topic, { signal });
-  const config = (await described.catch(() => undefined))?.config ?? [];
-  const differs = (name: string, safe: string): boolean =>
-    config.some(({ key, value }) => key === name && value !== safe);
-  const hasRetention = differs("retention.ms", "-1") || differs("retention.bytes", "-1");
-  const isCompacted = config.some(
-    ({ key, value }) => key === "cleanup.policy" && value.includes("compact"),
-  );
-  if (hasRetention && !isCompacted) {
-    client.runtime.logger.warn(
-      { table: topic },
-      `retention will delete the table's unchanged keys; run ${pasteable`millrace topics alter ${topic} --set cleanup.policy=compact`}`,
-    );
+/**
+ * A caller who may not read the topic's settings passes, because it may only read the rows.
+ * @throws MillraceError `INVALID_CONFIG` if a retention that the topic has only inherited deletes rows
+ */
+export async function demandLastingRows(client: ClusterClient, topic: string): Promise<void> {
+  const { body } = await client.request("any", "describeTopics", { topics: [topic] });
+  const config = new Map(body.topics[0]?.config.map((entry) => [entry.key, entry]));
+  const policy = config.get("cleanup.policy")?.value ?? "";
+  const limit = ["retention.ms", "retention.bytes"]
+    .map((key) => config.get(key))
+    .find((entry) => entry !== undefined && entry.source !== "topic" && Number(entry.value) >= 0);
+  if (limit !== undefined && policy.includes("delete") && !policy.includes("compact")) {
+    const command = pasteable`millrace topics alter ${topic} --set cleanup.policy=compact`;
+    const message = `topic ${topic} cannot hold a table, because its inherited ${limit.key} deletes unchanged keys. If only each key's latest record counts, run ${command}. Otherwise give the topic its own ${limit.key}, where -1 keeps all records`;
+    throw new MillraceError("INVALID_CONFIG", message, { details: { topic } });
   }
 }
 

@@ -27,6 +27,8 @@ export interface TableReaderHooks<Key, Value> {
   /** The table has the rows of an earlier reader. */
   readonly isReload: boolean;
   decode(record: ConsumerRecord): Promise<IdentifiedRow<Key, Value> | undefined>;
+  /** Rejects if the topic cannot hold a table. */
+  checkTopic(): Promise<void>;
   /** Asks the cluster, because the consumer notices added partitions only periodically. */
   countPartitions(): Promise<number>;
   /** The rows are complete; the reader keeps them current from now on. */
@@ -160,6 +162,10 @@ export class TableReader<Key, Value> {
 
   async #load(): Promise<void> {
     await this.catchUp();
+    // A table that is in use does not stop for a setting.
+    if (!this.#hooks.isReload) {
+      await this.#persist(() => this.#hooks.checkTopic());
+    }
     if (!this.#isClosed) {
       dropTombstones(this.#rows);
       for (const [id, row] of this.#rows) {

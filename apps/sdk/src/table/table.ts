@@ -3,7 +3,6 @@
 import type { ConsumerEvents, ConsumerHealth, ReaderCloseOptions } from "@millrace/client-consumer";
 import { Consumer, EventListeners, TimeSlicer } from "@millrace/client-consumer";
 import {
-  AbortSource,
   abortSignal,
   Closing,
   type ClusterClient,
@@ -42,7 +41,7 @@ import { type OnInvalid, onInvalidOption, watchedOnInvalid } from "../typed/type
 import { serializedKeys, type TypedParts } from "../typed/typed-key.js";
 import { serialize, type TypedProducerRecord, type TypedRecord } from "../typed/typed-record.js";
 import { ChangeFeed } from "./change-feed.js";
-import { expiresRows, warnUnlessCompacted } from "./compaction-check.js";
+import { demandLastingRows, expiresRows } from "./compaction-check.js";
 import { decodeRow } from "./row-decoder.js";
 import { latestOfRow, whenRowIsCurrent } from "./row-state.js";
 import { RowWriter } from "./row-writer.js";
@@ -134,7 +133,6 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   #stoppedAtMs = 0;
   /** True until the first load or `close`. */
   #isUnopened = true;
-  #stopped = new AbortSource();
   readonly #events: EventListeners<TableEvents>;
   #hasWarned = false;
 
@@ -186,17 +184,18 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     this.#shutdown = shutdown;
     this.#events = new EventListeners<TableEvents>(cluster.runtime, () => this.health());
     this.#reader = this.#read();
-    void warnUnlessCompacted(cluster, this.name, this.#stopped.signal);
   }
 
   /**
    * Resolves when the table holds every record that was committed before the call.
-   * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`, `ABORTED`, `CLOSED`, ...; `INVALID_RECORD`
+   * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`, `ABORTED`, `CLOSED`, ...; `INVALID_CONFIG`
+   *   if the topic is not compacted and only inherits a retention; `INVALID_RECORD`
    *   while the latest record of a key is invalid, although the other keys can then be read
    */
   async ready(options: TableWaitOptions = {}): Promise<void> {
     const { signal } = readOptions(options, waitOptions);
     this.#reopenAfter("UNCONFIRMED_END");
+    this.#reopenAfter("INVALID_CONFIG");
     await underSignal(this.#catchUp(), signal);
     // The topic may have been created since the table looked for it.
     this.#reopenAfter("UNKNOWN_TOPIC_OR_PARTITION");
@@ -398,6 +397,10 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
       reader === sentWith ? reader.readBack(partition, offset) : reader.catchUp(),
     );
     await underSignal(applied, signal);
+    // The write may have overtaken the check of the topic, and its row would not last.
+    if (this.#stoppedBy?.code === "INVALID_CONFIG") {
+      throw this.#stoppedBy;
+    }
   }
 
   #catchUp(): Promise<void> {
@@ -422,7 +425,6 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   #reopenAfter(code: MillraceError["code"]): void {
     if (this.#isUnopened && this.#stoppedBy?.code === code) {
       this.#stoppedBy = undefined;
-      this.#stopped = new AbortSource();
       this.#reader = this.#read();
     }
   }
@@ -447,6 +449,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     return new TableReader(consumer, this.#runtime, {
       isReload: this.#content !== undefined,
       decode: (record) => decodeRow(record, this.#types, this.#onInvalid),
+      checkTopic: () => demandLastingRows(this.#cluster, this.name),
       countPartitions: async () => {
         await this.#cluster.metadata.refresh([this.name]);
         return (await this.#cluster.metadata.topic(this.name)).partitions.length;
@@ -505,7 +508,6 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     if (this.#stoppedBy === undefined) {
       this.#stoppedBy = reason;
       this.#stoppedAtMs = this.#runtime.clock.monotonicMs();
-      this.#stopped.abort(reason);
     }
     this.#content = undefined;
     for (const feed of this.#feeds) {

@@ -25,6 +25,7 @@ import {
 } from "@millrace/protocol";
 import type { Logger, ServerRuntime } from "@millrace/runtime";
 import {
+  entriesInForce,
   type Log,
   type LogConfig,
   type LogManager,
@@ -277,7 +278,7 @@ export class PartitionSet {
   /** Returns a topic's effective settings: its own entries over the defaults. */
   configEntries(topic: string): Record<string, string> {
     const own = Object.fromEntries(topicConfig(this.#options.controller.image, topic));
-    return { ...this.#defaultsOf(topic), ...own };
+    return entriesInForce(this.#defaultsOf(topic), own);
   }
 
   #defaultsOf(topic: string): Record<string, string> {

@@ -1,7 +1,7 @@
 // A topic's configuration as operators see it: every key with its value, and where that comes from.
 
 import { clusterTopicDefaults, topicConfig } from "@millrace/controller";
-import { type TopicConfigKeyName, topicConfigKeys } from "@millrace/storage";
+import { historySettings, type TopicConfigKeyName, topicConfigKeys } from "@millrace/storage";
 import type { Needs } from "../broker-services.js";
 
 export interface ConfigValue {
@@ -19,10 +19,12 @@ export function topicConfigValues(
 ): ConfigValue[] {
   const cluster = clusterTopicDefaults(broker.controller.image, topic);
   const defaults = broker.config.topicDefaults;
+  const history = historySettings({ ...defaults, ...cluster }, Object.fromEntries(own));
   return Object.entries(topicConfigKeys).map(([name, definition]) => {
     const key = name as TopicConfigKeyName;
     const { documentation } = definition;
     const levels = [
+      [own.has(key) ? "topic" : "default", history[key]],
       ["topic", own.get(key)],
       ["cluster", cluster[key]],
       ["broker", defaults[key]],

@@ -76,6 +76,16 @@ function settingText(settings: Settings, key: string): string {
 const hasPolicy = (settings: Settings, policy: string): boolean =>
   settings.get("cleanup.policy")?.includes(policy) === true;
 
+const expiresKeys = (settings: Settings): boolean =>
+  hasPolicy(settings, "compact") && hasPolicy(settings, "delete");
+
+/** Whether `key.index` keeps the cluster's `log.retention.ms` from the topic. */
+function inheritsNoAge({ config }: TopicDescription): boolean {
+  const settings = new Map(config.map(({ key, value }) => [key, String(value)]));
+  const isOwn = config.some(({ key, source }) => key === "retention.ms" && source === "topic");
+  return settings.get("key.index") === "true" && !isOwn && !expiresKeys(settings);
+}
+
 /** Says which records go, if they can lie anywhere in the log. */
 function scatteredLoss(before: Settings, after: Settings): string | undefined {
   const falls = (key: string): boolean => limitIn(after, key) < limitIn(before, key);
@@ -132,6 +142,10 @@ async function lossesBy(
   }
   const before = new Map(topic.config.map(({ key, value }) => [key, String(value)]));
   const after = new Map([...before, ...changed]);
+  if (inheritsNoAge(topic) && !changed.has("retention.ms") && expiresKeys(after)) {
+    const inherited = await valuesOf(planner, undefined, ["log.retention.ms"], {});
+    after.set("retention.ms", inherited.before.get("log.retention.ms") ?? "0");
+  }
   const scattered = scatteredLoss(before, after);
   const ageMs = stricterLimit(before, after, "retention.ms");
   const bytes = stricterLimit(before, after, "retention.bytes");
@@ -201,8 +215,12 @@ async function valuesOf(
 }
 
 /** Returns the changes of the cluster that reach a topic, under the topic's keys. */
-function inheritedBy({ config }: TopicDescription, cluster: Settings): Settings {
+function inheritedBy(topic: TopicDescription, cluster: Settings): Settings {
+  const { config } = topic;
   const own = new Set(config.filter(({ source }) => source === "topic").map(({ key }) => key));
+  if (inheritsNoAge(topic)) {
+    own.add("retention.ms");
+  }
   const changes = [...cluster].flatMap(([setting, value]) => {
     const key = topicKeyOf.get(setting);
     return key === undefined || own.has(key) ? [] : [[key, value] as const];

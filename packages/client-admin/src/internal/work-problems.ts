@@ -167,8 +167,7 @@ export const historyProblems = (topics: readonly TopicStats[]): WorkProblem[] =>
     if (key === undefined) {
       return [];
     }
-    const when = key === "retention.ms" ? "within a day" : "as the topic grows";
-    const message = `Topic ${name} has key.index, and its inherited ${key} deletes the oldest records of its keys ${when}. Give it a limit of its own, or keep the histories: ${pasteable`millrace topics alter ${name} --set ${key}=-1`}`;
+    const message = `Topic ${name} has key.index, and its inherited ${key} deletes the oldest records of its keys soon. Give it a limit of its own, or keep the histories: ${pasteable`millrace topics alter ${name} --set ${key}=-1`}`;
     return { kind: "expiring-history", name, message };
   });
 

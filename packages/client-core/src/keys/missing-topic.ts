@@ -16,7 +16,7 @@ export function throwForKeys(error: unknown): never {
   }
   const { code, details, retriable } = error;
   const topic = printable(String(details["topic"]), TOPIC_NAME_LENGTH_MAX);
-  const createCommand = pasteable`millrace topics create ${topic} --set key.index=true --set retention.ms=-1`;
-  const message = `topic "${topic}" does not exist; create it first: ${createCommand}, or admin.createTopic("${topic}", { config: { "key.index": true, "retention.ms": -1 } })`;
+  const createCommand = pasteable`millrace topics create ${topic} --set key.index=true`;
+  const message = `topic "${topic}" does not exist; create it first: ${createCommand}, or admin.createTopic("${topic}", { config: { "key.index": true } })`;
   throw new MillraceError(code, message, { details: { ...details, createCommand }, retriable });
 }

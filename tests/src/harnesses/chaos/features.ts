@@ -22,6 +22,7 @@ const settledTopics = ["debits", "credits", "receipts", "hooks", "clicks"];
 /** The times exceed all clock jumps of a round together. */
 const config = {
   ...tiered,
+  "retention.ms": "7d",
   "deduplication.window.ms": "7d",
   "message.timestamp.after.max.ms": "7d",
 };

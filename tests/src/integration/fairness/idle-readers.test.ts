@@ -22,7 +22,10 @@ function withCluster(options, test) {
   const simulation = new Simulation({ seed: 1, maxVirtualMs: 600_000 });
   return simulation.run(async () => {
     const site = await Site.start(simulation, "eu", options);
-    await site.admin.createTopic(topic, { partitions: options.nodes });
+    await site.admin.createTopic(topic, {
+      partitions: options.nodes,
+      config: { "retention.ms": "7d" },
+    });
     const machine = simulation.node("application");
     const runtime = machine.runtime();
     let messages = 0;

@@ -89,7 +89,10 @@ const adminCalls = {
 };
 
 async function prepare({ prod }) {
-  await prod.admin.createTopics([{ name: "mail" }, { name: "wide", partitions: 1 }]);
+  await prod.admin.createTopics([
+    { name: "mail" },
+    { name: "wide", partitions: 1, config: { "retention.ms": "7d" } },
+  ]);
   const client = clientOf(prod);
   await client
     .producer()

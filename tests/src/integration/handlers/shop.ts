@@ -31,7 +31,11 @@ export class Shop {
     await simulation.run(async () => {
       const shop = new Shop(simulation, await Site.start(simulation, "eu"));
       await shop.site.admin.createTopics(
-        ["orders", "invoices"].map((name) => ({ name, partitions })),
+        ["orders", "invoices"].map((name) => ({
+          name,
+          partitions,
+          config: { "retention.ms": "7d" },
+        })),
       );
       await using client = new Millrace(shop.app().options);
       await client.producer().send(

@@ -104,50 +104,11 @@ describe("a group", () => {
 });
 
 describe("a topic with key.index", () => {
-  it.each([
-    [{}, 1],
-    [{ "retention.bytes": -1 }, 1],
-    [{ "retention.ms": -1 }, 0],
-    [{ "retention.ms": "7d" }, 0],
-    [{ "cleanup.policy": "compact" }, 0],
-  ])(
-    "and %o brings %i warnings, when it gets the setting and a day before a deletion",
-    (own, count) =>
-      withCluster(1, async (scene) => {
-        const { client, runtime, warnings } = scene;
-        const admin = client.admin();
-        await admin.createTopic("old", { config: { "key.index": true, ...own } });
-        await admin.createTopic("young", { config: own });
-        await admin.alterConfig({ topic: "young" }, { set: { "key.index": true } });
-        expect(warnings).toEqual(
-          new Array(2 * count).fill(expect.stringContaining("after 7 days")),
-        );
-        for (const [topic, days] of [
-          ["old", 6.25],
-          ["young", 5.75],
-        ]) {
-          await client.producer().send({
-            topic,
-            key: "a",
-            value: "1",
-            timestamp: runtime.clock.nowMs() - days * DAY_MS,
-          });
-        }
-        const work = await workOf(scene);
-        expect(work).toMatchObject(
-          new Array(count).fill({ kind: "expiring-history", name: "old" }),
-        );
-        await scene.run("cluster health --strict");
-        await follow(scene, work[0]?.message ?? "");
-        expect(await workOf(scene)).toEqual([]);
-      }),
-  );
-
   it("is named near an inherited limit of size", () =>
     withCluster(
       1,
       async (scene) => {
-        await scene.run("topics create accounts --set key.index=true --set retention.ms=-1");
+        await scene.run("topics create accounts --set key.index=true");
         expect(scene.warnings).toEqual([expect.stringContaining("--set retention.bytes=-1")]);
         await scene.fill("accounts");
         expect(await workOf(scene)).toMatchObject([{ kind: "expiring-history" }]);
@@ -161,12 +122,12 @@ describe("a topic with key.index", () => {
   ])("that %s needs one command", (_, prepare) =>
     withCluster(1, async (scene) => {
       await prepare(scene);
-      await expect(scene.client.key("accounts", "a").read()).rejects.toThrow("retention.ms=-1");
+      await expect(scene.client.key("accounts", "a").read()).rejects.toThrow("key.index=true");
       const append = (tx) =>
         void tx.append(scene.client.key("accounts", "a"), { value: "1" }, { expect: "none" });
-      await expect(scene.client.transaction(append)).rejects.toThrow("retention.ms=-1");
+      await expect(scene.client.transaction(append)).rejects.toThrow("key.index=true");
       const { text } = await scene.type("keys read accounts a");
-      await scene.run(/millrace (topics .*?=-1)/.exec(text)[1]);
+      await scene.run(/millrace (topics .*?=true)/.exec(text)[1]);
       await scene.client.key("accounts", "a").append({ value: "1" }, { expect: "none" });
       expect(scene.warnings).toEqual([]);
     }),

@@ -60,7 +60,7 @@ it("deletes the old records of a quiet topic that keeps getting new ones", () =>
 
 it("frees what the plan of a lowered retention says, and names the segment that stays", () =>
   withCluster(3, async ({ checks, partitionOf, run, send, shell }) => {
-    await run("topics create orders");
+    await run("topics create orders --set retention.ms=-1 --set segment.ms=21h");
     for (let hours = 143; hours >= 0; hours -= 4) {
       await send("orders", 200_000, hours * HOUR_MS);
     }

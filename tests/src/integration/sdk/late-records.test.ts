@@ -8,8 +8,7 @@ const MINUTE_MS = 60_000;
 const topic = "orders";
 const broker = { "log.retention.check.interval.ms": "1000", "log.cleaner.backoff.ms": "1000" };
 
-const find = async ({ admin }, spec) =>
-  (await admin.listOffsets([{ topic, partition: 0 }], spec))[0];
+const find = async ({ admin }, spec) => (await admin.listOffsets(topic, spec))[0];
 const rangeOf = async (site) => [
   (await find(site, "earliest")).offset,
   (await find(site, "latest")).offset,

@@ -263,9 +263,8 @@ describe("settings", () => {
       expect(warnings).toEqual([]);
       await admin.createTopic("t", { ...same, partitions: 2 });
       await admin.createTopic("t", { ...same, ...compacted });
-      await client.table("t").ready();
       await sleep(1_000);
-      expect(warnings.join()).toMatch(/differs.*differs.*cleanup.policy=compact/);
+      expect(warnings.join()).toMatch(/differs.*differs/);
     }));
 
   it("accept NestJS' logger", async () => {

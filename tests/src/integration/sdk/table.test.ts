@@ -16,7 +16,7 @@ afterAll(() => broker.close());
 
 async function newTopic(partitions = 3): Promise<string> {
   const topic = `table-${count++}`;
-  await client.admin().createTopic(topic, { partitions });
+  await client.admin().createTopic(topic, { partitions, config: { "retention.ms": "7d" } });
   return topic;
 }
 

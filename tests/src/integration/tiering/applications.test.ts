@@ -29,7 +29,10 @@ async function restart(world: World): Promise<void> {
 it("a table is ready only with the keys and deletions that have left the disk", () =>
   World.run(async (world) => {
     const { prod, simulation, store } = world;
-    await prod.admin.createTopic(TOPIC, { partitions: 1, config: tiered });
+    await prod.admin.createTopic(TOPIC, {
+      partitions: 1,
+      config: { ...tiered, "retention.ms": -1 },
+    });
     await using client = clientOf(world, prod);
     const writer = client.table(TOPIC);
     const entries = values(60).map((value, at) => [`k${at}`, value] as const);

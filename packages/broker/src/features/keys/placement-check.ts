@@ -53,7 +53,7 @@ export async function checkPart(
   const problem =
     misplaced === undefined
       ? null
-      : `key.index was turned off again, because the record at ${partition.topic}-${partition.partition}@${misplaced} is not in the partition of its key. The topic has got more partitions, or a producer has chosen them in another way. Copy the records into a new topic with key.index, and with retention.ms=-1 to keep its histories. ${PLACEMENT_REMEDY}`;
+      : `key.index was turned off again, because the record at ${partition.topic}-${partition.partition}@${misplaced} is not in the partition of its key. The topic has got more partitions, or a producer has chosen them in another way. Copy the records into a new topic with key.index. ${PLACEMENT_REMEDY}`;
   return { nextOffset: from < to ? from : -1, problem };
 }
 

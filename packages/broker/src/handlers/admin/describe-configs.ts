@@ -1,6 +1,6 @@
 // Reading configurations: of topics, of this broker and of the cluster.
 
-import { clusterSettingKeys } from "@millrace/controller";
+import { clusterSettingKeys, topicConfig } from "@millrace/controller";
 import {
   errorCode,
   MillraceError,
@@ -60,12 +60,20 @@ function describe(broker: Services, resource: Resource): Described {
 }
 
 function topicEntries(broker: Services, name: string): Entry[] {
-  const inherited = topicConfigValues(broker, name, new Map());
+  // These entries decide which retention the topic inherits.
+  const deciding = [...topicConfig(broker.controller.image, name)].filter(
+    ([key]) => key === "key.index" || key === "cleanup.policy",
+  );
+  const plain = topicConfigValues(broker, name, new Map());
+  const indexed = topicConfigValues(broker, name, new Map(deciding));
   return topicConfigValues(broker, name).map((entry, index) => ({
     ...entry,
     isReadOnly: false,
     isSensitive: false,
-    fallback: entry.source === "topic" ? inherited[index]?.value : undefined,
+    fallback:
+      entry.source === "topic"
+        ? (entry.key === "retention.ms" ? indexed : plain)[index]?.value
+        : undefined,
   }));
 }
 

@@ -9,6 +9,7 @@ import {
   groupConfig,
   groupConfigKeys,
   isKafkaGroupKey,
+  topicConfig,
 } from "@millrace/controller";
 import { topicConfigKeys } from "@millrace/storage";
 import type { Needs } from "../../broker-services.js";
@@ -124,12 +125,15 @@ export const topicConfigEntries = (
   planned?: ReadonlyMap<string, string>,
 ): ConfigEntry[] => {
   const cluster = clusterTopicDefaults(broker.controller.image, topic);
-  return topicConfigValues(broker, topic).map(({ documentation, key, source, value }) => {
-    const own = planned?.get(key) ?? (source === "topic" ? value : undefined);
+  const entries = new Map([...topicConfig(broker.controller.image, topic), ...(planned ?? [])]);
+  return topicConfigValues(broker, topic, entries).map(({ documentation, key, source, value }) => {
+    const own = source === "topic" ? value : undefined;
+    const isLifted = source === "default" && value !== topicConfigKeys[key].default;
     const brokerKey = brokerKeyOf.get(key) ?? key;
     const configType = keyType(key, topicConfigKeys[key]);
     return entryOf({ name: key, readOnly: false, configType, documentation }, [
       ...(own === undefined ? [] : [synonym(key, own, sources.topic)]),
+      ...(isLifted ? [synonym(key, value, sources.default)] : []),
       ...(cluster[key] === undefined ? [] : [synonym(brokerKey, cluster[key], sources.cluster)]),
       ...brokerSynonyms(brokerKey, broker.config.topicDefaults[key], topicConfigKeys[key].default),
     ]);

@@ -1,7 +1,12 @@
 // Tiered storage in the metadata: the rules for a topic's keys, and the start of a tiered log.
 
 import type { LeaderEpoch, Offset, TopicId } from "@millrace/protocol";
-import { canonicalTopicConfigValue, isCompacted, parseLogConfig } from "@millrace/storage";
+import {
+  canonicalTopicConfigValue,
+  entriesInForce,
+  isCompacted,
+  parseLogConfig,
+} from "@millrace/storage";
 import {
   copyOf,
   copyRecord,
@@ -41,7 +46,7 @@ export function tieringProblem(
 
 function brokenRule(before: Entries, after: Entries, policy: TopicPolicy): string | undefined {
   const wasTiered = isSet(before, TIERING_KEY);
-  const config = parseLogConfig({ ...policy.topicDefaults, ...Object.fromEntries(after) });
+  const config = parseLogConfig(entriesInForce(policy.topicDefaults, Object.fromEntries(after)));
   const { localRetention } = config;
   if (localRetention === undefined) {
     return wasTiered && !isSet(after, DELETION_KEY)

@@ -16,7 +16,7 @@ import {
 } from "../command.js";
 import { endTiering } from "../features/tiering.js";
 import { forgetDefinedRetention, RETENTION_KEY } from "../topics/defined-retention.js";
-import { keyIndexChanges } from "../topics/key-index.js";
+import { keyIndexChanges, withKeptHistories } from "../topics/key-index.js";
 import { markChangedTopic } from "../topics/retention-segments.js";
 import { alterSettings } from "./alter-settings.js";
 import {
@@ -126,9 +126,11 @@ function alterTopic(
   if (!(changed instanceof Map)) {
     return changed;
   }
-  const after = before.has(MIN_INSYNC_KEY)
-    ? withMinInsync(changed, topic.partitions, policy)
-    : changed;
+  const after = withKeptHistories(
+    before,
+    before.has(MIN_INSYNC_KEY) ? withMinInsync(changed, topic.partitions, policy) : changed,
+    policy.topicDefaults,
+  );
   const setsRetention = operations.some(({ key }) => key === RETENTION_KEY);
   const affectsElections =
     before.get(MIN_INSYNC_KEY) !== after.get(MIN_INSYNC_KEY) || allowsUnclean(after);

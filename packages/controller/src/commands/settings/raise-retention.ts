@@ -1,6 +1,6 @@
 // Applies the retention of a queue's definition to its topic. It never lowers one, nor changes an operator's.
 
-import { parseLogConfig } from "@millrace/storage";
+import { entriesInForce, parseLogConfig } from "@millrace/storage";
 import { type MetadataImage, topicConfig } from "../../image/metadata-image.js";
 import { type CommandContext, type CommandOutcome, refusal } from "../command.js";
 import {
@@ -30,7 +30,7 @@ export function raiseRetention(
   }
   const { name } = topic;
   const { topicDefaults } = policyFor(image, context.policy, topic);
-  const config = { ...topicDefaults, ...Object.fromEntries(topicConfig(image, name)) };
+  const config = entriesInForce(topicDefaults, Object.fromEntries(topicConfig(image, name)));
   if (amountOf(parseLogConfig(config).retentionMs) >= amountOf(retentionMs)) {
     return { ok: true, records: [], response: { outcome: "enough" } };
   }

@@ -22,7 +22,11 @@ async function withTopic(play, planted = {}) {
     const connect = (member) =>
       new Millrace({ runtime: shop.runtime(), logger: silentLogger, bootstrap: urlOf(member) });
     await cluster.command((admin) =>
-      admin.createTopic("orders", { partitions: 1, replicationFactor: 3 }),
+      admin.createTopic("orders", {
+        partitions: 1,
+        replicationFactor: 3,
+        config: { "retention.ms": "7d" },
+      }),
     );
     await cluster.untilHealthy();
     const { partitions } = await cluster.command((_, raw) => raw.metadata.topic("orders"));

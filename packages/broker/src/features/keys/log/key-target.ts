@@ -67,7 +67,7 @@ function presentTarget(broker: TargetServices, topicId: TopicId, key: Uint8Array
   }
   const { partition } = lookup;
   if (partition.log.config.hasKeyIndex !== true) {
-    const command = pasteable`millrace topics alter ${partition.topic} --set key.index=true --set retention.ms=-1`;
+    const command = pasteable`millrace topics alter ${partition.topic} --set key.index=true`;
     const remedy =
       keyCheckProblems.get(image, topicId) ??
       `turn it on, with a retention that keeps the histories or with one of your choice: ${command}`;

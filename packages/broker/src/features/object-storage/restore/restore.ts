@@ -20,7 +20,7 @@ import {
   reasonOf,
 } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
-import { type Log, LogManager, parseLogConfig } from "@millrace/storage";
+import { entriesInForce, type Log, LogManager, parseLogConfig } from "@millrace/storage";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import type { RestoredLog } from "../../feature-state.js";
 import { isDamage } from "../archive/archive.js";
@@ -316,6 +316,6 @@ class Restore {
 
   #configOf(topic: string): ReturnType<typeof parseLogConfig> {
     const own = Object.fromEntries(topicConfig(this.#image, topic));
-    return parseLogConfig({ ...topicDefaultsIn(this.#backup, topic), ...own });
+    return parseLogConfig(entriesInForce(topicDefaultsIn(this.#backup, topic), own));
   }
 }

@@ -5,7 +5,7 @@ import {
   topicConfig,
   topicDefaultsOf,
 } from "@millrace/controller";
-import { type TopicConfigKeyName, topicConfigKeys } from "@millrace/storage";
+import { historySettings, type TopicConfigKeyName, topicConfigKeys } from "@millrace/storage";
 import { type Backup, topicDefaultsIn } from "../backups/backups.js";
 
 /**
@@ -20,8 +20,12 @@ export function restoredConfig(
   const before = topicDefaultsOf(storedSettings(backup.image));
   const now = topicDefaultsOf(storedSettings(image));
   const former = topicDefaultsIn(backup, topic);
+  const own = Object.fromEntries(topicConfig(backup.image, topic));
+  const history = historySettings(former, own);
   const kept = (Object.keys({ ...before, ...now }) as TopicConfigKeyName[])
-    .filter((key) => before[key] !== now[key] && !REPLICATION_KEYS.includes(key))
+    .filter(
+      (key) => before[key] !== now[key] && !REPLICATION_KEYS.includes(key) && !(key in history),
+    )
     .map((key) => [key, former[key] ?? topicConfigKeys[key].default] as const);
-  return Object.fromEntries([...kept, ...topicConfig(backup.image, topic)]);
+  return { ...Object.fromEntries(kept), ...own };
 }
