@@ -20,7 +20,7 @@ import type { Compute } from "@millrace/runtime";
 import { Budget, joined } from "@millrace/runtime";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import type { Partition } from "../../../partitions/partition.js";
-import { finishedOffsetOf } from "../log/schedule-log.js";
+import { finishedOffsetOf, isTombstoneOfDropped } from "../log/schedule-log.js";
 import { openEnvelope } from "../waiting/entry.js";
 
 export type ScheduleEnd = Infer<typeof scheduleEnd>;
@@ -86,6 +86,10 @@ export async function readChanges(
     const token = tokenOf(record.key as Uint8Array);
     const envelope = record.value && decodeEnvelope(record.value);
     if (envelope === null) {
+      // The copy of a deleted topic stays, and keeps its delayed records.
+      if (isTombstoneOfDropped(record)) {
+        return;
+      }
       const offset = finishedOffsetOf(record);
       if (records.get(token)?.offset === offset) {
         records.delete(token);

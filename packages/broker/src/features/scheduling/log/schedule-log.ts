@@ -96,6 +96,7 @@ export interface ScheduleListener {
 
 const OFFSET_HEADER = "offset";
 const CALL_HEADER = "call";
+const DROPPED_HEADER = "dropped";
 const WRITE_BYTES = new Budget("delay.write.bytes", 512 * 1024);
 export const LOOKUP_BYTES = new Budget("delay.lookup.bytes", 16 * 1024);
 const SLICE_MS = 5;
@@ -258,6 +259,13 @@ export function tombstoneWith(
 /** @param callId empty if the caller has given none */
 export const tombstoneOfCall = (entry: EntryHead, callId: string): NewRecord =>
   callId === "" ? tombstoneOf(entry) : tombstoneWith(entry, CALL_HEADER, callId);
+
+/** Returns the tombstone of an entry whose topic was deleted. */
+export const tombstoneOfDropped = (entry: EntryHead): NewRecord =>
+  tombstoneWith(entry, DROPPED_HEADER, "");
+
+export const isTombstoneOfDropped = ({ headers }: Pick<DecodedRecord, "headers">): boolean =>
+  headers[1]?.key === DROPPED_HEADER;
 
 /** Returns the offset of the envelope that a tombstone ends. */
 export const finishedOffsetOf = ({ headers }: Pick<DecodedRecord, "headers">): Offset =>

@@ -52,6 +52,7 @@ import { type EntryHead, headOf, openEnvelope } from "../waiting/entry.js";
 import { Section, type SectionTally } from "../waiting/section.js";
 import { selectRecords } from "../waiting/select-records.js";
 import { CheckpointWriter } from "./checkpoint-writer.js";
+import { DeletedTopics } from "./deleted-topics.js";
 import { type DeliveryOrder, type OrderedScheduler, UNKNOWN_TIME } from "./delivery-order.js";
 
 /** The wall clock may jump, so it is read at least this often while records wait. */
@@ -75,6 +76,7 @@ export class Scheduler implements OrderedScheduler, IndexLeader {
   readonly #context: SchedulerContext;
   readonly #clockCheck: ClockCheck;
   readonly #checkpoints: CheckpointWriter;
+  readonly #deletedTopics: DeletedTopics;
   readonly #replica: ScheduleReplica;
   /** The log's end when this leadership began. */
   readonly #startEnd: Offset;
@@ -138,6 +140,7 @@ export class Scheduler implements OrderedScheduler, IndexLeader {
     this.unique = new UniqueIds(context, this.labelled, this.records);
     this.#clockCheck = new ClockCheck(context, this.labelled.schedules);
     this.#checkpoints = new CheckpointWriter(context);
+    this.#deletedTopics = new DeletedTopics(context);
     this.#listing = new Listing({
       clock: services.runtime.clock,
       log: this.log,
@@ -233,9 +236,14 @@ export class Scheduler implements OrderedScheduler, IndexLeader {
   wake(): void {
     if (this.isLoaded) {
       this.labelled.wake();
+      this.#deletedTopics.checkAll();
     }
-    for (const spool of this.spools.filter((each) => each.retryRefused())) {
-      this.#ready.add(spool);
+    const { topicsById } = this.#services.controller.image;
+    for (const spool of this.spools) {
+      // A deleted topic's spool forgets its last delivery.
+      if (spool.retryRefused() || (spool.last !== undefined && !topicsById.has(spool.topicId))) {
+        this.#ready.add(spool);
+      }
     }
     for (const spool of this.#dormant) {
       if (!spool.isDormant) {
@@ -258,6 +266,7 @@ export class Scheduler implements OrderedScheduler, IndexLeader {
     this.#turnTimer?.cancel();
     this.#timer?.cancel();
     this.#checkpoints.stop();
+    this.#deletedTopics.stop();
   }
 
   #sectionAt(offset: Offset): Section | undefined {
@@ -380,6 +389,7 @@ export class Scheduler implements OrderedScheduler, IndexLeader {
     const nowMs = clock instanceof ClusterClock && clock.isUnchecked ? 0 : clock.nowMs();
     const due: Offset[] = [];
     this.#clockCheck.look();
+    this.#deletedTopics.checkNew();
     for (let count = 0; count < STEP_RECORDS.limit; count++) {
       const record = this.#index.waiting.takeDue(nowMs) ?? this.#clockCheck.takeDue();
       if (record === undefined) {
