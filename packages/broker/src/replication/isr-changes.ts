@@ -36,12 +36,16 @@ const workOf = ({ log }: ReplicaLeader): Work => ({
 
 /** Whether the metadata has this incarnation of the follower, and allows it into the ISR. */
 export function mayJoin(
-  { brokers }: MetadataImage,
+  image: MetadataImage,
   leader: ReplicaLeader,
   { brokerEpoch, nodeId }: IsrMember,
 ): boolean {
-  const broker = brokers.get(nodeId);
-  return broker?.brokerEpoch === brokerEpoch && mayJoinIsr(broker, !leader.hasEnoughReplicas);
+  const partition = image.topicsById.get(leader.log.topicId)?.partitions[leader.log.partition];
+  return (
+    partition !== undefined &&
+    image.brokers.get(nodeId)?.brokerEpoch === brokerEpoch &&
+    mayJoinIsr(image, partition, nodeId, !leader.hasEnoughReplicas)
+  );
 }
 
 export class IsrChanges {

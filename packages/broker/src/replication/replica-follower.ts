@@ -23,6 +23,9 @@ import type { ReturnedLog } from "./returned-log.js";
 /** The maximum bytes of one partition in one response. */
 const FETCH_BYTES_MAX = new Budget("replica.partition.bytes", 1024 * 1024);
 
+/** A replica that lacks more would spend the reserve of a full disk before it is in sync. */
+const RESERVE_BYTES_MAX = 512 * 1024;
+
 export interface ReplicaFollowerOptions {
   readonly log: Log;
   readonly leaderId: NodeId;
@@ -35,6 +38,8 @@ export interface ReplicaFollowerOptions {
   readonly gate?: MoveGate | undefined;
   /** Whether the replica should stay out of the ISR for now, although it copies the log. */
   readonly delaysJoin?: () => boolean;
+  /** Whether the partition needs this replica even on a full disk. */
+  readonly mayUseReserve?: () => boolean;
   readonly history?: HistoryCheck;
   readonly guard?: TruncationGuard;
 }
@@ -73,6 +78,7 @@ export class ReplicaFollower {
   readonly #guard: TruncationGuard | undefined;
   readonly #askLocalStart: ReplicaFollowerOptions["askLocalStart"];
   readonly #delaysJoin: ReplicaFollowerOptions["delaysJoin"];
+  readonly #mayUseReserve: ReplicaFollowerOptions["mayUseReserve"];
   readonly #history: HistoryCheck | undefined;
   /** False once the leader may count on this log, because a delay would then hold up producers. */
   #mayDelayJoin = true;
@@ -101,6 +107,7 @@ export class ReplicaFollower {
     this.#proof = options.guard?.needsProof === true ? "due" : "done";
     this.#askLocalStart = options.askLocalStart;
     this.#delaysJoin = options.delaysJoin;
+    this.#mayUseReserve = options.mayUseReserve;
     this.#history = options.history;
     this.#leaderHighWatermark = options.highWatermark;
   }
@@ -344,6 +351,7 @@ export class ReplicaFollower {
       leaderEpoch,
       isBorrowed: true,
       isCached: false,
+      mayUseReserve: records.length <= RESERVE_BYTES_MAX && this.#mayUseReserve?.() === true,
     });
     this.#appendedOffset = log.logEndOffset;
     this.#heard(answer);

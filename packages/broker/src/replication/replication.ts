@@ -4,6 +4,7 @@
 import {
   type ClusterMetadata,
   minInsyncReplicas,
+  needsFullDisks,
   type PartitionImage,
   readBarrier,
 } from "@millrace/controller";
@@ -170,12 +171,19 @@ export class Replication {
       askLocalStart,
       gate: this.moves.gateFor(log, this.nodeId),
       delaysJoin: () => this.#isPlannedMove(log) && isIndexing(),
+      mayUseReserve: () => this.#needsFullDisks(log),
       history: { returned, refreshMetadata: () => this.#refreshMetadata() },
     });
     this.#followers.add(follower);
     this.#fetcherOf(follower).add(follower);
     this.#timer ??= this.#options.runtime.clock.setTimer(this.#damageCheckMs, () => this.#check());
     return follower;
+  }
+
+  #needsFullDisks({ partition, topicId }: Log): boolean {
+    const { image } = this.#options.controller;
+    const state = image.topicsById.get(topicId)?.partitions[partition];
+    return state !== undefined && needsFullDisks(image, state);
   }
 
   stopFollowing(follower: ReplicaFollower): void {

@@ -26,7 +26,8 @@ export function heldLogProblems({ nodes }: ClusterTraffic): WorkProblem[] {
       jobId === null
         ? pasteable`millrace queues jobs ${name}`
         : pasteable`millrace queues job ${name} ${jobId}`;
-    const message = `Queue ${name} keeps its unfinished jobs. ${job} at offset ${offset} of ${nameOf(held)} holds ${counted(heldBytes, "byte")} beyond retention.ms.${more} Let it finish, or remove it. If it was removed before its turn, start a worker, which skips it. See why it waits: ${command}`;
+    const trim = pasteable`millrace topics trim ${held.topic} --partition ${held.partition} --before ${offset + 1}`;
+    const message = `Queue ${name} keeps its unfinished jobs. ${job} at offset ${offset} of ${nameOf(held)} holds ${counted(heldBytes, "byte")} beyond retention.ms.${more} Let it finish, or remove it. If it was removed before its turn, start a worker, or run \`${trim}\`. See why it waits: ${command}`;
     return { kind: "held-log", name, message };
   });
 }

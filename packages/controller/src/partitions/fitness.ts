@@ -3,7 +3,13 @@
 // writes the facts behind them: a session that has ended, or a fault (`fitness/find-faults.ts`). Pure.
 
 import type { BrokerFault, NodeId } from "@millrace/protocol";
-import type { BrokerImage, MetadataImage } from "../image/metadata-image.js";
+import {
+  type BrokerImage,
+  type MetadataImage,
+  minInsyncReplicas,
+  type PartitionImage,
+} from "../image/metadata-image.js";
+import { CONSUMER_OFFSETS_TOPIC } from "../image/metadata-topic.js";
 
 /**
  * From best to worst:
@@ -49,11 +55,34 @@ export const takesRecords = (broker: BrokerImage | undefined): boolean =>
   isSound(broker) && broker?.isDiskFull === false;
 
 /**
+ * Whether the partition can commit nothing without replicas on full disks, although it stores the
+ * deletions of groups and the removals of jobs, which free those disks.
+ */
+export function needsFullDisks(image: MetadataImage, partition: PartitionImage): boolean {
+  if (image.topicsById.get(partition.topicId)?.name !== CONSUMER_OFFSETS_TOPIC) {
+    return false;
+  }
+  const others = partition.replicas.filter((nodeId) => {
+    const broker = image.brokers.get(nodeId);
+    return isActive(broker) && broker?.isDiskFull === false;
+  });
+  return others.length < minInsyncReplicas(image, partition);
+}
+
+/**
  * Whether a replica that has caught up may join the ISR. A broker with a fault may do so where too
  * few replicas are in sync, because slow writes are better than none.
  */
-export const mayJoinIsr = (broker: BrokerImage | undefined, isBelowMinimum: boolean): boolean =>
-  takesRecords(broker) || (isBelowMinimum && isActive(broker) && broker?.isDiskFull === false);
+export function mayJoinIsr(
+  image: MetadataImage,
+  partition: PartitionImage,
+  nodeId: NodeId,
+  isBelowMinimum: boolean,
+): boolean {
+  const broker = image.brokers.get(nodeId);
+  const hasRoom = (): boolean => broker?.isDiskFull === false || needsFullDisks(image, partition);
+  return takesRecords(broker) || (isBelowMinimum && isActive(broker) && hasRoom());
+}
 
 /**
  * Whether clients and other brokers still need the broker. One with a fault is needed only while it

@@ -134,6 +134,8 @@ export function queueState(
     return {
       answer: { ...known, stateEpoch: at.offset, position: { ...position, pages }, claimants },
       records: [recordOf(claimMetadata(stored, at.offset, leaderEpoch))],
+      // A job is removed only under a claim.
+      mayUseReserve: stored !== undefined,
     };
   }
   if (request.stateEpoch !== stateEpoch) {
@@ -147,6 +149,7 @@ export function queueState(
         ? [...changed, recordOf(`${stateEpoch}.${request.sequence}`)]
         : [],
     isDivisible: changed.length > ATOMIC_PAGES_MAX,
+    mayUseReserve: request.freesSpace === true,
   };
 }
 

@@ -293,3 +293,48 @@ it.each([
       expect(warnings.filter((text) => text.includes("retention.ms"))).toHaveLength(count);
     }),
 );
+
+it("lets retention go on after a trim of the held job, without a worker", () =>
+  simulated(
+    async (scene) => {
+      await withHeldJob(scene);
+      const { prod } = scene.world;
+      await prod.admin.deleteRecords("trials", [{ partition: 0, beforeOffset: 11 }]);
+      await scene.sleep(3 * RETENTION_MS);
+      expect(await startOf(prod)).toBe(21);
+    },
+    { broker },
+  ));
+
+const remedies = {
+  "removing the job": (queue) => queue.remove("held"),
+  "trimming the job": (_, admin) =>
+    admin.deleteRecords("trials", [{ partition: 0, beforeOffset: 11 }]),
+  "clearing the queue": (queue) => queue.clear({ states: ["retrying"] }),
+};
+
+it.each([1, 3].flatMap((nodes) => Object.keys(remedies).map((remedy) => [nodes, remedy])))(
+  "frees %i full disks after a restart, by %s",
+  (nodes, remedy) =>
+    simulated(
+      async (scene) => {
+        const queue = await withHeldJob(scene);
+        const { prod } = scene.world;
+        await scene.sleep(2 * RETENTION_MS);
+        for (const [index, machine] of prod.machines.entries()) {
+          // What is left is too little for a new reserve.
+          await machine.runtime().fileSystem.removeFile("/data/.millrace_reserve");
+          machine.disk.setCapacity(machine.disk.usedBytes + 300_000);
+          prod.host.hosts[index].crash({}, 20_000);
+          await scene.sleep(40_000);
+        }
+        await remedies[remedy](queue, prod.admin);
+        await scene.sleep(RETENTION_MS);
+        expect(await startOf(prod)).toBe(21);
+        // So little has been freed that the disks are still full.
+        await prod.admin.deleteGroup("trials", { keepTopic: true });
+        expect(await prod.admin.listGroups()).toEqual([]);
+      },
+      { broker, nodes },
+    ),
+);

@@ -131,7 +131,7 @@ function proposalProblem(
     const broker = image.brokers.get(nodeId);
     const isLive =
       broker?.brokerEpoch === brokerEpoch &&
-      (isr.includes(nodeId) || mayJoinIsr(broker, isBelowMinimum));
+      (isr.includes(nodeId) || mayJoinIsr(image, partition, nodeId, isBelowMinimum));
     return !replicas.includes(nodeId) || !isLive;
   });
   return ineligible === undefined

@@ -378,7 +378,7 @@ const queuePosition = withOptional<"pages">()(
 export const queueStateSteps = { read: 0, claim: 1, write: 2, replace: 3 } as const;
 
 /** A partition's leader reads or writes a queue's durable state at the group's coordinator. */
-export const queueStateRequest = withOptional<"defaults" | "withPages">()(
+export const queueStateRequest = withOptional<"defaults" | "withPages" | "freesSpace">()(
   map({
     groupId,
     topicId,
@@ -396,6 +396,8 @@ export const queueStateRequest = withOptional<"defaults" | "withPages">()(
     defaults: sparse<Infer<typeof queueDefaults> | undefined>(queueDefaults, undefined),
     /** For a read: the response has the pages, as that of a claim does. */
     withPages: sparse(boolean, false),
+    /** For a write: it lets retention go on, so it may use the reserve of a full disk. */
+    freesSpace: sparse(boolean, false),
   }),
 );
 

@@ -58,6 +58,7 @@ export class QueueStore {
   readonly #name: Omit<Request, "step" | "stateEpoch" | "sequence" | "position">;
   #stateEpoch = -1;
   #sequence = 0;
+  #freeingCount = 0;
   #formerLeaseEndMs = Number.NEGATIVE_INFINITY;
   #failure: MillraceError | undefined;
   #writing: Promise<void> = Promise.resolve();
@@ -113,6 +114,16 @@ export class QueueStore {
     return this.#next;
   }
 
+  /** Runs work that lets retention go on. Meanwhile, writes may use the reserve of a full disk. */
+  async freeingSpace<T>(work: () => Promise<T>): Promise<T> {
+    this.#freeingCount += 1;
+    try {
+      return await work();
+    } finally {
+      this.#freeingCount -= 1;
+    }
+  }
+
   /** Resolves when the writes that were asked for so far are durable. */
   whenWritten(): Promise<void> {
     return this.#next ?? this.#writing;
@@ -165,7 +176,8 @@ export class QueueStore {
     const { groups, nodes } = this.#services;
     const { groupId } = this.#name;
     const epochs = { stateEpoch: this.#stateEpoch, sequence: this.#sequence };
-    const request = { ...this.#name, ...epochs, step, position, withPages };
+    const freesSpace = this.#freeingCount > 0;
+    const request = { ...this.#name, ...epochs, step, position, withPages, freesSpace };
     const nodeId = await groups.locate(groupId);
     try {
       const options = { channel: "control", timeoutMs: REQUEST_TIMEOUT_MS } as const;

@@ -63,13 +63,28 @@ export class KeptQueueJobs implements KeptJobs {
     } else if (job.offset !== before?.offset || job.queue !== before.queue) {
       this.#holds.set(partition, { ...job, storeBytes: 0 });
     }
-    if (job) {
-      // An idle queue does not store that it has skipped a few removed jobs or transaction markers.
-      this.#queuePast(job, partition)
-        ?.store()
-        .catch(() => undefined);
+    if (job && (this.#queuePast(job, partition) || job.offset < partition.logStartOffset)) {
+      this.#storeProgress(job.queue, partition).catch(() => undefined);
     }
     return job === null ? 0 : job?.offset;
+  }
+
+  /**
+   * Moves the stored position past deleted jobs, also without a worker. An idle queue does not
+   * store either that it has skipped a few removed jobs or transaction markers.
+   */
+  async #storeProgress(groupId: string, replica: Partition): Promise<void> {
+    const { queues, runtime } = this.#broker;
+    // Opening a queue would fix its start.
+    if ((await new QueueStore(this.#broker, groupId, replica).read()).position === null) {
+      return;
+    }
+    await queues.withHolder(groupId, async (holder) => {
+      const { partition, topicId } = replica;
+      const queue = await queues.attach(holder, { partition, topicId });
+      queue.delivery?.dropDeleted();
+      await queue.freeingSpace(() => within(runtime.clock, COORDINATOR_TIMEOUT_MS, queue.store()));
+    });
   }
 
   oldest(partition: Partition): Promise<KeptJob | undefined> {
