@@ -8,6 +8,7 @@ import type { ProducerRecord } from "@millrace/client-producer";
 import { withCopiedBytes } from "@millrace/client-producer";
 import {
   JOB_ERROR_HEADER,
+  JOB_KEY_HEADER,
   JOB_RECORD_HEADER,
   JOB_RUN_HEADER,
   jobIdAt,
@@ -205,6 +206,7 @@ export class ResultWriter<Result> implements ResultKeeper {
         { key: RECORD_COPY_HEADER, value: "" },
         { key: JOB_RECORD_HEADER, value: jobIdAt(record) },
         { key: JOB_RUN_HEADER, value: jobRunText(run) },
+        { key: JOB_KEY_HEADER, value: record.key },
         ...ageHeadersOf(record),
       ],
     };

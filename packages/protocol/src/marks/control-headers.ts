@@ -27,6 +27,8 @@ export const JOB_TOKEN_HEADER = "__job.token";
 export const JOB_RECORD_HEADER = "__job.record";
 /** The header of a result with the number, start and end of its attempt (job-run.ts). */
 export const JOB_RUN_HEADER = "__job.run";
+/** The header of a result or a failure's note with the key of its job; null for a job without one. */
+export const JOB_KEY_HEADER = "__job.key";
 /** Marks a record in a topic of results as the note of a failure, and holds the error's text. */
 export const JOB_ERROR_HEADER = "__job.error";
 /** Holds a job's priority, in decimal. Only a prioritized queue obeys it. */

@@ -52,6 +52,25 @@ describe("a result", () => {
     expect(await elsewhere().job(jobId)).toMatchObject({ state: "done", result: report });
   });
 
+  it("has its job's key in a header, as the note of a failure has", async () => {
+    const { client, queue } = await scene();
+    void queue.work((job) => (job.data === "bad" ? Promise.reject(new Error("no")) : echo(job)));
+    for (const [data, key] of [["a", "ada"], ["b"], ["bad", "bob"]]) {
+      await codeOf(queue.result((await queue.add(data, { key })).jobId));
+    }
+    const keys = [];
+    for await (const { headers } of client.consumer({
+      topics: "reports-results",
+      from: "earliest",
+    })) {
+      const { value } = headers.find(({ key }) => key === "__job.key");
+      if (keys.push(value && Buffer.from(value).toString()) === 3) {
+        break;
+      }
+    }
+    expect(keys).toEqual(["ada", null, "bob"]);
+  });
+
   it("needs no request for each of many jobs", async () => {
     const { elsewhere, queue } = await scene({ partitions: 3 });
     void elsewhere().work(echo, { concurrency: 100 });

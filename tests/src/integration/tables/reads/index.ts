@@ -36,6 +36,7 @@ export const neutralHeaders = [
   "__dlq.replay.of",
   "__expires.after",
   "__job.error",
+  "__job.key",
   "__job.priority",
   "__job.run",
   "__job.record",
