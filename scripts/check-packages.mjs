@@ -8,7 +8,6 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
-  readdirSync,
   readFileSync,
   rmSync,
   writeFileSync,
@@ -17,6 +16,7 @@ import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { checkPackage as checkTypes, createPackageFromTarballData } from "@arethetypeswrong/core";
+import { packageFolders } from "./packing.js";
 import { npmCommand, toolCommand } from "./programs.js";
 
 /** The declarations have generic typed arrays, which 5.6 lacks. */
@@ -26,12 +26,10 @@ const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const scratch = mkdtempSync(join(tmpdir(), "millrace-pack-"));
 
 function packages() {
-  return ["packages", "apps"].flatMap((folder) =>
-    readdirSync(join(root, folder)).map((name) => {
-      const path = join(root, folder, name);
-      return { path, manifest: JSON.parse(readFileSync(join(path, "package.json"), "utf8")) };
-    }),
-  );
+  return Array.from(packageFolders().values(), (path) => ({
+    path,
+    manifest: JSON.parse(readFileSync(join(path, "package.json"), "utf8")),
+  }));
 }
 
 function pack({ path }) {

@@ -33,7 +33,7 @@ const SDK = "millrace";
 /** @typedef {{ name: string, filename: string, files: { path: string }[] }} Packed */
 
 /** @returns {Map<string, string>} the folder of each publishable package, by name */
-function packageFolders() {
+export function packageFolders() {
   const folders = ["packages", "apps"].flatMap((parent) =>
     readdirSync(join(root, parent)).map((name) => join(root, parent, name)),
   );
