@@ -9,9 +9,15 @@ import {
   textOf,
   trueOrFalse,
 } from "@millrace/client-core";
-import type { AclOperation, AclResourceType, AclRule, RequestOf } from "@millrace/protocol";
+import {
+  type AclOperation,
+  type AclResourceType,
+  type AclRule,
+  MillraceError,
+  type RequestOf,
+} from "@millrace/protocol";
 import { callOptions, right } from "../arguments.js";
-import { type AdminContext, askAny, type CallOptions } from "../calls/call.js";
+import { type AdminContext, askAny, type CallOptions, call } from "../calls/call.js";
 import { readCallOptions } from "../calls/call-options.js";
 
 /** The ACLs of a cluster. */
@@ -64,7 +70,9 @@ export class AclAdmin {
   /** Lists all ACLs, sorted by user. */
   async list(options: CallOptions = {}): Promise<AclListing> {
     const context = this.#context();
-    return askAny(context, "describeAcls", {}, readCallOptions(context, options, callOptions));
+    const given = readCallOptions(context, options, callOptions);
+    const listing = await askAny(context, "describeAcls", {}, given);
+    return { ...listing, isUndecided: listing.isUndecided === true };
   }
 
   /**
@@ -91,8 +99,9 @@ export class AclAdmin {
    *   be changed any more; `UNSUPPORTED_VERSION` for `false` until all brokers are upgraded
    */
   enforce(isEnforced = true, options: CallOptions = {}): Promise<void> {
-    const checked = readArgument(isEnforced, "isEnforced", trueOrFalse);
-    return this.#alter({ create: [], delete: [], isEnforced: checked }, options);
+    return readArgument(isEnforced, "isEnforced", trueOrFalse)
+      ? this.#alter({ create: [], delete: [], isEnforced: true }, options)
+      : this.#turnOff(options);
   }
 
   /** Returns whether a user may perform an operation, and the reason. */
@@ -100,6 +109,21 @@ export class AclAdmin {
     const context = this.#context();
     const request = readArgument(asked, "question", question);
     return askAny(context, "checkAccess", request, readCallOptions(context, options, callOptions));
+  }
+
+  /** A broker of 0.10.0 would report success, and leave the cluster undecided. */
+  async #turnOff(options: CallOptions): Promise<void> {
+    const context = this.#context();
+    const { client } = context;
+    await call(context, readCallOptions(context, options, callOptions), async (attempt) => {
+      const { body } = await client.request("controller", "describeAcls", {}, attempt);
+      if (body.isUndecided === undefined) {
+        const message = "acls enforce --off needs this release on all brokers: upgrade them first";
+        throw new MillraceError("UNSUPPORTED_VERSION", message, { fatal: false });
+      }
+      const request = { create: [], delete: [], isEnforced: false };
+      await client.request("controller", "alterAcls", request, attempt);
+    });
   }
 
   async #alter(request: RequestOf<"alterAcls">, options: CallOptions): Promise<void> {
