@@ -62,7 +62,9 @@ const errors: { readonly [T in ResourceType]: WireErrorName } = {
 export interface Subject {
   readonly principal: string;
   /** Undefined: it may do everything. */
-  readonly permissions: Pick<Permissions, "may" | "on"> | undefined;
+  readonly permissions:
+    | (Pick<Permissions, "may" | "on"> & Partial<Pick<Permissions, "reasons">>)
+    | undefined;
   /** It has logged in with a token that may do no more than this. */
   readonly rights?: readonly TokenRight[] | undefined;
   /** The permissions of the token's owner; undefined if the owner may do everything. */
@@ -134,7 +136,12 @@ export class Access {
       return new MillraceError(errors[type], message);
     }
     const lacking = isOfToken === undefined ? "user" : isOfToken ? "token" : "owner";
-    return new MillraceError(errors[type], lackOf({ lacking, principal, operation, type, name }));
+    const reasons = (this.#caller.ownerPermissions ?? permissions).reasons?.(operation, type, name);
+    const denial = reasons?.find(({ effect }) => effect === "deny");
+    return new MillraceError(
+      errors[type],
+      lackOf({ lacking, principal, operation, type, name, denial }),
+    );
   }
 
   #readsOnlyKeys(topic: string): boolean {
@@ -268,10 +275,12 @@ interface DeniedRequest {
   readonly operation: AclOperation;
   readonly type: ResourceType;
   readonly name: string;
+  /** An ACL that denies it, which no new ACL could override. */
+  readonly denial?: AclRule | undefined;
 }
 
 /** Describes the missing permission, and the command that grants it. */
-function lackOf({ lacking, name, operation, principal, type }: DeniedRequest): string {
+function lackOf({ denial, lacking, name, operation, principal, type }: DeniedRequest): string {
   const user = principal === ANONYMOUS ? "a client that has not logged in" : printable(principal);
   const who = lacking === "owner" ? `${user}, who owns this token,` : user;
   const kind = type === "transactionalId" ? "transactional id" : type;
@@ -294,6 +303,10 @@ function lackOf({ lacking, name, operation, principal, type }: DeniedRequest): s
     operation === "idempotentWrite"
       ? `${who} may write to no topic`
       : `${who} lacks the permission "${operation}" on ${what}`;
+  if (denial !== undefined) {
+    const text = `${lack}, because an ACL denies it. An administrator can remove that`;
+    return withCommand(text, aclCommand("remove", denial));
+  }
   if (principal === EVERYONE || name === "*") {
     return `${lack}. An ACL for the name * would apply to all names, so choose another name`;
   }
@@ -309,9 +322,13 @@ function lackOf({ lacking, name, operation, principal, type }: DeniedRequest): s
     type === "topic" && operation === "describe"
       ? `to produce, ${give({ operation: "write" })}; to consume, ${give({ operation: "read" })}`
       : give({ operation });
-  const message = `${lack}. An administrator can grant it: ${command}`;
-  // A command that the response's limit cuts short would name another resource.
-  return message.length > MESSAGE_LENGTH_MAX ? `${lack}. An administrator can grant it` : message;
+  return withCommand(`${lack}. An administrator can grant it`, command);
+}
+
+/** A command that the response's limit cuts short would name another resource. */
+function withCommand(text: string, command: string): string {
+  const message = `${text}: ${command}`;
+  return message.length > MESSAGE_LENGTH_MAX ? text : message;
 }
 
 /** Responses in Kafka's protocol have the lowest limit. */

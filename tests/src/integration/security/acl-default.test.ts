@@ -62,7 +62,10 @@ it("an undecided cluster applies denials, and is unhealthy until the operator de
   const added = await millrace(["acls", "add", "alice", "everything"], { env });
   expect(added.stderr).toContain("undecided");
   const bob = bobAt(server);
-  expect(await outcome(bob.deleteTopic("orders"))).toBe("TOPIC_AUTHORIZATION_FAILED");
+  await expect(bob.deleteTopic("orders")).rejects.toMatchObject({
+    code: "TOPIC_AUTHORIZATION_FAILED",
+    message: expect.stringContaining("millrace acls remove bob all topic:orders --deny"),
+  });
   expect(await outcome(bob.createTopic("mine"))).toBe("served");
   const question = { principal: "bob", operation: "read", resourceType: "topic", name: "mine" };
   expect(await admin.acls.check(question)).toMatchObject({
