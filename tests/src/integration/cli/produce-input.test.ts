@@ -153,6 +153,14 @@ it.each([
   expect((await produce(utf16(text), `-i ${format} --encoding utf-16le`)).pairs).toHaveLength(1);
 });
 
+it("keeps the NUL bytes that pad a field of a table", async () => {
+  const { pairs } = await produce(
+    "id,city\n42,Bonn\0\0\n",
+    "-i csv --key-column id --value-column city",
+  );
+  expect(pairs).toEqual([["42", "Bonn\0\0"]]);
+});
+
 describe("a file's name", () => {
   async function produceFile(name: string, text: string, flags = "") {
     const folder = await mkdtemp(join(tmpdir(), "millrace-input-"));

@@ -68,7 +68,11 @@ function readPassword(path: string): string {
       `\`chmod 600 ${path}\` keeps it yours.`,
     );
   }
-  return cleanPassword(text);
+  const password = cleanPassword(text);
+  if (password === "") {
+    throw refusal(`The password's file ${path} is empty.`, "Write the password into it.");
+  }
+  return password;
 }
 
 const refusal = (message: string, hint?: string, cause?: unknown): CliError =>

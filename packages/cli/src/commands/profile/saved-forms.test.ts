@@ -23,6 +23,13 @@ it.each(["utf8", "utf16le"] as const)("reads files that Windows saved as %s", (e
   });
 });
 
+it("names a password's file that is empty", () => {
+  const path = join(home, "empty");
+  writeFileSync(path, "\n", { mode: 0o600 });
+  const env = { XDG_CONFIG_HOME: "/nowhere", MILLRACE_USER: "ann", MILLRACE_PASSWORD_FILE: path };
+  expect(() => commandDefaults([], env).auth).toThrow(`${path} is empty`);
+});
+
 it("drops the line ends of variables", () => {
   const authOf = (env: object) => commandDefaults([], { XDG_CONFIG_HOME: "/nowhere", ...env }).auth;
   expect(authOf({ MILLRACE_TOKEN: " token\r\n" })).toEqual({ token: "token" });

@@ -1,5 +1,6 @@
 // Splits CSV and TSV into rows of text (RFC 4180), and finds the separator of a CSV file.
 
+import { isUtf8 } from "node:buffer";
 import { CsvError, type Options, parse } from "csv-parse";
 import { parse as parseSync } from "csv-parse/sync";
 import { CliError } from "../../../cli-error.js";
@@ -144,13 +145,16 @@ export async function* readRows(
   const separator = given ?? declared ?? detectSeparator(table);
   const dialect = dialectOf(table, separator);
   let line = 1;
+  // UTF-16 shows its NUL bytes in the first row. Later ones are data, such as a field's padding.
+  let isReadable = isText;
   try {
     for await (const bytes of parseRows(all, dialect)) {
-      if (!bytes.every((field) => isText(field))) {
+      if (!bytes.every((field) => isReadable(field))) {
         throw encodingError(line);
       }
       const fields = bytes.map((field) => Buffer.from(field).toString());
       if (!isEmptyRow(fields) && (line > 1 || !hasPreamble)) {
+        isReadable = isUtf8;
         yield { line, fields, separator };
       }
       line += 1 + (fields.join(",").match(LINE_BREAK)?.length ?? 0);
