@@ -4,6 +4,7 @@ import type { RateLimit } from "@millrace/client-admin";
 import type { RetryOptions } from "@millrace/client-consumer";
 import { retryOption } from "@millrace/client-consumer";
 import {
+  type AsJson,
   asOption,
   type Duration,
   duration,
@@ -210,7 +211,12 @@ export function refuseUnknown(message: string): never {
  * Defines a queue for `client.queue()`. The call needs no client, and sends nothing.
  * @throws MillraceError `INVALID_ARGUMENT`, `INVALID_CONFIG_VALUE`
  */
-export function defineQueue<In = unknown, Out = In, ResultIn = unknown, ResultOut = ResultIn>(
+export function defineQueue<
+  In = unknown,
+  Out = AsJson<In>,
+  ResultIn = unknown,
+  ResultOut = ResultIn,
+>(
   name: string,
   options: QueueOptions<In, Out, ResultIn, ResultOut> = {},
 ): QueueDefinition<In, Out, ResultIn, ResultOut> {

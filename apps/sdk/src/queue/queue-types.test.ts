@@ -64,5 +64,13 @@ it("types JSON as its reader gets it", () => {
       expectTypeOf(data.extra).toBeUnknown();
     });
   }).toBeFunction();
+  expectTypeOf(async (client: Millrace) => {
+    await client.queue(defineQueue<Mail>("mails")).work(({ data }) => {
+      expectTypeOf(data.at).toBeString();
+    });
+    for await (const record of client.consumer({ topics: "mails" })) {
+      expectTypeOf(record.json<Mail>()?.at).toEqualTypeOf<string | undefined>();
+    }
+  }).toBeFunction();
   expectTypeOf([["text"]]).toExtend<AsJson<Nested>>();
 });

@@ -2,6 +2,7 @@
 // that records keep the order of their `send` calls.
 
 import {
+  type AsJson,
   isBytes,
   JsonLoss,
   kindOf,
@@ -13,7 +14,6 @@ import {
 } from "@millrace/client-core";
 import type { SchemaSerde } from "@millrace/client-schemas";
 import { createTextDecoder } from "@millrace/runtime";
-import type { AsJson } from "./as-json.js";
 import { acceptJson } from "./large-integers.js";
 import type { Issue, StandardSchema } from "./standard-schema.js";
 

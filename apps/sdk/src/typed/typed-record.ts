@@ -1,7 +1,7 @@
 // Records of a typed topic: what is sent, what is read, and the error for what does not fit.
 
 import type { ConsumerRecord } from "@millrace/client-consumer";
-import { copyOptions, describeCauses, readArgument } from "@millrace/client-core";
+import { type AsJson, copyOptions, describeCauses, readArgument } from "@millrace/client-core";
 import type { ProducerRecord } from "@millrace/client-producer";
 import type { SchemaRegistry } from "@millrace/client-schemas";
 import {
@@ -110,8 +110,8 @@ class DecodedRecord<Key, Value> implements TypedRecord<Key, Value> {
     return this.untyped.text();
   }
 
-  json<T = unknown>(): T | null {
-    return this.untyped.json();
+  json<T = unknown>(): AsJson<T> | null {
+    return this.untyped.json<T>();
   }
 
   keyText(): string | null {
