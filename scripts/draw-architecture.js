@@ -1,9 +1,10 @@
 // Draws docs/internals/architecture.svg: the packages by floor, from dependency-rules.json and the packages' own descriptions.
 // `npm run tidy` says when the picture is out of date.
 
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { workspaceFolders } from "./workspaces.js";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 export const picture = join(root, "docs", "internals", "architecture.svg");
@@ -27,8 +28,7 @@ const TOP = 66;
 const GAP = 10;
 
 function packages(floors) {
-  return ["packages", "apps"]
-    .flatMap((folder) => readdirSync(join(root, folder)).map((name) => join(root, folder, name)))
+  return workspaceFolders(root)
     .map((folder) => JSON.parse(readFileSync(join(folder, "package.json"), "utf8")))
     .map(({ name, millrace }) => ({ name, floor: floors[name], ...millrace }));
 }

@@ -2,16 +2,7 @@
 // and the all-in-one package (see bundle/README.md).
 
 import { execFileSync } from "node:child_process";
-import {
-  copyFileSync,
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { copyFileSync, cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -24,6 +15,7 @@ import {
   withModules,
 } from "./embedded-packages.js";
 import { environment, npmCommand } from "./programs.js";
+import { workspaceFolders } from "./workspaces.js";
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
@@ -34,12 +26,7 @@ const SDK = "millrace";
 
 /** @returns {Map<string, string>} the folder of each publishable package, by name */
 export function packageFolders() {
-  const folders = ["packages", "apps"].flatMap((parent) =>
-    readdirSync(join(root, parent)).map((name) => join(root, parent, name)),
-  );
-  // The build's output outlasts a package that git has deleted.
-  const packages = folders.filter((folder) => existsSync(join(folder, "package.json")));
-  return new Map(packages.map((folder) => [manifestOf(folder).name, folder]));
+  return new Map(workspaceFolders(root).map((folder) => [manifestOf(folder).name, folder]));
 }
 
 /** @param {string} cwd @param {string[]} options @returns {Packed[]} */

@@ -14,6 +14,7 @@ import {
   importsOf,
   stripComments,
 } from "./import-rules.js";
+import { workspaceFolders } from "./workspaces.js";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
@@ -86,12 +87,6 @@ function* files(folder, ending) {
   }
 }
 
-function workspaceFolders() {
-  return ["packages", "apps"].flatMap((folder) =>
-    readdirSync(join(root, folder)).map((name) => join(root, folder, name)),
-  );
-}
-
 function checkSource(rules, owner, folder, path) {
   const problems = [];
   const text = readFileSync(path, "utf8");
@@ -161,7 +156,7 @@ function checkManifest(rules, folder) {
 function checkEveryFile() {
   const problems = [];
   const imports = new Map();
-  const folders = [...workspaceFolders(), join(root, "tests"), join(root, "bench")];
+  const folders = [...workspaceFolders(root), join(root, "tests"), join(root, "bench")];
   for (const path of folders.flatMap((folder) => [...files(folder, /\.tsx?$/)])) {
     const name = pathFrom(root, path);
     const text = readFileSync(path, "utf8");
@@ -221,7 +216,7 @@ function main(report) {
   const rules = loadRules();
   const problems = [];
   const sizes = [];
-  for (const folder of workspaceFolders()) {
+  for (const folder of workspaceFolders(root)) {
     const manifest = checkManifest(rules, folder);
     problems.push(...manifest.problems.map((problem) => `${relative(root, folder)}: ${problem}`));
     for (const path of files(join(folder, "src"), /\.tsx?$/)) {

@@ -1,6 +1,6 @@
 // What messages tell people to type must exist: every option and every command that a text in the sources names.
 
-import { readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { fileURLToPath } from "node:url";
@@ -28,12 +28,14 @@ function* sources(folder: string): Generator<string> {
 const LITERAL = /"(?:[^"\\\n]|\\.)*"|`(?:[^`\\]|\\.)*`/g;
 
 const texts = ["packages", "apps"].flatMap((folder) =>
-  readdirSync(join(root, folder)).flatMap((name) =>
-    [...sources(join(root, folder, name, "src"))].map((path) => ({
-      path: path.slice(root.length),
-      text: (readFileSync(path, "utf8").match(LITERAL) ?? []).join("\n"),
-    })),
-  ),
+  readdirSync(join(root, folder))
+    .filter((name) => existsSync(join(root, folder, name, "src")))
+    .flatMap((name) =>
+      [...sources(join(root, folder, name, "src"))].map((path) => ({
+        path: path.slice(root.length),
+        text: (readFileSync(path, "utf8").match(LITERAL) ?? []).join("\n"),
+      })),
+    ),
 );
 
 const named = (pattern: RegExp): readonly (readonly [string, string])[] =>
