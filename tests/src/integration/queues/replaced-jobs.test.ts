@@ -1,7 +1,9 @@
 // A replaced job never starts after its replacement has started, or beside it.
 
+import { setTimeout as delay } from "node:timers/promises";
+import { createTestBroker } from "@millrace/testing";
 import { defineQueue } from "millrace";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
 import { simulated } from "../sdk/sdk-world.js";
 import { hostOf, stateOf } from "../tiering/fixtures.js";
 
@@ -73,6 +75,35 @@ it.each([
     expect(await queue.counts()).toMatchObject(NONE);
   }),
 );
+
+// A simulated clock stands still between two readings, and a real one does not.
+it("the replacement starts as soon as the running job ends, by a real clock", async () => {
+  const broker = await createTestBroker();
+  onTestFinished(() => broker.close());
+  const queue = broker.client().queue(defineQueue("index"));
+  const starts = [];
+  let finish = () => {};
+  const handler = ({ data }) => {
+    starts.push(data);
+    return data === "draft"
+      ? new Promise<void>((resolve) => {
+          finish = resolve;
+        })
+      : undefined;
+  };
+  void queue.work(handler, { concurrency: 5 });
+  await queue.add("draft", debounce);
+  await expect.poll(() => starts, { timeout: 20_000 }).toEqual(["draft"]);
+  await queue.add("final", debounce);
+  await expect
+    .poll(() => queue.counts(), { timeout: 20_000 })
+    .toMatchObject({ running: 1, waiting: 1 });
+  // The worker's next fetch must be waiting at the broker by then.
+  await delay(1_000);
+  finish();
+  // A fetch that nothing wakes ends after ten seconds.
+  await expect.poll(() => starts, { timeout: 5_000 }).toEqual(["draft", "final"]);
+}, 60_000);
 
 it("a steady debounce behind a backlog keeps running, in order", () =>
   simulated(async (scene) => {

@@ -228,7 +228,7 @@ export class QueueDelivery {
       return undefined;
     }
     const nowMs = this.#queue.nowMs();
-    this.#replacements.resume();
+    this.#replacements.resume(nowMs);
     this.#parts.parking.moveJobs(nowMs);
     const end = this.#partition.readableEnd(this.#queue.isolation());
     const offer = this.#order.offer(nowMs, end, this.#locksMax, holder?.skipsSuspects);

@@ -172,8 +172,11 @@ export class Replacements {
     this.#storedStart = Math.max(this.#storedStart, start);
   }
 
-  /** Makes the replacements due whose older jobs have stopped running. */
-  resume(): void {
+  /**
+   * Makes the replacements due whose older jobs have stopped running.
+   * @param nowMs the caller's reading. By a later one they would not be due yet, and no timer wakes them.
+   */
+  resume(nowMs: number): void {
     const { window } = this.#queue;
     if (this.#waiting.size === 0 || window.revision === this.#revision) {
       return;
@@ -183,7 +186,7 @@ export class Replacements {
       if (window.find(offset)?.untilMs !== AFTER_ANOTHER_JOB) {
         this.#waiting.delete(replacement);
       } else if (!older.some((each) => this.#isRunning(each))) {
-        changeJobs(window, one(offset), { event: "retryNow", untilMs: this.#queue.nowMs() });
+        changeJobs(window, one(offset), { event: "retryNow", untilMs: nowMs });
         this.#waiting.delete(replacement);
       }
     }
