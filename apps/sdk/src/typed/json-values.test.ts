@@ -132,8 +132,20 @@ describe("reading JSON", () => {
     expect(read(schema, json().serialize({ ...value, unread: 1e18 }))).toEqual(value);
     const amounts = Array(500).fill(1e20);
     expect(read(z.array(amount), JSON.stringify(amounts))).toEqual(amounts);
+    const ids = z.object({ id: z.coerce.bigint(), amount });
+    expect(read(ids, `{"id":${ID},"amount":${ID}}`)).toEqual({ id: ID, amount: Number(ID) });
     const hex = z.union([z.number(), z.bigint().transform((id) => `#${id.toString(16)}`)]);
     expect(read(hex, `${ID}`)).toBe("#20000000000001");
+  });
+
+  it("validates a list of ids that must stay exact only twice", () => {
+    let runs = 0;
+    const ids = z.preprocess((it) => {
+      runs += 1;
+      return it;
+    }, z.array(z.bigint()));
+    expect(read(ids, `[${Array(500).fill(ID)}]`)).toEqual(Array(500).fill(ID));
+    expect(runs).toBe(2);
   });
 
   it("serves a validator that stops at its first issue", () => {

@@ -10,6 +10,8 @@ const ROUNDS_MAX = 32;
 const GUESSES_MAX = 100;
 
 type Outcome<Out> = { readonly value: Out } | { readonly error: unknown };
+/** @param spoilt the integers to offer as a symbol, which only a fallback accepts in their place */
+type Offer<Out> = (spoilt?: ReadonlySet<number>) => Outcome<Out>;
 
 /**
  * Returns what `accept` makes of the JSON text.
@@ -23,12 +25,15 @@ export function acceptJson<Out>(text: string, accept: (value: unknown) => Out): 
     return accept(indexes);
   }
   const numbers = new Set<number>();
-  const offer = (): Outcome<Out> => {
-    let index = 0;
+  const offer: Offer<Out> = (spoilt) => {
+    let next = 0;
+    const integerOf = (digits: string): unknown => {
+      const index = next++;
+      return spoilt?.has(index) ? Symbol() : (numbers.has(index) ? Number : BigInt)(digits);
+    };
     try {
       // A validator may change its input, so each offer is a new tree.
-      const value = parseJson(text, (digits) => (numbers.has(index++) ? Number : BigInt)(digits));
-      return { value: accept(value) };
+      return { value: accept(parseJson(text, integerOf)) };
     } catch (error) {
       return { error };
     }
@@ -57,19 +62,20 @@ export function acceptJson<Out>(text: string, accept: (value: unknown) => Out): 
     outcome = offer();
   }
   const value = withoutNeedless(guessed, numbers, offer) ?? outcome.value;
-  const exact = [...all.keys()].filter((index) => !numbers.has(index) && !isLossy(index));
-  return withDropped(value, exact, numbers, offer);
+  const exact = [...all.keys()].filter((index) => !numbers.has(index));
+  return withDropped(value, exact, numbers, offer, indexes);
 }
 
 /**
  * A validator may hide its refusal behind a fallback, as `z.number().catch(0)` does. So an integer
- * that keeps its digits as a number becomes one, if it reaches the output only in that way.
+ * becomes a number if a fallback stands for it, and it reaches the output only in that way.
  */
 function withDropped<Out>(
   accepted: Out,
   indexes: readonly number[],
   numbers: Set<number>,
-  offer: () => Outcome<Out>,
+  offer: Offer<Out>,
+  tree: unknown,
 ): Out {
   let value = accepted;
   const groups = indexes.length > 0 ? [indexes] : [];
@@ -80,18 +86,27 @@ function withDropped<Out>(
     }
     const outcome = offer();
     const gain = "value" in outcome ? largeCount(outcome.value) - largeCount(value) : -1;
-    if ("value" in outcome && gain >= group.length) {
+    if ("value" in outcome && gain >= group.length && "value" in offer(new Set(group))) {
       ({ value } = outcome);
       continue;
     }
     for (const index of group) {
       numbers.delete(index);
     }
-    if (gain !== 0 && group.length > 1) {
-      groups.push(group.slice(group.length >> 1), group.slice(0, group.length >> 1));
+    if (gain !== 0) {
+      groups.push(...partsOf(group, "error" in outcome ? membersNamedBy(outcome.error, tree) : []));
     }
   }
   return value;
+}
+
+/** Returns what to try after a group has failed: those that no refusal names, or else its halves. */
+function partsOf(group: readonly number[], refused: readonly unknown[]): (readonly number[])[] {
+  const named = new Set(refused);
+  const rest = group.filter((index) => !named.has(BigInt(index)));
+  const half = group.length >> 1;
+  const parts = rest.length < group.length ? [rest] : [group.slice(half), group.slice(0, half)];
+  return parts.filter(({ length }) => length > 0 && length < group.length);
 }
 
 /** Counts the members that are beyond 2^53, as numbers, as `bigint` or as text. */
