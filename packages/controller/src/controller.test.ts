@@ -100,7 +100,7 @@ describe("the controller", () => {
       controller.subscribe((records) => seen.push(records));
       await controller.submit("createTopics", newTopics("a", "b"));
       expect(seen.map((records) => records.map((record) => record.kind))).toEqual([
-        ["topic", "partition", "partition", "config", "topic", "partition", "partition", "config"],
+        ["a", "b"].flatMap(() => ["topic", "partition", "partition", "config", "config"]),
       ]);
     }));
 

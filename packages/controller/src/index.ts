@@ -192,6 +192,7 @@ export { type Loss, losses, lossKey, namedLosses } from "./partitions/losses.js"
 export { goalOf } from "./partitions/partition-state.js";
 export { hasReported } from "./partitions/reported-logs.js";
 export { stopObstacles } from "./partitions/stop-obstacles.js";
+export { restoredReplicas } from "./partitions/wanted-replicas.js";
 export { type RecoveredQuorum, recoverQuorum } from "./recover.js";
 export { LEADER_SILENCE_MS } from "./replication/metadata-follower.js";
 export {

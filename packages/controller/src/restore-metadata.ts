@@ -33,6 +33,7 @@ import {
   withoutLogin,
 } from "./mirrors/mirror-entries.js";
 import { schemaIdRangeRecord } from "./mirrors/schema-id-range.js";
+import { restoredReplicas, wantedReplicasRecord } from "./partitions/wanted-replicas.js";
 import { tokenTables } from "./security/tokens.js";
 
 /** The old cluster's epochs after the backup stay below the new ones, so that clients notice. */
@@ -114,6 +115,12 @@ function* restoredRecords(
     const restored = restoredRecord(record, nodeId);
     if (restored !== undefined) {
       yield restored;
+    }
+  }
+  for (const topic of image.topicsById.values()) {
+    const wanted = topic.isInternal ? null : restoredReplicas(image, topic);
+    if (wanted !== null) {
+      yield wantedReplicasRecord(topic.topicId, wanted);
     }
   }
   yield* foundingRecords(random).filter(({ kind }) => kind === "producerIds");

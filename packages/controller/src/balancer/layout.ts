@@ -23,6 +23,7 @@ import {
   machineOf,
   type RoomOf,
 } from "../partitions/placement.js";
+import { growthLimits } from "../partitions/wanted-replicas.js";
 
 /** Work that yields wherever its caller may pause it. */
 export type Steps<Result = void> = Generator<void, Result, undefined>;
@@ -31,6 +32,7 @@ export type Steps<Result = void> = Generator<void, Result, undefined>;
 export const moveReasons = [
   "full-disk",
   "repair",
+  "growth",
   "racks",
   "replicas",
   "bytes",
@@ -69,6 +71,8 @@ export interface LayoutBroker extends Location {
 
 interface LayoutTopic extends TopicNeeds {
   readonly name: string;
+  /** Its partitions grow up to this many replicas. */
+  readonly wantedCount: number;
   readonly replicas: number[];
   readonly leaders: number[];
 }
@@ -77,7 +81,7 @@ export interface LayoutPartition {
   readonly image: PartitionImage;
   readonly topic: LayoutTopic;
   readonly bytes: number;
-  readonly isMovable: boolean;
+  isMovable: boolean;
   readonly from: readonly NodeId[];
   brokers: readonly LayoutBroker[];
   /** The reason of its first change. */
@@ -134,11 +138,13 @@ export class Layout {
     const topics = [...image.topicsById.values()].filter(
       ({ topicId }) => only === undefined || topicId === only,
     );
+    const limitOf = growthLimits(image);
     const entries: Entry[] = [];
     for (const { name, partitions, topicId } of topics) {
       const zeros = layout.brokers.map(() => 0);
       const topic = {
         name,
+        wantedCount: limitOf(topicId),
         ...needsOf(topicConfig(image, name)),
         replicas: zeros,
         leaders: [...zeros],
@@ -166,13 +172,13 @@ export class Layout {
   /** Whether the target can serve and hold the replica, and its disk stays below `maxPercent` with it. */
   fits(
     { bytes, topic }: LayoutPartition,
-    { source, target }: Transfer,
+    { source, target }: Partial<Transfer> & Pick<Transfer, "target">,
     maxPercent: number = this.diskMaxPercent - HEADROOM_PERCENT,
   ): boolean {
     return (
       (target.hasStore || !topic.isTiered) &&
       target.replicas.size < target.replicasMax &&
-      hasRoom({ bytes, from: source.disk, to: target.disk }, maxPercent)
+      hasRoom({ bytes, from: source?.disk, to: target.disk }, maxPercent)
     );
   }
 
@@ -188,6 +194,12 @@ export class Layout {
   move(partition: LayoutPartition, { source, target }: Transfer, reason: MoveReason): void {
     const brokers = partition.brokers.map((broker) => (broker === source ? target : broker));
     this.#change(partition, brokers, reason);
+  }
+
+  /** Adds replicas. The partition gets no other change in this plan. */
+  grow(partition: LayoutPartition, target: LayoutBroker): void {
+    this.#change(partition, [...partition.brokers, target], "growth");
+    partition.isMovable = false;
   }
 
   lead(partition: LayoutPartition, leader: LayoutBroker): void {

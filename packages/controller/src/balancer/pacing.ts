@@ -61,12 +61,15 @@ export function* nextSteps(
   return steps;
 }
 
-/** Replaces the replicas that are out of sync together, and the others one by one. */
+/** Replaces the replicas that are out of sync together. Replaces the others, and adds new ones, one by one. */
 function nextReplicas(
   image: MetadataImage,
   { isr }: PartitionImage,
   { from, to }: Move,
 ): readonly NodeId[] {
+  if (to.length > from.length) {
+    return to.slice(0, from.length + 1);
+  }
   const pairs = successors(image, without(from, to), without(to, from));
   const lagging = pairs.filter(([leaving]) => !isr.includes(leaving));
   const chosen = new Map(lagging.length > 0 ? lagging : pairs.slice(0, 1));

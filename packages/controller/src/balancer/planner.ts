@@ -6,7 +6,7 @@ import { isEqual } from "../partitions/partition-state.js";
 import { without } from "../partitions/replica-sets.js";
 import { evenBytes, evenLeaders, evenReplicas, evenTopicLeaders } from "./evenness-goals.js";
 import { Layout, type LayoutInput, type MoveReason, moveReasons, type Steps } from "./layout.js";
-import { relieveDisks, repair, spreadOverRacks } from "./safety-goals.js";
+import { addReplicas, relieveDisks, repair, spreadOverRacks } from "./safety-goals.js";
 
 /** Two brokers' counts may differ by this share of the mean, so a deleted topic moves nothing. */
 const TOLERANCE = 0.05;
@@ -33,6 +33,10 @@ export function* planMoves(input: PlanInput): Steps<PlannedMove[]> {
   yield* repair(layout);
   yield* relieveDisks(layout);
   if (input.isUrgentOnly !== true) {
+    // An operator who spreads a topic asks for no further copies.
+    if (input.topicId === undefined) {
+      yield* addReplicas(layout);
+    }
     yield* spreadOverRacks(layout);
     yield* evenReplicas(layout, tolerance);
     yield* evenBytes(layout, Number(clusterSetting(input.image, "balancer.disk.gap.bytes")));

@@ -1,5 +1,5 @@
 // The planner's goals that protect data: no replica on a dead broker, no disk above its limit, and
-// each partition on as many racks as possible. Pure.
+// each partition with all its replicas, on as many racks as possible. Pure.
 
 import { usedPercent } from "../partitions/disk-reports.js";
 import { neededMaxPercent } from "../partitions/disk-room.js";
@@ -49,6 +49,24 @@ export function* relieveDisks(layout: Layout): Steps {
   }
 }
 
+/** Gives partitions the replicas that they lack, as far as hosts and disks have room. */
+export function* addReplicas(layout: Layout): Steps {
+  const unchanged = layout.partitions.filter((it) => it.isMovable && it.reason === undefined);
+  for (const partition of unchanged) {
+    while (partition.brokers.length < partition.topic.wantedCount) {
+      const { brokers } = partition;
+      const targets = layout.ready.filter(
+        (target) => sharing(brokers, target, "host") === 0 && layout.fits(partition, { target }),
+      );
+      if (targets.length === 0) {
+        break;
+      }
+      layout.grow(partition, bestTarget(layout, partition, { targets }));
+    }
+    yield;
+  }
+}
+
 /** Moves a replica that shares its rack with another to a rack that has none. */
 export function* spreadOverRacks(layout: Layout): Steps {
   for (const partition of layout.partitions.filter(({ isMovable }) => isMovable)) {
@@ -81,13 +99,20 @@ function moveToBest(layout: Layout, partition: LayoutPartition, choice: Choice):
   if (targets.length === 0) {
     return;
   }
+  layout.move(partition, { source, target: bestTarget(layout, partition, choice) }, reason);
+}
+
+function bestTarget(
+  layout: Layout,
+  partition: LayoutPartition,
+  { source, targets }: Partial<Choice> & Pick<Choice, "targets">,
+): LayoutBroker {
   const staying = partition.brokers.filter((broker) => broker !== source);
-  const best = least(targets, [
+  return least(targets, [
     (target) => sharing(staying, target, "rack"),
     (target) => sharing(staying, target, "address"),
-    (target) => Number(!layout.fits(partition, { source, target })),
+    (target) => Number(!layout.fits(partition, { target, ...(source && { source }) })),
     (target) => target.replicas.size,
     (target) => partition.topic.replicas[target.index] ?? 0,
   ]);
-  layout.move(partition, { source, target: best }, reason);
 }

@@ -293,7 +293,8 @@ describe("deleteTopics", () => {
     const image = cluster();
     const [one] = create(image, topic("one"));
     const outcome = deleteTopics(image, { names: ["one", "one"], topicIds: [one?.topicId ?? ""] });
-    expect(outcome).toMatchObject({ records: [{ kind: "removeTopic" }, { kind: "config" }] });
+    const records = [{ kind: "removeTopic" }, { kind: "config" }, { kind: "config" }];
+    expect(outcome).toMatchObject({ records });
   });
 
   it("keeps internal topics", () => {

@@ -15,6 +15,7 @@ import { tightDisks } from "../partitions/disk-room.js";
 import { removedBrokers, strandedReplicas } from "../partitions/former-disks.js";
 import { losses } from "../partitions/losses.js";
 import { pins } from "../partitions/pins.js";
+import { wantedReplicas } from "../partitions/wanted-replicas.js";
 import { loginRollout } from "../security/acl-default.js";
 import { aclEnforcement, acls } from "../security/acls.js";
 import { quotas } from "../security/quotas.js";
@@ -59,6 +60,7 @@ const tables: readonly DeclaredTable[] = [
   tokenTables,
   users,
   valuesInForce,
+  wantedReplicas,
 ];
 
 /** Returns the table whose row the record changes. */

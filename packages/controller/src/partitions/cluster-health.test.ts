@@ -15,6 +15,18 @@ describe("what is wrong with a cluster", () => {
     expect(problemsOf(cluster)).toEqual([]);
   });
 
+  it("prints one command for the topics whose single replica nobody has chosen", () => {
+    const cluster = TestCluster.of(1);
+    cluster.create("chosen", { replicas: 1 });
+    cluster.create("a");
+    cluster.create("b");
+    cluster.register(1);
+    cluster.register(2);
+    expect(problemsOf(cluster).join()).toContain(
+      "millrace topics alter a b --replication-factor 3",
+    );
+  });
+
   it("names the broker that is down, and what that costs", () => {
     const cluster = TestCluster.of(3);
     cluster.create("t", { partitions: 4 });

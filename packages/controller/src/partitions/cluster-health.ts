@@ -21,6 +21,7 @@ import { replicasMax } from "./placement.js";
 import type { ClusterProblem, Problem } from "./problem.js";
 import { without } from "./replica-sets.js";
 import { stoppedDrain } from "./stop-obstacles.js";
+import { storedReplicas } from "./wanted-replicas.js";
 
 export type { ClusterProblem };
 
@@ -327,6 +328,27 @@ function* moving(partitions: readonly Found[], hasStalls: boolean): Iterable<Pro
   }
 }
 
+/** A command has room for names of this many characters. Health then names the next topics. */
+const NAMES_LENGTH_MAX = 30_000;
+
+/** Returns one command for the topics for which nobody has chosen a single replica, or else for the first. */
+function replicationCommand(
+  image: MetadataImage,
+  topics: readonly string[],
+  count: number,
+): string {
+  let length = 0;
+  const unchosen = topics
+    .filter((name) => storedReplicas(image, image.topicsByName.get(name)?.topicId ?? "") !== 1)
+    .filter((name) => {
+      length += name.length + 1;
+      return length <= NAMES_LENGTH_MAX;
+    });
+  const names = unchosen.length > 0 ? unchosen : topics.slice(0, 1);
+  const raw = ["millrace topics alter ", ...names.slice(1).fill(" "), " --replication-factor ", ""];
+  return pasteable(Object.assign(raw, { raw }), ...names, count);
+}
+
 /** In a cluster whose number of brokers suggests that it keeps more. */
 function* single(
   image: MetadataImage,
@@ -348,7 +370,7 @@ function* single(
   const risk = `${names} a single replica, and would be lost with its disk`;
   const possible = Math.min(3, replicasMax(image));
   if (possible > 1) {
-    const message = `${risk}: ask for more (${pasteable`millrace topics alter ${first ?? ""} --replication-factor ${possible}`}).`;
+    const message = `${risk}: ask for more (${replicationCommand(image, [...topics], possible)}).`;
     yield { code: "single-replica", severity: "notice", message };
   } else if (hostCount(brokers.values()) === 1 && !hasBackups) {
     const message = `${risk}. The ${brokers.size} nodes share one host, which holds one replica of a partition: add hosts, or turn on backups with remote.storage.url.`;

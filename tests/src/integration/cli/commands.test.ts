@@ -131,6 +131,12 @@ describe("millrace cluster, brokers and partitions", () => {
     expect(drain.stderr).toContain("add another first");
     const grow = await run(["topics", "alter", "alone", "--replication-factor", "3"]);
     expect(grow.stderr).toContain("the cluster has 1 for 3");
+    await run(["topics", "create", "also-alone"]);
+    const both = ["topics", "alter", "alone", "also-alone"];
+    expect((await run([...both, "--replication-factor", "1"])).stdout).toMatch(
+      /alone gets.*also-alone gets/s,
+    );
+    expect((await run([...both, "--set", "retention.ms=1d"])).code).toBe(64);
     const away = await run(["partitions", "reassign", "alone", "--to", "7"]);
     expect(away.stderr).toContain("broker 7 is not registered");
     const spread = await run(["partitions", "reassign", "alone", "--spread", "--json"]);

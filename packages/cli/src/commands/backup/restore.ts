@@ -51,7 +51,7 @@ function describe({ terminal }: CommandContext, report: RestoreReport, path: str
     ...(aborted > 0 ? [`Open transactions were aborted: ${aborted}.`] : []),
     ...(lowered > 0 ? [`Group offsets were lowered to a partition's end: ${lowered}.`] : []),
     ...droppedMirrors.map((name) => `The mirror ${name} is not restored; its topics are writable.`),
-    "Each partition has one replica; min.insync.replicas and tokens are not restored.",
+    "Each partition has one replica until other brokers join; min.insync.replicas and tokens are not restored.",
     "The new cluster makes no backups and tiers nothing until you set remote.storage.url.",
     "A backup has no flags and no TLS keys: repeat --nodes and --secure, and put the old tls/ folder back.",
   ];

@@ -111,6 +111,7 @@ async function alterReplicas(
 async function alterTopic(
   context: CommandContext,
   topic: string,
+  others: readonly string[],
   options: AlterOptions,
 ): Promise<void> {
   const set = settingsOf(options);
@@ -126,8 +127,16 @@ async function alterTopic(
     throw usageError("--replication-factor stands alone: replicas move in a command of their own.");
   }
   if (replicationFactor !== undefined) {
-    await alterReplicas(context, { topic, replicationFactor }, options);
+    for (const name of [topic, ...others]) {
+      await alterReplicas(context, { topic: name, replicationFactor }, options);
+    }
     return;
+  }
+  if (others.length > 0) {
+    throw usageError(
+      "Only --replication-factor takes several topics.",
+      "Give each setting its own --set.",
+    );
   }
   const twice = (options.delete ?? []).find((key) => set[key] !== undefined);
   if (twice !== undefined) {
@@ -156,6 +165,7 @@ async function alterTopic(
 export const topicsAlterCommand: Definition = (command) =>
   command
     .argument("<name>", "an existing topic")
+    .argument("[others...]", "more topics, with --replication-factor")
     .option(
       "-d, --delete <key>",
       "back to the default (repeatable)",

@@ -21,6 +21,7 @@ import {
   mirroredTopics,
 } from "../../mirrors/mirror-entries.js";
 import { replicasMax } from "../../partitions/placement.js";
+import { wantedReplicasRecord } from "../../partitions/wanted-replicas.js";
 import { type CommandContext, type CommandOutcome, refusal } from "../command.js";
 import { createTopics } from "../topics/create-topics.js";
 import { noteCopiedIds } from "../topics/record-ids.js";
@@ -33,6 +34,8 @@ export interface BeginRestoreRequest {
   readonly partitions: number;
   /** It is lowered if the cluster has fewer brokers. */
   readonly replicationFactor: number;
+  /** The number up to which the topic grows, as it is stored. A broker of 0.10.0 omits it. */
+  readonly wantedReplicas?: number | null;
   readonly config: Readonly<Record<string, string>>;
   /** The topic's history. Its last branch is the restore's, and gets its starts from the parts. */
   readonly origin: MirroredTopic;
@@ -41,7 +44,14 @@ export interface BeginRestoreRequest {
 /** Creates the hidden topic, and responds with its id. */
 export function beginRestore(
   image: MetadataImage,
-  { config, origin, partitions, replicationFactor: wanted, restore }: BeginRestoreRequest,
+  {
+    config,
+    origin,
+    partitions,
+    replicationFactor: wanted,
+    restore,
+    wantedReplicas = null,
+  }: BeginRestoreRequest,
   context: CommandContext,
 ): CommandOutcome<TopicId> {
   const { name, requestId } = restore;
@@ -61,7 +71,12 @@ export function beginRestore(
   }
   const openParts = partitions + restore.internalParts.length;
   const entry = restoreRecord(topicId, { ...restore, openParts, state: "running", problem: null });
-  const records = [entry, mirroredTopicRecord(topicId, origin), ...created.records];
+  const records = [
+    entry,
+    mirroredTopicRecord(topicId, origin),
+    ...created.records,
+    wantedReplicasRecord(topicId, wantedReplicas),
+  ];
   return { ok: true, records, response: topicId };
 }
 

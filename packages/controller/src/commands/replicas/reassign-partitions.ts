@@ -28,6 +28,7 @@ import {
   replicasProblem,
 } from "../../partitions/placement.js";
 import { without } from "../../partitions/replica-sets.js";
+import { forgetWantedReplicas, wantedReplicasRecord } from "../../partitions/wanted-replicas.js";
 import {
   type CommandContext,
   type CommandOutcome,
@@ -85,7 +86,17 @@ export function alterPartitionReassignments(
     }
     if (replicationFactor === -1) {
       return wanted.partitions.map(({ partition, replicas }) => {
-        const result = work.move(topic.partitions[partition], replicas);
+        const before = topic.partitions[partition];
+        const result = work.move(before, replicas);
+        // The balancer must not add a replica that an operator has taken away.
+        if (
+          result.error === "NONE" &&
+          before &&
+          replicas &&
+          replicas.length < goalOf(before).length
+        ) {
+          records.push(...forgetWantedReplicas(image, topic.topicId));
+        }
         const id = { topicId: topic.topicId, partition };
         // A cancelled move is pinned too, or the balancer would start it again.
         if (result.error === "NONE" && !isPinned(image, id)) {
@@ -97,6 +108,9 @@ export function alterPartitionReassignments(
     const result = work.resize(topic, replicationFactor);
     if (result.error === "NONE") {
       records.push(...minInsyncRecords(image, name, { replicationFactor, policy: context.policy }));
+      if (!topic.isInternal) {
+        records.push(wantedReplicasRecord(topic.topicId, replicationFactor));
+      }
     }
     return [{ ...result, name, partition: -1 }];
   });

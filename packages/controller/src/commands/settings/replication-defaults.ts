@@ -2,20 +2,14 @@
 
 import { type MetadataImage, topicConfig } from "../../image/metadata-image.js";
 import { type MetadataRecord, topicConfigRecord } from "../../image/metadata-record.js";
-import { replicasMax } from "../../partitions/placement.js";
+import { defaultReplicas, REPLICATION_FACTOR } from "../../partitions/wanted-replicas.js";
 import type { TopicPolicy } from "../command.js";
 import { type EffectivePolicy, policyFor } from "./effective-policy.js";
 
-const REPLICATION_FACTOR = 3;
 export const MIN_INSYNC_KEY = "min.insync.replicas";
 
-/** `default.replication.factor`; without it 3 once the cluster has three hosts, and 1 before. */
-export function defaultReplicationFactor(image: MetadataImage, policy: TopicPolicy): number {
-  if (policy.defaultReplicationFactor !== -1) {
-    return policy.defaultReplicationFactor;
-  }
-  return replicasMax(image) >= REPLICATION_FACTOR ? REPLICATION_FACTOR : 1;
-}
+export const defaultReplicationFactor = (image: MetadataImage, policy: TopicPolicy): number =>
+  defaultReplicas(image, policy.defaultReplicationFactor);
 
 /**
  * Returns the `min.insync.replicas` of a topic without its own value. It is written into the topic,

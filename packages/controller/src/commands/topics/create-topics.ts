@@ -22,6 +22,7 @@ import {
   replicasMax,
   replicasProblem,
 } from "../../partitions/placement.js";
+import { wantedReplicasRecord } from "../../partitions/wanted-replicas.js";
 import {
   type CommandContext,
   type CommandOutcome,
@@ -115,6 +116,11 @@ export function createTopics(
     batch.partitionCount += shape.partitions;
     if (topicId !== null) {
       records.push(...own);
+      // Internal topics grow by a rule of their own.
+      if (topic.isInternal !== true) {
+        const wanted = topic.replicas?.[0]?.length ?? topic.replicationFactor;
+        records.push(wantedReplicasRecord(topicId, wanted));
+      }
     }
     return { ...success, name: topic.name, topicId, ...shape };
   });

@@ -3,6 +3,7 @@
 import type { MetadataImage, TopicImage } from "../../image/metadata-image.js";
 import type { MetadataRecord } from "../../image/metadata-record.js";
 import { pinnedPartitions, unpinRecords } from "../../partitions/pins.js";
+import { forgetWantedReplicas } from "../../partitions/wanted-replicas.js";
 import { type CommandOutcome, failure, type ItemResult, success } from "../command.js";
 import { forgetDefinedRetention } from "./defined-retention.js";
 import { forgetIndexedTopic } from "./indexed-topics.js";
@@ -43,6 +44,7 @@ export function deleteTopics(
       ...forgetIndexedTopic(image, topicId),
       ...forgetDefinedRetention(image, topicId),
       ...forgetRetentionMark(image, topicId),
+      ...forgetWantedReplicas(image, topicId),
       ...unpinRecords(topicId, pinnedPartitions(image, topicId)),
     );
     return { ...success, name, topicId };

@@ -53,7 +53,7 @@ export const describeBalanceResponse = map({
   planned: array(
     map({
       ...move,
-      /** "full-disk", "repair", "racks", "replicas", "bytes" or "leaders". */
+      /** "full-disk", "repair", "growth", "racks", "replicas", "bytes" or "leaders". */
       reason: text(),
     }),
   ),
