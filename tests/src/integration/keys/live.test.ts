@@ -146,6 +146,5 @@ it("refuses the option keys where it cannot work", async () => {
   expect(consumer({ keys: [] })).toThrow("1 to 1000 keys");
   expect(consumer({ keys: Array(1_001).fill("a") })).toThrow("1 to 1000 keys");
   expect(consumer({ keys: [undefined] })).toThrow("keys[0]");
-  // Earlier releases ignored this name with a warning.
-  await consumer({ key: "a" })().close();
+  expect(consumer({ key: "a" })).toThrow("keys");
 });
