@@ -19,6 +19,11 @@ export const APPEND_ID_HEADER = "__append.id";
 /** Says whether that id is the record's own, or a copy. */
 export const APPEND_MARK_HEADER = "__append.mark";
 
+// Lost records
+
+/** Holds the identity that a record had before `log resend` sent it again. */
+export const RESENT_HEADER = "__resent.as";
+
 // Jobs
 
 /** Holds the id of a delayed job. The name is as long as that of a record id's header. */

@@ -9,12 +9,11 @@ import {
   batchHeaders,
   type DecodedRecord,
   mayHaveHeader,
+  RESENT_HEADER,
   readBatch,
 } from "@millrace/protocol";
 import { type Compute, createTextDecoder, createTextEncoder } from "@millrace/runtime";
 import { DECOMPRESSED_BYTES_MAX } from "./dump-segment.js";
-
-export const RESENT_HEADER = "__resent.as";
 
 /** The last byte of a marker's key is 1 for a commit, and 0 for an abort. */
 const COMMIT = 1;

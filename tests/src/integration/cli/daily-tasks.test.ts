@@ -124,13 +124,14 @@ describe("a JSON array", () => {
     ],
     [`[${long},"x"]`, [long, '"x"'], /^(?!error)/],
     [" [ ] ", [], /^(?!error)/],
-    ['{"id":1}', [], /Line 1: The input is no JSON array/],
+    ['{"id":1}', ['{"id":1}'], /^(?!error)/],
     ["[1,\n2 3]", ["1"], /Line 2: .* not JSON/],
-    ["[1,2,x,4]", ["1", "2"], /Item 3 /],
+    ["[1,2,x,4]", ["1", "2"], /Item 3, /],
     ["", [], /input is empty/],
     ["[1,]", ["1"], /item is missing/],
     ["[1,\n23", ["1"], /Line 2: The input ends/],
-    ["[1]\n[2]", ["1"], /Line 2: The input goes on/],
+    ["[1]\n[2]", ["[1]", "[2]"], /^(?!error)/],
+    ["[\n1]\n[2]", ["1"], /Line 3: The input goes on/],
   ])("is read item by item: %#", async (input, values, report) => {
     const topic = await keyed.create({}, 1);
     expect((await run(["produce", topic, "-i", "json"], input)).stderr).toMatch(report);

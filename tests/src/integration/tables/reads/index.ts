@@ -46,6 +46,7 @@ export const neutralHeaders = [
   "__record.copy",
   "__record.id",
   "__record.mark",
+  "__resent.as",
   "__schedule.at",
   "__schedule.id",
   "__value_schema_id",
