@@ -138,6 +138,21 @@ describe("reading JSON", () => {
     expect(read(hex, `${ID}`)).toBe("#20000000000001");
   });
 
+  it("serves a union whose objects need both a bigint and a number", () => {
+    const event = z.union([
+      z.object({ id: z.bigint(), atNs: z.number() }),
+      z.object({ atNs: z.number(), from: z.bigint(), to: z.bigint() }),
+    ]);
+    const texts = [`{"id":${ID},"atNs":${ID}}`, `{"atNs":${ID},"from":${ID},"to":${ID}}`];
+    const atNs = Number(ID);
+    expect(read(event, texts[0])).toEqual({ id: ID, atNs });
+    expect(read(z.array(event), `[${texts}]`)).toEqual([
+      { id: ID, atNs },
+      { atNs, from: ID, to: ID },
+    ]);
+    expect(() => read(event, `{"id":${ID},"at":${ID}}`)).toThrow("Invalid input");
+  });
+
   it("validates a list of ids that must stay exact only twice", () => {
     let runs = 0;
     const ids = z.preprocess((it) => {

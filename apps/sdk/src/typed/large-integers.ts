@@ -53,7 +53,11 @@ export function acceptJson<Out>(text: string, accept: (value: unknown) => Out): 
     const below = named.length > 0 ? [] : exactIn(members);
     const isTooMany = guessed.length + below.length > GUESSES_MAX;
     if (named.length + below.length === 0 || (isTooMany && below.some(isLossy))) {
-      throw refusal;
+      outcome = withMixedGuesses(outcome, guessed, numbers, offer, indexes);
+      if ("error" in outcome) {
+        throw refusal;
+      }
+      break;
     }
     for (const index of [...named, ...below]) {
       numbers.add(index);
@@ -117,6 +121,33 @@ function largeCount(value: unknown, seen = new Set<unknown>()): number {
   const members = seen.has(value) ? [] : Object.values(value);
   seen.add(value);
   return members.reduce<number>((sum, member) => sum + largeCount(member, seen), 0);
+}
+
+/** Tries the other mixes of number and `bigint` in each refused object, because a union may need both. */
+function withMixedGuesses<Out>(
+  refused: Outcome<Out>,
+  guessed: readonly number[],
+  numbers: Set<number>,
+  offer: () => Outcome<Out>,
+  tree: unknown,
+): Outcome<Out> {
+  let outcome = refused;
+  for (let left = GUESSES_MAX; left > 0 && "error" in outcome; left--) {
+    for (const member of new Set(membersNamedBy(outcome.error, tree))) {
+      // These count down as the bits of an integer, in which a number is 1.
+      const bits = indexesIn(member).filter((index) => guessed.includes(index));
+      const lowest = bits.findIndex((index) => numbers.has(index));
+      if (lowest < 0 || bits.length < 2) {
+        return outcome;
+      }
+      numbers.delete(bits[lowest] as number);
+      for (const index of bits.slice(0, lowest)) {
+        numbers.add(index);
+      }
+    }
+    outcome = offer();
+  }
+  return outcome;
 }
 
 /** Offers each guessed number as a `bigint` again. Returns the last accepted value, if there is one. */
