@@ -208,3 +208,15 @@ it.each([
     expect((await queue.job(jobId)).state).toBe(state);
   }),
 );
+
+it("opens a finished letter again when the group of its marks is reset", () =>
+  simulated(async (scene) => {
+    const { client } = scene;
+    await failedJob(scene);
+    const letters = await client.deadLetters(DEAD);
+    await letters.finish(letters.open);
+    expect((await client.deadLetters(DEAD)).open).toHaveLength(0);
+    const start = { topic: DEAD, partition: 0, offset: 0 };
+    await client.admin().alterGroupOffsets(`millrace-dead-letters-${DEAD}`, [start]);
+    expect((await client.deadLetters(DEAD)).open).toHaveLength(1);
+  }));
