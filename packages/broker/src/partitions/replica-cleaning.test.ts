@@ -1,9 +1,16 @@
 // Tombstones and transaction markers in a partition whose replicas clean at different times.
 
-import { batchHeaders, MillraceError, RecordBatchBuilder, readBatch } from "@millrace/protocol";
-import { expect, it, vi } from "vitest";
+import {
+  batchHeaders,
+  MillraceError,
+  ProtocolError,
+  RecordBatchBuilder,
+  readBatch,
+} from "@millrace/protocol";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { createTopic, produce } from "../testing/simulated-broker.js";
 import { SimulatedCluster } from "../testing/simulated-cluster.js";
+import { ReplicaCleaning } from "./replica-cleaning.js";
 
 const RETENTION_MS = 20_000;
 const ALL = [0, 1, 2];
@@ -196,4 +203,19 @@ it("copies a new log again that was given back while its broker was cut off", ()
     await simulation.sleep(20_000);
     expect(state()).toMatchObject({ isr: ALL, replicasWithLog: expect.arrayContaining([2]) });
     expect(await stored(2)).toEqual(["bob=x"]);
+  }));
+
+it("keeps tombstones while the other replicas do not answer", () =>
+  simulate(async ({ clean, send, stored }, { simulation }) => {
+    const spy = vi.spyOn(ReplicaCleaning.prototype, "describe").mockImplementation(() => {
+      throw new ProtocolError("REQUEST_TIMED_OUT", "no answer");
+    });
+    onTestFinished(() => spy.mockRestore());
+    await send("ada", null);
+    await clean(...ALL);
+    await simulation.sleep(4 * RETENTION_MS);
+    expect(await stored(0)).toEqual(["bob=x", "ada=null"]);
+    spy.mockRestore();
+    await simulation.sleep(3 * RETENTION_MS);
+    expect(await stored(0)).toEqual(["bob=x"]);
   }));
