@@ -6,7 +6,7 @@ import type { QueueParts } from "./queue-parts.js";
 const RAISE_TIMEOUT_MS = 30_000;
 
 /**
- * Raises a retention that nobody, or a definition, has set. Any other difference gets a warning.
+ * Raises a retention that no operator has set. Any other difference gets a warning.
  * @param settings the topic's; none if the client may not read them
  * @throws MillraceError `TOPIC_AUTHORIZATION_FAILED` if the client may not raise it
  */

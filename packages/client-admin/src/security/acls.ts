@@ -24,7 +24,7 @@ import { readCallOptions } from "../calls/call-options.js";
 export interface AclListing {
   /** Whether a client may do only what a rule allows. */
   readonly isEnforced: boolean;
-  /** Logins are required, and nobody has called `enforce`. Only the rules that deny count. */
+  /** Logins are required, and no operator has called `enforce`. Only the rules that deny count. */
   readonly isUndecided: boolean;
   readonly rules: readonly AclRule[];
 }

@@ -1,4 +1,4 @@
-// A definition raises a retention that nobody, or a definition, has set.
+// A definition raises a retention that no operator has set.
 
 import { defineQueue, json } from "millrace";
 import { expect, it } from "vitest";
