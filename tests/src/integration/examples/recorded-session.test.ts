@@ -128,7 +128,9 @@ async function converse(recorder: Recorder, url: string): Promise<void> {
   recorder.replace(told.softwareVersion, "0.1.0");
   const listed = told.apis.map((entry) => Object.values(entry));
   recorder.replace(listed, listed.slice(0, APIS_SHOWN));
-  const orders = { name: "orders", partitions: 1, replicationFactor: 1, config: {} };
+  // With a retention, these old batches would get the time of their arrival.
+  const config = { "retention.ms": "-1" };
+  const orders = { name: "orders", partitions: 1, replicationFactor: 1, config };
   const created = await recorder.exchange("creates a topic", "createTopics", {
     topics: [orders],
     validateOnly: false,

@@ -15,7 +15,7 @@ beforeEach(async () => {
   broker = await createTestBroker();
   client = broker.client();
   for (const topic of ["in", "rows", "out", "dead"]) {
-    await broker.createTopic(topic, { partitions: 1 });
+    await broker.createTopic(topic, { partitions: 1, config: { "retention.ms": "-1" } });
   }
 });
 afterEach(() => broker.close());
