@@ -35,4 +35,4 @@ export {
   type SchemaSource,
 } from "./schema-serde.js";
 export { fetchSource, findVersion, schemaWarner } from "./schema-sources.js";
-export type { ValueKind, ValueShape } from "./value-shape.js";
+export type { ValueForm, ValueKind, ValueShape } from "./value-shape.js";

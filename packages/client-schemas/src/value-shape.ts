@@ -11,12 +11,23 @@ export type ValueKind =
   | "array"
   | "object";
 
+/** Describes an integer that counts time, as Avro's logical types `date` and `timestamp-millis` do. */
+export interface TimeForm {
+  /** Describes the text that `countOf` takes. */
+  readonly expected: string;
+  /** The integer counts days since 1970. */
+  readonly isDate: boolean;
+  /** Returns undefined for any other text. */
+  countOf(text: string): bigint | undefined;
+}
+
 export interface ValueForm {
   readonly kind: ValueKind;
   /** The value is written as `{ [tag]: value }`, as in an Avro union of similar branches. */
   readonly tag?: string | undefined;
-  /** The integer counts days since 1970, as Avro's logical type `date` does. */
-  readonly isDate?: boolean | undefined;
+  /** The number is exact, and is written as a string. */
+  readonly isDecimal?: boolean | undefined;
+  readonly time?: TimeForm | undefined;
 }
 
 export interface ValueShape {

@@ -33,7 +33,7 @@ export function avroCodec<In, Out>(
     write: (value) => writeAvro(type, value, origin),
     readerOf(writer) {
       const writerType = avroTypeOf(writer);
-      return (payload) => readAvro(payload, writerType, type) as Out;
+      return (payload) => readAvro(payload, { writer: writerType, reader: type }, origin) as Out;
     },
   };
 }

@@ -3,6 +3,7 @@
 import { type AvroType, typeName } from "@millrace/schema-formats";
 import type { ValueKind, ValueShape } from "../value-shape.js";
 import { isWrapped } from "./avro-values.js";
+import { logicalJsonOf } from "./logical-types.js";
 
 const kinds: Readonly<Record<AvroType["kind"], ValueKind>> = {
   null: "null",
@@ -33,11 +34,16 @@ export function avroShape(type: AvroType): ValueShape {
   const branches = type.kind === "union" ? type.branches : [type];
   const hasTags = type.kind === "union" && isWrapped(type);
   return {
-    forms: branches.map((branch) => ({
-      kind: kinds[branch.kind],
-      isDate: branch.kind === "int" && branch.logical?.name === "date",
-      tag: hasTags && branch.kind !== "null" ? typeName(branch) : undefined,
-    })),
+    forms: branches.map((branch) => {
+      const { isDecimal, time } = logicalJsonOf(branch) ?? {};
+      const isUuid = branch.kind === "string" && branch.logical?.name === "uuid";
+      return {
+        kind: isDecimal ? "number" : isUuid ? "symbol" : kinds[branch.kind],
+        isDecimal,
+        time,
+        tag: hasTags && branch.kind !== "null" ? typeName(branch) : undefined,
+      };
+    }),
     names: branches.flatMap((branch) =>
       branch.kind === "record" ? [...branch.fields.keys()] : [],
     ),

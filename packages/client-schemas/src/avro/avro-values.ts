@@ -4,12 +4,11 @@ import {
   type AvroType,
   type Json,
   JsonNumber,
-  printJson,
   typeName,
   type UnionType,
 } from "@millrace/schema-formats";
 import { DataError, deeper } from "../encoding/data-error.js";
-import { parseExactJson } from "../encoding/exact-json.js";
+import { plainOf } from "../encoding/exact-json.js";
 
 /** Types with the same appearance cannot be told apart in JSON. */
 const appearances: Partial<Record<AvroType["kind"], string>> = {
@@ -39,11 +38,6 @@ export function isWrapped(union: UnionType): boolean {
 
 export const wrap = (union: UnionType, branch: AvroType, value: unknown): unknown =>
   branch.kind !== "null" && isWrapped(union) ? { [typeName(branch)]: value } : value;
-
-const plainOf = (json: Json | undefined): unknown =>
-  json === undefined || typeof json === "string" || json === null
-    ? json
-    : parseExactJson(printJson(json));
 
 function unfit(type: AvroType): never {
   throw new DataError(`the schema's default is no ${typeName(type)}`);
@@ -108,8 +102,8 @@ export function appearanceOfValue(value: unknown): string {
   if (value === null || value === undefined) {
     return "null";
   }
-  if (typeof value === "object") {
+  if (typeof value === "object" && !(value instanceof JsonNumber)) {
     return Array.isArray(value) ? "array" : ArrayBuffer.isView(value) ? "string" : "record";
   }
-  return typeof value === "bigint" ? "number" : typeof value;
+  return typeof value === "bigint" || typeof value === "object" ? "number" : typeof value;
 }

@@ -11,7 +11,10 @@ import {
 } from "@millrace/schema-formats";
 import { ByteReader } from "../encoding/byte-reader.js";
 import { at, DataError, deeper } from "../encoding/data-error.js";
+import { shortFloat } from "../encoding/exact-json.js";
+import type { Origin } from "../encoding/scalars.js";
 import { defaultOf, wrap } from "./avro-values.js";
+import { logicalJsonOf } from "./logical-types.js";
 
 /** A null takes no bytes, so the data's length does not limit the number of values. */
 const EXTRA_VALUES_MAX = 1_000_000;
@@ -41,9 +44,11 @@ function fieldFor(name: string, writer: RecordType, { fields }: RecordType): Avr
 
 class AvroReader {
   readonly input: ByteReader;
+  readonly #isForJson: boolean;
   #valuesLeft: number;
 
-  constructor(bytes: Uint8Array) {
+  constructor(bytes: Uint8Array, target: Origin) {
+    this.#isForJson = target === "json";
     this.input = new ByteReader(bytes);
     this.#valuesLeft = EXTRA_VALUES_MAX + VALUES_PER_BYTE_MAX * bytes.length;
   }
@@ -66,7 +71,13 @@ class AvroReader {
     if (!isSameType(writer, reader) && !isPromotable(writer, reader)) {
       throw unreadable(writer, reader);
     }
-    return this.#value(writer, reader, depth);
+    const value = this.#value(writer, reader, depth);
+    if (!this.#isForJson) {
+      return value;
+    }
+    return reader.kind === "float"
+      ? shortFloat(value as number)
+      : (logicalJsonOf(reader)?.toJson?.(value as Uint8Array) ?? value);
   }
 
   /** The reader's type has the writer's kind, or one to which that is promoted. */
@@ -186,8 +197,12 @@ class AvroReader {
 }
 
 /** @throws DataError */
-export function readAvro(bytes: Uint8Array, writer: AvroType, reader: AvroType): unknown {
-  const avro = new AvroReader(bytes);
+export function readAvro(
+  bytes: Uint8Array,
+  { reader, writer }: { readonly writer: AvroType; readonly reader: AvroType },
+  target: Origin,
+): unknown {
+  const avro = new AvroReader(bytes, target);
   const value = avro.read(writer, reader, 0);
   if (!avro.input.isAtEnd) {
     throw new DataError("the data continues behind the value");

@@ -5,21 +5,25 @@ import { ByteWriter } from "../encoding/byte-writer.js";
 import { at, DataError, deeper, mismatch } from "../encoding/data-error.js";
 import * as scalars from "../encoding/scalars.js";
 import { appearanceOf, appearanceOfValue, defaultOf, isWrapped } from "./avro-values.js";
+import { logicalJsonOf } from "./logical-types.js";
 
 const INT = { bits: 32, isSigned: true } as const;
 const LONG = { bits: 64, isSigned: true } as const;
 
 class AvroWriter {
-  readonly out = new ByteWriter();
+  readonly out: ByteWriter;
   readonly #origin: scalars.Origin;
 
-  constructor(origin: scalars.Origin) {
+  constructor(origin: scalars.Origin, out = new ByteWriter()) {
+    this.out = out;
     this.#origin = origin;
   }
 
-  write(type: AvroType, value: unknown, depth: number): void {
+  write(type: AvroType, given: unknown, depth: number): void {
     const { out } = this;
     const origin = this.#origin;
+    const logical = origin === "json" ? logicalJsonOf(type) : undefined;
+    const value = logical === undefined ? given : logical.fromJson(given);
     switch (type.kind) {
       case "null":
         if (value !== null && value !== undefined) {
@@ -112,10 +116,20 @@ class AvroWriter {
     scalars.refuseUnknown(value, fields);
     for (const field of fields.values()) {
       const given = scalars.fieldOf(value, field.name);
-      const usesDefault = given === undefined && field.default !== undefined;
-      const member = usesDefault ? defaultOf(field.type, field.default) : given;
-      this.#member(field.name, field.type, member, depth);
+      if (given === undefined && field.default !== undefined) {
+        // A default is a value of the underlying type, also for a logical type.
+        const plain = this.#origin === "json" ? new AvroWriter("program", this.out) : this;
+        plain.#member(field.name, field.type, defaultOf(field.type, field.default), depth);
+      } else {
+        this.#member(field.name, field.type, given, depth);
+      }
     }
+  }
+
+  /** JSON may give a decimal as a number, and a time as text. */
+  #isOtherSpelling(type: AvroType, appearance: string): boolean {
+    const { isDecimal, time } = (this.#origin === "json" && logicalJsonOf(type)) || {};
+    return appearance === "number" ? isDecimal === true : appearance === "string" && !!time;
   }
 
   #union(union: UnionType, value: unknown, depth: number): void {
@@ -128,6 +142,7 @@ class AvroWriter {
     const branch = isTagged
       ? others.find((each) => typeName(each) === tag)
       : (branches.find((each) => appearanceOf(each) === appearance) ??
+        others.find((each) => this.#isOtherSpelling(each, appearance)) ??
         // The only candidate gives the better message, and accepts a number that JSON spells.
         (others.length === 1 ? others[0] : undefined));
     if (branch === undefined) {

@@ -1,7 +1,7 @@
 // The error for data that does not match its schema.
 
 import { kindOf } from "@millrace/client-core";
-import { SchemaError } from "@millrace/schema-formats";
+import { JsonNumber, SchemaError } from "@millrace/schema-formats";
 
 /** A longer path is shown without its middle. */
 const SHOWN_STEPS_MAX = 20;
@@ -40,10 +40,11 @@ export function parsing<T>(parse: () => T): T {
 
 export function mismatch(expected: string, value: unknown): DataError {
   const isShown = typeof value === "number" || typeof value === "bigint";
-  return new DataError(`expected ${expected}, got ${isShown ? value : kindOf(value)}`);
+  const got = value instanceof JsonNumber ? value.text : isShown ? value : kindOf(value);
+  return new DataError(`expected ${expected}, got ${got}`);
 }
 
-const DEPTH_MAX = 500;
+export const DEPTH_MAX = 500;
 
 /** Returns the next nesting depth. The limit also ends cyclic values. */
 export function deeper(depth: number): number {

@@ -1,6 +1,7 @@
 // Checks the JavaScript values of the scalar types that Avro and Protobuf share.
 
 import { fromBase64, isBytes, textBytes } from "@millrace/client-core";
+import { JsonNumber } from "@millrace/schema-formats";
 import { DataError, mismatch } from "./data-error.js";
 
 /** `json`: the value was parsed from JSON, where bytes are base64 and numbers may be strings. */
@@ -26,7 +27,8 @@ export function integerOf(
   throw mismatch(`${isSigned ? "a" : "an unsigned"} ${bits}-bit integer${advice}`, value);
 }
 
-export function floatOf(value: unknown, origin: Origin): number {
+export function floatOf(given: unknown, origin: Origin): number {
+  const value = given instanceof JsonNumber ? given.value : given;
   if (origin === "json" && typeof value === "number" && !Number.isFinite(value)) {
     throw new DataError('the number exceeds 1.8e308; write "Infinity" for an infinite one');
   }
@@ -81,7 +83,7 @@ export function bytesOf(value: unknown, origin: Origin): Uint8Array {
 
 /** Accepts plain objects and class instances, but no array, `Map`, `Date` or bytes. */
 export const isFields = (value: unknown): value is Fields =>
-  Object.prototype.toString.call(value) === "[object Object]";
+  Object.prototype.toString.call(value) === "[object Object]" && !(value instanceof JsonNumber);
 
 export function fieldsOf(value: unknown): Fields {
   if (!isFields(value)) {

@@ -34,11 +34,11 @@ export async function loadJsonCodec(
     };
   }
   if (source.schemaType === "PROTOBUF") {
-    const { anyMessageReader, protobufCodec, protoShape } = await import(
+    const { anyMessageReader, protobufCodec, protoJson, protoShape } = await import(
       "../protobuf/protobuf-codec.js"
     );
-    const codec = protobufCodec(source, message, "json");
-    const read = anyMessageReader(source, warn);
+    const codec = protobufCodec(source, message, protoJson);
+    const read = anyMessageReader(source, protoJson, warn);
     return {
       indexes: codec.indexes,
       shape: protoShape(codec.message),

@@ -30,6 +30,6 @@ export function protobuf<In = unknown, Out = In>(
     message: optional(textOf("a message's name")),
   });
   return createSerde("protobuf", () =>
-    protobufCodec({ schemaType: "PROTOBUF", schema: text, references }, message, "program"),
+    protobufCodec({ schemaType: "PROTOBUF", schema: text, references }, message),
   );
 }

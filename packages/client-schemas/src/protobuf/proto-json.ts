@@ -1,63 +1,49 @@
-// Reads the spellings of Protobuf's own JSON form (ProtoJSON): fields by their JSON names, and the
-// well-known types that it writes as one scalar.
+// Protobuf's JSON mapping (ProtoJSON). Fields are printed by their declared names, and a 64-bit
+// integer as a number unless a double would round it. Every parser of the mapping accepts both.
 
-import { DataError, mismatch } from "../encoding/data-error.js";
-import { type Fields, fieldsOf, isFields } from "../encoding/scalars.js";
-import type { ProtoMessage } from "./proto-messages.js";
+import { decimalOf, rescaled } from "../encoding/decimal.js";
+import { parseExactJson, shortFloat } from "../encoding/exact-json.js";
+import type { JsonMapping } from "./proto-messages.js";
+import type { Scalar } from "./proto-scalars.js";
+import { wellKnownJson } from "./well-known-json.js";
 
-const TIMESTAMP = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d{1,9}))?(Z|[+-]\d\d:\d\d)$/;
-const DURATION = /^(-?)(\d{1,12})(?:\.(\d{1,9}))?s$/;
-const WRAPPER = /^google\.protobuf\.(Double|Float|U?Int(32|64)|Bool|String|Bytes)Value$/;
+const NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d+)?$/i;
 
-const nanosOf = (fraction = ""): number => Number(fraction.padEnd(9, "0"));
-
-function timestampOf(text: string): Fields {
-  const [, time = "", fraction, zone] = TIMESTAMP.exec(text) ?? [];
-  const ms = Date.parse(`${time}${zone}`);
-  // `Date.parse` turns February 30 into a day of March.
-  if (Number.isNaN(ms) || !new Date(`${time}Z`).toISOString().startsWith(time)) {
-    throw mismatch("a time such as 2026-01-31T12:00:00Z", text);
+/** Returns the value that a string spells. A string of the wrong form stays, and is refused later. */
+function unquoted(text: string, { kinds }: Scalar, name: string): unknown {
+  if (name === "bytes") {
+    const standard = text.replaceAll("-", "+").replaceAll("_", "/");
+    return standard.padEnd(4 * Math.ceil(text.length / 4), "=");
   }
-  return { seconds: ms / 1000, nanos: nanosOf(fraction) };
+  if (kinds.includes("integer")) {
+    const decimal = decimalOf(text);
+    return (decimal && rescaled(decimal, 0)) ?? text;
+  }
+  return kinds.includes("number") && NUMBER.test(text) ? parseExactJson(text) : text;
 }
 
-function durationOf(text: string): Fields {
-  const [, minus, seconds, fraction] = DURATION.exec(text) ?? [];
-  if (seconds === undefined) {
-    throw mismatch("a duration such as 1.5s", text);
+function printed(value: unknown, name: string): unknown {
+  if (typeof value === "bigint") {
+    return Number.isSafeInteger(Number(value)) ? value : String(value);
   }
-  const sign = minus === "" ? 1 : -1;
-  return { seconds: sign * Number(seconds), nanos: sign * nanosOf(fraction) };
+  return name === "float" ? shortFloat(value as number) : value;
 }
 
-function expanded({ fullName }: ProtoMessage, value: unknown): unknown {
-  if (fullName === "google.protobuf.Timestamp" && typeof value === "string") {
-    return timestampOf(value);
-  }
-  if (fullName === "google.protobuf.Duration" && typeof value === "string") {
-    return durationOf(value);
-  }
-  return !isFields(value) && WRAPPER.test(fullName) ? { value } : value;
+function scalar(type: Scalar, name: string): Scalar {
+  const isNull = name === "google.protobuf.NullValue";
+  return {
+    ...type,
+    takesNull: isNull,
+    zero: isNull ? null : type.zero,
+    read(input) {
+      const value = type.read(input);
+      return isNull ? null : printed(value, name);
+    },
+    write(out, value) {
+      const given = typeof value === "string" ? unquoted(value, type, name) : value;
+      type.write(out, isNull ? (given ?? 0) : given, "json");
+    },
+  };
 }
 
-/**
- * Returns a JSON value's fields under their declared names.
- * @throws DataError
- */
-export function declaredFieldsOf(message: ProtoMessage, value: unknown): Fields {
-  const fields = fieldsOf(expanded(message, value));
-  const declaredName = (name: string): string =>
-    message.fields.has(name) ? name : (message.byJsonName.get(name)?.name ?? name);
-  if (Object.keys(fields).every((name) => declaredName(name) === name)) {
-    return fields;
-  }
-  return Object.fromEntries(
-    Object.entries(fields).map(([name, member]) => {
-      const declared = declaredName(name);
-      if (declared !== name && Object.hasOwn(fields, declared)) {
-        throw new DataError(`${JSON.stringify(name)} and "${declared}" name the same field`);
-      }
-      return [declared, member];
-    }),
-  );
-}
+export const protoJson: JsonMapping = { scalar, wellKnown: wellKnownJson };

@@ -2,7 +2,8 @@
 
 import { asMap, type Definition, type LinkedField, type Option } from "@millrace/schema-formats";
 import { DataError } from "../encoding/data-error.js";
-import type { Origin } from "../encoding/scalars.js";
+import type { Fields, Origin } from "../encoding/scalars.js";
+import type { ValueKind } from "../value-shape.js";
 import { enumScalar, type Scalar, scalarTypes } from "./proto-scalars.js";
 import type { ProtoTypes } from "./proto-types.js";
 
@@ -29,6 +30,28 @@ export interface ProtoMessage {
   readonly byNumber: Map<number, ProtoField>;
   /** By the names of Protobuf's own JSON form. */
   readonly byJsonName: Map<string, ProtoField>;
+  readonly origin: Origin;
+  wellKnown?: WellKnownJson | undefined;
+}
+
+/** Converts a message whose JSON is not an object of its fields. */
+export interface WellKnownJson {
+  readonly kinds: readonly ValueKind[];
+  /** JSON's null is one of its values, and not an absent field. */
+  readonly takesNull?: boolean;
+  /** Returns the fields. A value of the wrong form may stay, and is refused later. */
+  fromJson(value: unknown, depth: number): unknown;
+  toJson(fields: Fields, depth: number): unknown;
+}
+
+/** Returns a message of the schema or its imports. */
+export type FindMessage = (fullName: string) => ProtoMessage | undefined;
+
+/** Makes types read and write the values of JSON. */
+export interface JsonMapping {
+  /** `name` is a keyword, or an enum's full name. */
+  scalar(type: Scalar, name: string): Scalar;
+  wellKnown(message: ProtoMessage, find: FindMessage): WellKnownJson | undefined;
 }
 
 /** Returns the value of an edition's `features.field_presence`. */
@@ -47,26 +70,38 @@ function isImplicit({ label, options }: LinkedField, { declaration, file }: Defi
 const camelCase = (name: string): string =>
   name.replace(/_+(.?)/g, (_, letter: string) => letter.toUpperCase());
 
-/** An option's value is source text, with its quotes. */
+/** An extension's name begins with a dot. An option's value is source text, with its quotes. */
 const jsonNameOf = ({ name, options }: LinkedField): string =>
-  options.find((option) => option.name === "json_name")?.value.slice(1, -1) ?? camelCase(name);
+  name.startsWith(".")
+    ? `[${name.slice(1)}]`
+    : (options.find((option) => option.name === "json_name")?.value.slice(1, -1) ??
+      camelCase(name));
 
 export class ProtoMessages {
   readonly #types: ProtoTypes;
-  readonly #origin: Origin;
+  readonly #json: JsonMapping | undefined;
   readonly #messages = new Map<Definition, ProtoMessage>();
   readonly #enums = new Map<Definition, Scalar>();
   /** A queue instead of recursion, because a chain of messages can be arbitrarily long. */
   readonly #pending: (readonly [Definition, ProtoMessage])[] = [];
 
-  constructor(types: ProtoTypes, origin: Origin) {
+  constructor(types: ProtoTypes, json: JsonMapping | undefined) {
     this.#types = types;
-    this.#origin = origin;
+    this.#json = json;
   }
 
   /** @throws DataError */
   at(indexes: readonly number[]): ProtoMessage {
-    const message = this.#message(this.#types.messageAt(indexes));
+    return this.#complete(this.#types.messageAt(indexes));
+  }
+
+  readonly #find: FindMessage = (fullName) => {
+    const definition = this.#types.messageNamed(fullName);
+    return definition && this.#complete(definition);
+  };
+
+  #complete(root: Definition): ProtoMessage {
+    const message = this.#message(root);
     try {
       // The loop also visits the entries that it appends.
       for (const [definition, each] of this.#pending) {
@@ -90,7 +125,9 @@ export class ProtoMessages {
         fields: new Map(),
         byNumber: new Map(),
         byJsonName: new Map(),
+        origin: this.#json ? "json" : "program",
       };
+      message.wellKnown = this.#json?.wellKnown(message, this.#find);
       this.#messages.set(definition, message);
       this.#pending.push([definition, message]);
     }
@@ -122,13 +159,15 @@ export class ProtoMessages {
       return field;
     }
     const map = this.#field(folded, owner);
-    return this.#origin === "json" ? { ...map, otherForm: field } : { ...field, otherForm: map };
+    return this.#json ? { ...map, otherForm: field } : { ...field, otherForm: map };
   }
 
   #field(field: LinkedField, owner: Definition): ProtoField {
     const { keyType, label, name, number, oneof, target } = field;
-    const type =
-      scalarTypes.get(field.type) ?? this.#named(target ?? this.#types.find(field.type, owner));
+    const scalar = scalarTypes.get(field.type);
+    const type = scalar
+      ? this.#scalar(scalar, field.type)
+      : this.#named(target ?? this.#types.find(field.type, owner));
     return {
       name,
       number,
@@ -141,10 +180,16 @@ export class ProtoMessages {
     };
   }
 
+  #scalar(type: Scalar, name: string): Scalar {
+    return this.#json?.scalar(type, name) ?? type;
+  }
+
   #named(definition: Definition): Scalar | ProtoMessage {
     const { declaration } = definition;
     if ("values" in declaration) {
-      const type = this.#enums.get(definition) ?? enumScalar(declaration.values);
+      const type =
+        this.#enums.get(definition) ??
+        this.#scalar(enumScalar(declaration.values), definition.fullName);
       this.#enums.set(definition, type);
       return type;
     }

@@ -21,6 +21,8 @@ export interface Scalar {
   readonly zero: unknown;
   /** The types of its values in JSON. */
   readonly kinds: readonly ValueKind[];
+  /** JSON's null is one of its values, and not an absent field. */
+  readonly takesNull?: boolean;
   read(input: ByteReader): unknown;
   write(out: ByteWriter, value: unknown, origin: Origin): void;
 }
@@ -133,7 +135,7 @@ export function enumScalar(
     },
     write(out, value, origin) {
       const number = typeof value === "string" ? numbers.get(value) : value;
-      if (typeof number !== "number") {
+      if (typeof number !== "number" && typeof number !== "bigint") {
         throw mismatch(`one of ${[...numbers.keys()].join(", ")}`, value);
       }
       int32.write(out, number, origin);

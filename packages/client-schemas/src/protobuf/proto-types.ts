@@ -85,6 +85,10 @@ export class ProtoTypes {
     return found;
   }
 
+  messageNamed(fullName: string): Definition | undefined {
+    return this.#all.find((each) => each.kind === "message" && each.fullName === fullName);
+  }
+
   /** Returns the path of a message, by its name with or without the package. */
   indexesOf(name: string): readonly number[] {
     const { own, qualified } = this.#main;

@@ -1,29 +1,29 @@
 // The Protobuf codec of one message.
 
 import { DataError } from "../encoding/data-error.js";
-import type { Origin } from "../encoding/scalars.js";
 import type { PayloadReader, SchemaCodec, SchemaSource, Warn } from "../schema-serde.js";
-import { type ProtoMessage, ProtoMessages } from "./proto-messages.js";
+import { type JsonMapping, type ProtoMessage, ProtoMessages } from "./proto-messages.js";
 import { ProtoTypes } from "./proto-types.js";
 import { readProtobuf } from "./read-protobuf.js";
 import { writeProtobuf } from "./write-protobuf.js";
 
+export { protoJson } from "./proto-json.js";
 export { protoShape } from "./proto-shape.js";
 
 /** `name` defaults to the file's first message. */
 export function protobufCodec<In, Out>(
   source: SchemaSource,
   name: string | undefined,
-  origin: Origin,
+  json?: JsonMapping,
 ): SchemaCodec<In, Out> & { readonly message: ProtoMessage } {
   const types = new ProtoTypes(source);
   const indexes = name === undefined ? [0] : types.indexesOf(name);
-  const message = new ProtoMessages(types, origin).at(indexes);
+  const message = new ProtoMessages(types, json).at(indexes);
   return {
     source,
     indexes,
     message,
-    write: (value) => writeProtobuf(message, value, { origin, depth: 0 }),
+    write: (value) => writeProtobuf(message, value),
     readerOf(writer, warn) {
       const writerTypes = new ProtoTypes(writer);
       const checkPath = pathCheck(writerTypes, warn);
@@ -41,9 +41,13 @@ export function protobufCodec<In, Out>(
 }
 
 /** Returns a reader for every message of a file. */
-export function anyMessageReader(source: SchemaSource, warn?: Warn): PayloadReader<unknown> {
+export function anyMessageReader(
+  source: SchemaSource,
+  json: JsonMapping,
+  warn?: Warn,
+): PayloadReader<unknown> {
   const types = new ProtoTypes(source);
-  const messages = new ProtoMessages(types, "json");
+  const messages = new ProtoMessages(types, json);
   const checkPath = pathCheck(types, warn);
   return (payload, path) => {
     const message = messages.at(path);

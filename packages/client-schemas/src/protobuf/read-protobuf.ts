@@ -84,12 +84,13 @@ function readEntry(
   const value = { ...plain, name: "value", number: 2 };
   const entry: ProtoMessage = {
     fullName: "",
+    origin: "program",
     byJsonName: new Map(),
     name: field.name,
     fields: new Map([key, value].map((each) => [each.name, each])),
     byNumber: new Map([key, value].map((each) => [each.number, each])),
   };
-  const read = readProtobuf(entry, bytes, depth);
+  const read = readProtobuf(entry, bytes, depth) as Fields;
   return [String(read["key"]), read["value"]];
 }
 
@@ -119,7 +120,7 @@ function valueOfField(field: ProtoField, items: unknown[], depth: number): unkno
 }
 
 /** @throws DataError */
-export function readProtobuf(message: ProtoMessage, bytes: Uint8Array, depth = 0): Fields {
+export function readProtobuf(message: ProtoMessage, bytes: Uint8Array, depth = 0): unknown {
   const found = readOccurrences(message, bytes);
   const entries: [string, unknown][] = [];
   for (const field of message.byNumber.values()) {
@@ -129,5 +130,6 @@ export function readProtobuf(message: ProtoMessage, bytes: Uint8Array, depth = 0
       throw at(field.name, error);
     }
   }
-  return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
+  const fields = Object.fromEntries(entries.filter(([, value]) => value !== undefined));
+  return message.wellKnown ? message.wellKnown.toJson(fields, depth) : fields;
 }

@@ -2,8 +2,14 @@
 
 import { ByteWriter } from "../encoding/byte-writer.js";
 import { at, DataError, deeper } from "../encoding/data-error.js";
-import { fieldOf, fieldsOf, listOf, type Origin, refuseUnknown } from "../encoding/scalars.js";
-import { declaredFieldsOf } from "./proto-json.js";
+import {
+  type Fields,
+  fieldOf,
+  fieldsOf,
+  listOf,
+  type Origin,
+  refuseUnknown,
+} from "../encoding/scalars.js";
 import type { ProtoField, ProtoMessage } from "./proto-messages.js";
 import { type Scalar, wireTypes, writeSized } from "./proto-scalars.js";
 
@@ -23,7 +29,7 @@ function writeTagged(
 ): void {
   if ("fields" in type) {
     writeTag(out, number, wireTypes.SIZED);
-    writeSized(out, writeProtobuf(type, value, { origin, depth: deeper(depth) }));
+    writeSized(out, writeProtobuf(type, value, deeper(depth)));
   } else {
     writeTag(out, number, type.wireType);
     type.write(out, value, origin);
@@ -87,15 +93,41 @@ function writeField(out: ByteWriter, field: ProtoField, value: unknown, context:
   }
 }
 
+/** Returns a JSON value's fields under their declared names. */
+function declaredFieldsOf(message: ProtoMessage, value: unknown, depth: number): Fields {
+  const fields = fieldsOf(message.wellKnown ? message.wellKnown.fromJson(value, depth) : value);
+  const declaredName = (name: string): string =>
+    message.fields.has(name) ? name : (message.byJsonName.get(name)?.name ?? name);
+  if (Object.keys(fields).every((name) => declaredName(name) === name)) {
+    return fields;
+  }
+  return Object.fromEntries(
+    Object.entries(fields).map(([name, member]) => {
+      const declared = declaredName(name);
+      if (declared !== name && Object.hasOwn(fields, declared)) {
+        throw new DataError(`${JSON.stringify(name)} and "${declared}" name the same field`);
+      }
+      return [declared, member];
+    }),
+  );
+}
+
+const takesNull = ({ isRepeated, keyType, type }: ProtoField): boolean =>
+  !isRepeated &&
+  keyType === undefined &&
+  ("fields" in type ? type.wellKnown : type)?.takesNull === true;
+
 /** @throws DataError */
-export function writeProtobuf(message: ProtoMessage, value: unknown, context: Context): Uint8Array {
-  const fields = context.origin === "json" ? declaredFieldsOf(message, value) : fieldsOf(value);
+export function writeProtobuf(message: ProtoMessage, value: unknown, depth = 0): Uint8Array {
+  const { origin } = message;
+  const context = { origin, depth };
+  const fields = origin === "json" ? declaredFieldsOf(message, value, depth) : fieldsOf(value);
   refuseUnknown(fields, message.fields);
   const out = new ByteWriter();
   const chosen = new Set<string>();
   forEach(message.fields, (field, name) => {
-    const member = fieldOf(fields, name) ?? undefined;
-    if (member === undefined) {
+    const member = fieldOf(fields, name);
+    if (member === undefined || (member === null && !takesNull(field))) {
       if (field.isRequired) {
         throw new DataError("the field is required");
       }

@@ -70,10 +70,34 @@ describe("CSV fields", () => {
       `syntax = "proto3"; message Row {
         int64 id = 1; string zip = 2; double total = 3; bool paid = 4; repeated int32 tags = 5; }`,
     ],
-  ])("get the types of %s", async (_, schema) => {
+  ])("get the types of %s", async (format, schema) => {
     const input = 'id,zip,total,paid,tags\n9007199254740993,01067,12.5,TRUE,"[1,2]"\n';
+    const id = format === "Protobuf" ? '"9007199254740993"' : "9007199254740993";
     expect(await produce(await topicWith(schema), CSV, input)).toBe(
-      '{"id":9007199254740993,"zip":"01067","total":12.5,"paid":true,"tags":[1,2]}',
+      `{"id":${id},"zip":"01067","total":12.5,"paid":true,"tags":[1,2]}`,
+    );
+  });
+
+  it("become Avro's decimals and times", async () => {
+    const total = ["null", { type: "bytes", logicalType: "decimal", precision: 20, scale: 2 }];
+    const schema = record({ total, at: { type: "long", logicalType: "timestamp-millis" } });
+    const rows = "1200;1970-01-01 01:00:01+01\n1.234.567.890.123.456,7;5\n;5\n";
+    const topic = await topicWith(schema);
+    expect((await produce(topic, CSV, `total;at\n${rows}`)).split("\n")).toEqual([
+      '{"total":"1200.00","at":1000}',
+      '{"total":"1234567890123456.70","at":5}',
+      '{"total":null,"at":5}',
+    ]);
+    expect(await produce(topic, CSV, "total,at\n1.2E+15,5\n")).toMatch(/"total".*all its digits/);
+    expect(await produce(topic, CSV, "total,at\n1,2026-03-02 14:30\n")).toMatch(/"at".*its zone/);
+  });
+
+  it("become Protobuf's well-known types", async () => {
+    const topic = await topicWith(`syntax = "proto3";
+      import "google/protobuf/timestamp.proto"; import "google/protobuf/wrappers.proto";
+      message Row { google.protobuf.Timestamp at = 1; google.protobuf.Int32Value n = 2; }`);
+    expect(await produce(topic, CSV, "at,n\n2026-03-02 14:30:00+01,0\n,\n")).toBe(
+      '{"at":"2026-03-02T13:30:00Z","n":0}',
     );
   });
 

@@ -1,4 +1,5 @@
 import { Readable } from "node:stream";
+import { loadPartEncoder } from "@millrace/client-schemas";
 import { expect, it } from "vitest";
 import { readCsv } from "./input/csv-input.js";
 import { readLines } from "./input/lines-input.js";
@@ -50,7 +51,16 @@ it("sends no row of a table with semicolons and decimal commas below a title", a
 });
 
 it("converts a day for a field that counts days", async () => {
-  const date = { forms: [{ kind: "integer", isDate: true }], names: [], member: () => undefined };
+  const schema = '{"type":"int","logicalType":"date"}';
+  const version = {
+    id: 1,
+    subject: "t-value",
+    version: 1,
+    schemaType: "AVRO",
+    schema,
+    references: [],
+  };
+  const { shape: date } = await loadPartEncoder({}, version, { part: "value" });
   const options = {
     headerRow: true,
     shapes: { value: { forms: [], names: [], member: () => date } },

@@ -168,7 +168,7 @@ const repeatsHeader = ({ fields }: Row, names: readonly string[]): boolean =>
 const spansRows = (field: string): boolean => field.includes("\n") && field.includes("\t");
 
 const isDayCount = (field: string, shape: ValueShape | undefined): boolean =>
-  shape?.forms.some(({ isDate }) => isDate === true) === true && /^\s*\d+(\.0*)?\s*$/.test(field);
+  shape?.forms.some(({ time }) => time?.isDate) === true && /^\s*\d+(\.0*)?\s*$/.test(field);
 
 function shapeAt(
   index: number,

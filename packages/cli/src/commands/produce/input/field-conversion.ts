@@ -1,7 +1,7 @@
 // Converts the text of a CSV field to the JSON that the topic's schema expects there.
 
 import { quoteInput } from "@millrace/client-core";
-import type { ValueKind, ValueShape } from "@millrace/client-schemas";
+import type { ValueForm, ValueKind, ValueShape } from "@millrace/client-schemas";
 import { CliError } from "../../../cli-error.js";
 import { exitCodes } from "../../../exit-codes.js";
 
@@ -21,7 +21,6 @@ const descriptions: Partial<Record<ValueKind, string>> = {
   array: "a JSON array",
   object: "a JSON object",
 };
-const DAY_MS = 86_400_000;
 const NUMBER = /^([+-]?)(?=\.?\d)0*(\d*)(?:\.(\d*))?(e[+-]?\d+)?$/i;
 /** An integer part whose thousands are set apart by a mark, a space or an apostrophe. */
 const GROUPED = /^[+-]?[1-9]\d{0,2}([.,'\u2019\s])\d{3}(?:\1\d{3})*(?!\d)/;
@@ -66,17 +65,6 @@ function numberOf(text: string, kind: ValueKind, style: NumberStyle): string | u
   return `${integer}${fraction && `.${fraction}`}${exponent}`;
 }
 
-/** Returns the days since 1970 of year-month-day; undefined for any other text. */
-function daysOf(text: string): string | undefined {
-  const day = text.trim();
-  if (!/^\d{4}-\d\d-\d\d$/.test(day)) {
-    return undefined;
-  }
-  // `parseMoment` begins in 1970, and dates of birth do not. `Date` rolls 31 June over into July.
-  const date = new Date(day);
-  return date.toJSON()?.startsWith(day) === true ? String(date.getTime() / DAY_MS) : undefined;
-}
-
 /** Returns the kind of a JSON text; undefined if the text is not JSON. */
 function kindOfJson(text: string): string | undefined {
   try {
@@ -107,6 +95,15 @@ function convert(text: string, kind: ValueKind, style: NumberStyle): string | un
   }
 }
 
+function formJson(text: string, form: ValueForm, style: NumberStyle): string | undefined {
+  const json = form.time?.countOf(text.trim())?.toString() ?? convert(text, form.kind, style);
+  if (json === undefined || !form.isDecimal) {
+    return json;
+  }
+  // A spreadsheet's 1.2E+15 has lost its digits, whereas libraries write small decimals as 1E-8.
+  return /^[-\d.]+(e-\d+)?$/i.test(json) ? `"${json}"` : undefined;
+}
+
 /**
  * Returns the JSON of a field. An empty field that cannot be a string is null if the schema allows
  * that, and otherwise undefined.
@@ -126,16 +123,19 @@ export function fieldJson(
   // An untagged number includes the integers.
   const candidates = PREFERENCE.flatMap((kind) =>
     forms.filter((form) => form.kind === kind),
-  ).filter(({ kind, tag }) => kind !== "integer" || tag !== undefined || !has("number"));
-  for (const { isDate, kind, tag } of candidates) {
-    const json = (isDate === true ? daysOf(text) : undefined) ?? convert(text, kind, style);
+  ).filter(
+    ({ kind, tag, time }) => kind !== "integer" || (tag ?? time) !== undefined || !has("number"),
+  );
+  for (const form of candidates) {
+    const { tag } = form;
+    const json = formJson(text, form, style);
     if (json !== undefined) {
       return tag === undefined ? json : `{${JSON.stringify(tag)}:${json}}`;
     }
   }
   const expected = new Set(
-    candidates.map(({ isDate, kind }) =>
-      isDate === true ? "a date such as 2026-03-02" : descriptions[kind],
+    candidates.map(({ isDecimal, kind, time }) =>
+      isDecimal ? "a decimal with all its digits" : (time?.expected ?? descriptions[kind]),
     ),
   );
   throw invalid(
