@@ -82,7 +82,7 @@ export class ConsumerCore {
   /** Called when a position moves over offsets without a record. */
   onPassed: ((state: PartitionState) => void) | undefined;
   /** Called when compaction may have removed tombstones before the consumer has read them. */
-  onMissedTombstones: (() => void) | undefined;
+  onMissedTombstones: ((state: PartitionState) => unknown) | undefined;
   #hasSkippedReplay = false;
   #poller: Poller | undefined;
   #hasStarted = false;
@@ -118,7 +118,7 @@ export class ConsumerCore {
       tombstones: new TombstoneWatch({
         client,
         committedAtMs: (state) => this.group?.committedAtMs(state),
-        onMissed: () => this.onMissedTombstones?.(),
+        onMissed: (state) => this.onMissedTombstones?.(state) === true,
       }),
       onBatch: (state, header) => this.#checkProgress(state, header),
       onGap: (gap) => this.events.tellGap(gap),

@@ -1,5 +1,6 @@
 // Lets a reader that waits for offsets learn of those that hold no record.
 
+import type { TopicPartition } from "@millrace/protocol";
 import { Consumer } from "../consumer.js";
 import type { PartitionOffset } from "../partitions/offset-query.js";
 
@@ -15,7 +16,30 @@ export function onPassedOffsets(
     listener({ topic, partition, offset: position });
 }
 
-/** Calls `listener` when the consumer was so far behind that compaction may have removed tombstones. */
-export function onMissedTombstones(consumer: Consumer, listener: () => void): void {
+/**
+ * Calls `listener` when the consumer was so far behind that compaction may have removed tombstones.
+ * A listener that returns true repairs that itself, so the consumer logs no warning.
+ */
+export function onMissedTombstones(
+  consumer: Consumer,
+  listener: (place: TopicPartition) => unknown,
+): void {
   Consumer.coreOf(consumer).onMissedTombstones = listener;
+}
+
+/** Returns the time before which the consumer has passed every tombstone of a compacted partition. */
+export function upToDateAt(
+  consumer: Consumer,
+  { partition, topic }: TopicPartition,
+): number | undefined {
+  return Consumer.coreOf(consumer).subscription.find(topic, partition)?.upToDateAtMs;
+}
+
+/** Lets a reader that keeps its own positions continue with the result of `upToDateAt`. */
+export function setUpToDateAt(
+  consumer: Consumer,
+  { partition, topic }: TopicPartition,
+  atMs: number,
+): void {
+  Consumer.coreOf(consumer).subscription.state(topic, partition).upToDateAtMs = atMs;
 }

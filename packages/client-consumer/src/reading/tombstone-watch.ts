@@ -6,16 +6,20 @@
 // for longer than `delete.retention.ms`. A reader that starts from the beginning is not behind yet,
 // because it cannot get a value whose tombstone is already gone.
 
+import { brokersNowMs } from "@millrace/client-core";
 import type { BatchHeader } from "@millrace/protocol";
 import type { ClusterPort } from "../cluster-port.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 
 export interface TombstoneWatchOptions {
-  readonly client: Pick<ClusterPort, "metadata" | "runtime">;
+  readonly client: Pick<ClusterPort, "brokerClock" | "metadata" | "runtime">;
   /** Returns when the group committed the offset at which it has continued, if it has. */
   committedAtMs(state: PartitionState): number | undefined;
-  /** Called once, until the reader has reached the partition's end again. */
-  onMissed(): void;
+  /**
+   * Returns whether the reader repairs itself, and so hears of every such batch. Otherwise it is
+   * called once, until the reader has reached the partition's end again.
+   */
+  onMissed(state: PartitionState): boolean;
 }
 
 export class TombstoneWatch {
@@ -33,7 +37,7 @@ export class TombstoneWatch {
     if (retentionMs === undefined || header.lastOffset < state.position) {
       return;
     }
-    const nowMs = client.runtime.clock.nowMs();
+    const nowMs = brokersNowMs(client);
     const sinceMs = state.upToDateAtMs ?? committedAtMs(state) ?? nowMs;
     if (nowMs - sinceMs > retentionMs && lacksRecords(header, state.position)) {
       this.#report(state, retentionMs);
@@ -47,7 +51,7 @@ export class TombstoneWatch {
   }
 
   #report(state: PartitionState, retentionMs: number): void {
-    if (this.#reported.has(state)) {
+    if (this.#reported.has(state) || this.#options.onMissed(state)) {
       return;
     }
     this.#reported.add(state);
@@ -56,7 +60,6 @@ export class TombstoneWatch {
       { topic, partition, offset, deleteRetentionMs: retentionMs },
       "the consumer was behind for longer than the topic's delete.retention.ms, so it may have missed deleted keys: rebuild what it has stored from the start of the topic, and raise that setting",
     );
-    this.#options.onMissed();
   }
 }
 

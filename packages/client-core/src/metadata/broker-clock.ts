@@ -29,6 +29,12 @@ export interface BrokerClockOptions {
   refresh(): Promise<void>;
 }
 
+/** Returns the present time by the brokers' clock. */
+export const brokersNowMs = (client: {
+  readonly runtime: { readonly clock: Pick<Clock, "nowMs"> };
+  readonly brokerClock?: BrokerClock | undefined;
+}): number => Math.floor(client.runtime.clock.nowMs()) + (client.brokerClock?.aheadMs() ?? 0);
+
 export class BrokerClock {
   readonly #options: BrokerClockOptions;
   readonly #clock: Clock;

@@ -178,7 +178,7 @@ export class Stream<Key, Value> {
 
   /**
    * Combines each record with the table's current value for its key; undefined when there is none.
-   * A task reads its tables to their end before it starts on its streams.
+   * The table of a topic has at least the rows that were acknowledged before the record was sent.
    */
   join<Row, Update, Out>(
     table: StreamTable<NonNullable<Key>, Row, Update>,

@@ -1,4 +1,4 @@
-// Reads one partition of an internal topic up to its end.
+// Reads one partition up to its end.
 
 import {
   Consumer,
@@ -30,6 +30,8 @@ export async function readToEnd(client: ClusterClient, options: ReadOptions): Pr
     client,
     partitions: [{ topic, partition, offset }],
     onOutOfRange: "fail",
+    onExpired: "deliver",
+    onReplay: "deliver",
   } as const;
   await using probe = new Consumer({ ...reading, isolation: "uncommitted" });
   const [last] = await underSignal(confirmedEnds(probe), signal);

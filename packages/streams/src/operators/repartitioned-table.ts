@@ -32,7 +32,7 @@ interface MovedRow {
   readonly packed: string | null;
 }
 
-function parse(entry: string): MovedRow {
+export function parseMovedRow(entry: string): MovedRow {
   const [partition = "", timestamp = ""] = entry.split(",", 2);
   const content = entry.slice(partition.length + timestamp.length + 2);
   const packed = content === "" ? null : content.slice(1);
@@ -57,11 +57,11 @@ export function repartitionedTable(
       const partitions = task.partitionsOf(keyByTopic);
       const push: Push = (record, optionalId) => {
         const id = requireKey(optionalId, name);
-        const { keyBytes, packed, partition }: TableChange = record.value;
+        const { holder, keyBytes, packed, partition }: TableChange = record.value;
         const timestamp = Math.max(record.timestamp, 0);
         task.send({
           topic: keyByTopic,
-          partition: partitionForKey(keyBytes as Uint8Array, partitions),
+          partition: holder ?? partitionForKey(keyBytes as Uint8Array, partitions),
           key: unpack(id),
           value: `${partition},${timestamp},${packed === null ? "" : `=${packed}`}`,
           headers: record.headers,
@@ -80,9 +80,9 @@ export function repartitionedTable(
       const state = task.state(name);
       const push: Push = (record, optionalId) => {
         const id = requireKey(optionalId, name);
-        const row = parse(record.value);
+        const row = parseMovedRow(record.value);
         const known = state.get(id);
-        if (known === undefined || replaces(row, parse(known))) {
+        if (known === undefined || replaces(row, parseMovedRow(known))) {
           const bytes = row.packed === null ? null : unpackBytes(row.packed);
           const checked = checkRow(table, id, bytes, task.hasSchemaIds);
           noteRow(task, name, id, checked);
@@ -95,7 +95,7 @@ export function repartitionedTable(
     },
   };
   const packedIn = (entry: string | undefined): string | null =>
-    entry === undefined ? null : parse(entry).packed;
+    entry === undefined ? null : parseMovedRow(entry).packed;
   return {
     feeders: [source, mover],
     node,

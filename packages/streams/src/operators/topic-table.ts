@@ -7,6 +7,7 @@ import { SchemaNeeded } from "millrace/internal";
 import { describeKey, pack, reservedKey, unpackBytes } from "../state/packed.js";
 import type { Input, Node, Push, TaskContext } from "../topology/graph.js";
 import { NO_HEADERS } from "../topology/topic-serde.js";
+import { MissedTombstone } from "./missed-tombstone.js";
 import { withValue } from "./stateless.js";
 import type { TableSource } from "./tables.js";
 import { inputOf, requireKey, undecodable } from "./topics.js";
@@ -35,6 +36,8 @@ export interface TableChange extends CheckedRow {
   readonly partition: number;
   /** The key as the topic has it, with its schema id. */
   readonly keyBytes: Uint8Array | null;
+  /** For a missed tombstone, the task that has the row. */
+  readonly holder: number | undefined;
 }
 
 /** @throws MillraceError `INVALID_RECORD`; SchemaNeeded */
@@ -110,7 +113,8 @@ export function tableInput(table: TableTopic): Input {
     },
   });
   const decode: Input["decode"] = (source, hasSchemaIds) => {
-    const { record, id } = input.decode(source, hasSchemaIds);
+    const holder = source instanceof MissedTombstone ? source.holder : undefined;
+    const { record, id } = input.decode(source, hasSchemaIds && holder === undefined);
     const { headers, key: keyBytes, partition, value } = source;
     const hasId = hasSchemaIds && serde.readWithId !== undefined;
     const bytes = value && hasId ? withPrefix("value", value, headers) : value;
@@ -125,6 +129,7 @@ export function tableInput(table: TableTopic): Input {
       packed,
       partition,
       keyBytes,
+      holder,
     };
     return { record: withValue(record, change), id };
   };

@@ -72,7 +72,7 @@ export function inputOf({ timestamp: timeOf, ...input }: InputOptions): Input {
 }
 
 /** Equal Avro or Protobuf keys must address the same state, whatever their schema ids are. */
-function keyWithoutId(serde: TopicSerde, source: ConsumerRecord): Uint8Array | null {
+export function keyWithoutId(serde: TopicSerde, source: ConsumerRecord): Uint8Array | null {
   return serde.readWithId === undefined
     ? source.key
     : (serde.serialize(serde.readWithId(source.key, source)) as Uint8Array | null);

@@ -15,6 +15,10 @@ export interface InputCheckpoint {
   readonly watermarks: readonly Watermark[];
   /** Present once a key outside its murmur2 partition has reached a store. */
   readonly isMisplaced?: true | undefined;
+  /** A table has read every tombstone that was written before this time. */
+  readonly upToDateAtMs?: number | undefined;
+  /** Present while a table may hold rows whose tombstones it has missed. */
+  readonly isStale?: true | undefined;
 }
 
 export class TaskInput implements Progress {
@@ -31,6 +35,16 @@ export class TaskInput implements Progress {
   readonly watermarks: Watermark[];
   /** The failed attempts of the first queued record. */
   attempts = 0;
+  /** The records from this offset on wait for the tables that they are joined with. */
+  heldFrom = Number.POSITIVE_INFINITY;
+  upToDateAtMs: number | undefined;
+  /** The steps of a table from missed tombstones back to `"complete"`; see table-repair.ts. */
+  tombstones: "complete" | "missed" | "comparing" | "deleting";
+  /** The stand-ins for missed tombstones, which go before the queued records. */
+  #deletions: Iterator<ConsumerRecord> | undefined;
+  #deletion: ConsumerRecord | undefined;
+  /** The table has missed tombstones that its present comparison may not cover. */
+  #hasMissedMore = false;
   readonly #batches: Iterator<ConsumerRecord>[] = [];
   #first: ConsumerRecord | undefined;
   /** The monotonic time up to which the event time accounts for the silence. */
@@ -42,6 +56,8 @@ export class TaskInput implements Progress {
     this.leaderEpoch = start.leaderEpoch ?? -1;
     this.stamp = start.stamp;
     this.isMisplaced = start.isMisplaced;
+    this.upToDateAtMs = start.upToDateAtMs;
+    this.tombstones = start.isStale ? "missed" : "complete";
     this.time = start.time ?? NO_TIME;
     this.watermarks = [...(start.watermarks ?? firstWatermarks(writers))];
     this.#quietSinceMs = nowMs;
@@ -49,7 +65,17 @@ export class TaskInput implements Progress {
 
   get checkpoint(): InputCheckpoint {
     const { isMisplaced, leaderEpoch, position: offset, stamp, time, watermarks } = this;
-    return { offset, leaderEpoch, stamp, time, watermarks, isMisplaced };
+    const ofTable = { upToDateAtMs: this.upToDateAtMs, isStale: this.isStale || undefined };
+    return { offset, leaderEpoch, stamp, time, watermarks, isMisplaced, ...ofTable };
+  }
+
+  get isStale(): boolean {
+    return this.tombstones !== "complete";
+  }
+
+  /** The first queued record waits for a table. */
+  get isHeld(): boolean {
+    return (this.peek()?.offset ?? -1) >= this.heldFrom;
   }
 
   /** The input fills a table, so the task reads it before its streams. */
@@ -57,10 +83,10 @@ export class TaskInput implements Progress {
     return this.definition.role === "table" || this.definition.copiesTable !== undefined;
   }
 
-  /** @param ends the end of each partition of the table's topic */
-  hasLoaded(ends: readonly number[], partition: number): boolean {
-    return this.definition.role === "table"
-      ? this.position >= (ends[partition] ?? 0)
+  /** @param ends the end of the partition, or of each partition of the table that the topic moves */
+  hasRead(ends: readonly number[]): boolean {
+    return this.definition.copiesTable === undefined
+      ? this.position >= (ends[0] as number)
       : this.watermarks.every(({ offset = 0, task }) => offset >= (ends[task] ?? 0));
   }
 
@@ -69,7 +95,30 @@ export class TaskInput implements Progress {
     this.restartSilence(nowMs);
   }
 
+  noteMissedTombstones(): void {
+    if (this.tombstones === "complete") {
+      this.tombstones = "missed";
+    } else {
+      this.#hasMissedMore ||= this.tombstones !== "missed";
+    }
+  }
+
+  /** Ends a comparison with the tombstones that it has found. */
+  deleteFirst(tombstones: Iterator<ConsumerRecord>): void {
+    this.tombstones = "deleting";
+    this.#deletions = tombstones;
+    this.#takeDeletion();
+  }
+
+  /** Returns the record to process next, unless the input has to wait. */
+  next(): ConsumerRecord | undefined {
+    return this.isHeld || this.tombstones === "comparing" ? undefined : this.peek();
+  }
+
   peek(): ConsumerRecord | undefined {
+    if (this.#deletion !== undefined) {
+      return this.#deletion;
+    }
     while (this.#first === undefined && this.#batches[0] !== undefined) {
       this.#first = this.#batches[0].next().value;
       if (this.#first === undefined) {
@@ -81,9 +130,22 @@ export class TaskInput implements Progress {
 
   /** Moves past the record that `peek` returned. */
   pop({ offset }: ConsumerRecord): void {
-    this.position = offset + 1;
-    this.#first = undefined;
     this.attempts = 0;
+    if (this.#deletion === undefined) {
+      this.position = offset + 1;
+      this.#first = undefined;
+    } else {
+      this.#takeDeletion();
+    }
+  }
+
+  #takeDeletion(): void {
+    this.#deletion = this.#deletions?.next().value;
+    if (this.#deletion === undefined) {
+      this.#deletions = undefined;
+      this.tombstones = this.#hasMissedMore ? "missed" : "complete";
+      this.#hasMissedMore = false;
+    }
   }
 
   /** Returns the input's time, or that of its foremost writer if all have followed the clock. */

@@ -5,6 +5,7 @@ import type { TakenRecord } from "@millrace/client-producer";
 import type { InContext } from "@millrace/runtime";
 import type { ConsumerRecord } from "millrace";
 import { SchemaNeeded } from "millrace/internal";
+import { MissedTombstone } from "../operators/missed-tombstone.js";
 import { undecodable } from "../operators/topics.js";
 import { NO_TIME, type OperatorState } from "../state/operator-state.js";
 import type { StateChanges, StorePosition } from "../state/store.js";
@@ -150,7 +151,9 @@ export class Task {
       checkpoint,
       tableOffsetOf: (topic) => {
         const table = graph.inputs.find((input) => input.topic === topic)?.copiesTable;
-        return this.inputs.find(({ definition }) => definition.topic === table)?.position;
+        const input = this.inputs.find(({ definition }) => definition.topic === table);
+        // The readers must not take a table with deleted rows for current.
+        return input?.isStale ? 0 : input?.position;
       },
     });
     this.inputs = [...this.#entrances.keys()].sort((a, b) => Number(b.isTable) - Number(a.isTable));
@@ -194,7 +197,7 @@ export class Task {
       return;
     }
     for (const input of this.inputs) {
-      for (let record = input.peek(); record !== undefined; record = input.peek()) {
+      for (let record = input.next(); record !== undefined; record = input.next()) {
         if (this.#mustPause() || !this.#processInContext(input, record)) {
           return;
         }
@@ -217,6 +220,11 @@ export class Task {
       input.position = offset;
       this.#isChanged = true;
     }
+  }
+
+  /** Has the next commit store the inputs, although no position has moved. */
+  touch(): void {
+    this.#isChanged = true;
   }
 
   /** Gives an input the stamp of its log's present history, and has the next commit store it. */
@@ -323,7 +331,8 @@ export class Task {
     }
     if (decoded !== undefined) {
       try {
-        this.#current = isKeyBy || input.isMisplaced ? undefined : { input, source };
+        const isChecked = !(isKeyBy || input.isMisplaced || source instanceof MissedTombstone);
+        this.#current = isChecked ? { input, source } : undefined;
         (this.#entrances.get(input) as Push)(decoded.record, decoded.id);
       } catch (error) {
         return this.#recordFailed(input, source, error);

@@ -24,7 +24,14 @@ export class Warnings {
   }
 
   add(subject: string, text: string): void {
-    if (!this.#texts.has(subject) && this.#texts.size < WARNINGS_MAX) {
+    if (this.#texts.size < WARNINGS_MAX) {
+      this.addUrgent(subject, text);
+    }
+  }
+
+  /** Adds a warning that invalid rows cannot crowd out. Its subjects must be few. */
+  addUrgent(subject: string, text: string): void {
+    if (!this.#texts.has(subject)) {
       this.#texts.set(subject, text);
       this.#logger.warn({ application: this.#application }, text);
     }

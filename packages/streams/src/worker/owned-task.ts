@@ -3,10 +3,22 @@
 
 import { Admin } from "@millrace/client-admin";
 import type { Consumer, ConsumerBatch } from "@millrace/client-consumer";
-import { type Claim, claimOf, epochBefore } from "@millrace/client-consumer";
-import { AbortSource, type ClusterClient, throwIfAborted } from "@millrace/client-core";
+import {
+  type Claim,
+  claimOf,
+  epochBefore,
+  setUpToDateAt,
+  upToDateAt,
+} from "@millrace/client-consumer";
+import {
+  AbortSource,
+  brokersNowMs,
+  type ClusterClient,
+  throwIfAborted,
+} from "@millrace/client-core";
 import type { StoredPartition, TakenRecord } from "@millrace/client-producer";
 import { MillraceError, pasteable, type RequestOf, type TopicPartition } from "@millrace/protocol";
+import type { Millrace } from "millrace";
 import { changelogOf, changeRefusal } from "../application/manifest.js";
 import { checkPosition, hasBranches } from "../application/positions.js";
 import type { Deployment } from "../application/provision.js";
@@ -14,11 +26,16 @@ import type { StateStore } from "../state/store.js";
 import { readCheckpoint } from "../task/checkpoint.js";
 import { Task, type TaskOptions } from "../task/task.js";
 import type { TaskInput } from "../task/task-input.js";
+import { joinedTables } from "../topology/joined-tables.js";
 import { changelogRecords, type Restored, restore, withPosition } from "./changelog.js";
+import { EndWaits } from "./end-waits.js";
 import type { TaskHealth } from "./health.js";
 import { checkInput } from "./input-positions.js";
+import { JoinGate } from "./join-gate.js";
+import type { PartitionEnds } from "./partition-ends.js";
 import { persist } from "./persist.js";
 import { RestoredKeys } from "./restored-keys.js";
+import { repairTable } from "./table-repair.js";
 import { withoutWakeTime, withWakeTime } from "./wake-times.js";
 
 /** A deposed leader can report an old end of the changelog for a few seconds. */
@@ -44,6 +61,12 @@ export interface WorkerParts
   readonly client: ClusterClient;
   readonly consumer: Consumer;
   readonly deployment: Deployment;
+  readonly ends: PartitionEnds;
+  readonly schemas: Millrace["schemas"];
+  /** Commits all work so far. */
+  flush(): Promise<void>;
+  /** Ends the run. */
+  onError(error: unknown): void;
   /** Whether idle tasks write watermarks; see wake-times.ts. */
   readonly idleTime: { isWanted: boolean };
   /** Returns whether a task of the process is still restoring, or loading its tables. */
@@ -77,8 +100,13 @@ export class OwnedTask {
   readonly #restoredKeys: RestoredKeys;
   readonly #closing = new AbortSource();
   readonly #paused = new Set<string>();
-  /** The ends of the tables at the takeover, until the task has reached them. */
-  readonly #tableEnds = new Map<TaskInput, readonly number[]>();
+  readonly #waits: EndWaits;
+  readonly #gates = new Map<TaskInput, JoinGate>();
+  /** The tables whose repair has not found its tombstones yet. */
+  readonly #repairs = new Set<TaskInput>();
+  /** True until the task has reached the ends that its tables had at the takeover. */
+  #isLoading = false;
+  #isSkipDue = false;
   #task: Task | undefined;
   #restored: Restored = { stamp: undefined, isInherited: false };
   /** The monotonic time up to which the task waits for the others; 0 once it has stopped waiting. */
@@ -107,6 +135,13 @@ export class OwnedTask {
     this.#restoredKeys = new RestoredKeys(parts.graph, deployment.layout, partition);
     const hasStores = parts.graph.nodes.some(({ store }) => store !== undefined);
     this.#waitsUntilMs = hasStores ? parts.client.runtime.clock.monotonicMs() + NEIGHBOURS_MS : 0;
+    this.#waits = new EndWaits({
+      ...parts,
+      layout: deployment.layout,
+      partition,
+      signal: this.#closing.signal,
+      onWaiting: () => this.skipSoon(),
+    });
     this.#store = config.store.open({ application: config.name, changelogId, partition });
   }
 
@@ -119,11 +154,11 @@ export class OwnedTask {
   }
 
   get isLoaded(): boolean {
-    return this.isRunning && this.#tableEnds.size === 0;
+    return this.isRunning && !this.#isLoading;
   }
 
   get health(): TaskHealth {
-    const activity = this.#tableEnds.size > 0 ? "loading" : "running";
+    const activity = this.#isLoading ? "loading" : "running";
     const state = this.#task?.retryAtMs === undefined ? activity : "retrying";
     return {
       partition: this.partition,
@@ -151,7 +186,6 @@ export class OwnedTask {
     const { signal } = this.#closing;
     const options = { operation: `restoring ${this.#changelog.topic}-${partition}`, signal };
     const firstOffsets = await persist(runtime, options, () => this.#restore());
-    const tableEnds = await persist(runtime, options, () => this.#findTableEnds());
     throwIfAborted(signal);
     const store = this.#store;
     const task = new Task({
@@ -179,21 +213,33 @@ export class OwnedTask {
       // Retention may have deleted the first offsets before the application's first start.
       const isNew = input.position === 0 && role !== "keyBy";
       consumer.seek(topic, partition, isNew ? "earliest" : input.position);
-      const ends = tableEnds.get(input.definition.copiesTable ?? topic);
-      if (ends !== undefined) {
-        this.#tableEnds.set(input, ends);
+      if (role === "table") {
+        // The checkpoint of an earlier release has no such time, so any compacted offset counts.
+        const atMs = isNew ? brokersNowMs(client) : (input.upToDateAtMs ?? 0);
+        setUpToDateAt(consumer, { topic, partition }, atMs);
       }
     }
     this.#task = task;
+    this.#awaitTables(task);
     this.#parts.placement.addTask(partition, (name) => task.state(name));
     this.process();
   }
 
   /** Ignores a batch from before the takeover, which `start` reads again. */
   add(batch: ConsumerBatch): void {
-    const input = this.#task?.inputs.find(({ definition }) => definition.topic === batch.topic);
-    input?.add(batch, this.#parts.client.runtime.clock.monotonicMs());
+    const input = this.#inputOf(batch.topic);
+    if (input !== undefined) {
+      this.#gates.get(input)?.observe(batch);
+      input.add(batch, this.#parts.client.runtime.clock.monotonicMs());
+    }
     this.process();
+  }
+
+  /** Call it before the table's position passes the offsets that compaction has emptied. */
+  noteMissedTombstones(topic: string): void {
+    this.#inputOf(topic)?.noteMissedTombstones();
+    // No record may follow, so nothing else would start the repair.
+    this.#inBackground(Promise.resolve());
   }
 
   /** Continues a task that waits for a schema, or for the description of an output topic. */
@@ -207,24 +253,29 @@ export class OwnedTask {
     if (task === undefined || this.#isDraining) {
       return;
     }
-    const { client, consumer, isPaused, isStarting } = this.#parts;
+    const { client, consumer, graph, isPaused, isStarting } = this.#parts;
     const { partition } = this;
     task.process();
-    for (const [input, ends] of this.#tableEnds) {
-      if (input.hasLoaded(ends, partition)) {
-        this.#tableEnds.delete(input);
-      }
-    }
+    this.#waits.check();
+    this.skipSoon();
     if (this.#waitsUntilMs > 0) {
       const isWaiting = isStarting() && client.runtime.clock.monotonicMs() < this.#waitsUntilMs;
       this.#waitsUntilMs = isWaiting ? this.#waitsUntilMs : 0;
     }
-    const holdsStreams = this.#tableEnds.size > 0 || this.#waitsUntilMs > 0;
-    for (const { definition, isTable } of task.inputs) {
-      const { role, topic } = definition;
-      const isDone = this.#isWindingDown && role !== "keyBy";
+    const holdsStreams = this.#isLoading || this.#waitsUntilMs > 0;
+    for (const input of task.inputs) {
+      const { role, topic } = input.definition;
+      this.#startWaits(task, input);
+      // The records of a `keyBy` topic may need the tables.
+      const isNeeded =
+        role === "keyBy" || (role === "table" && graph.nodes.some(({ table }) => table));
       const mustWait =
-        isDone || isPaused() || task.retryAtMs !== undefined || (holdsStreams && !isTable);
+        (this.#isWindingDown && !isNeeded) ||
+        isPaused() ||
+        task.retryAtMs !== undefined ||
+        (holdsStreams && !input.isTable) ||
+        input.isHeld ||
+        input.tombstones === "comparing";
       if (mustWait && !this.#paused.has(topic)) {
         this.#paused.add(topic);
         consumer.pause([{ topic, partition }]);
@@ -243,6 +294,19 @@ export class OwnedTask {
       const position = this.#parts.consumer.position(input.definition.topic, this.partition);
       this.#task?.skipTo(input, position ?? 0);
     }
+  }
+
+  /** Lets a wait for an end that is a transaction marker finish before the next commit interval. */
+  skipSoon(): void {
+    if (this.#isSkipDue || this.#waits.isEmpty) {
+      return;
+    }
+    this.#isSkipDue = true;
+    this.#parts.client.runtime.clock.defer(() => {
+      this.#isSkipDue = false;
+      this.skipMarkers();
+      this.#waits.check();
+    });
   }
 
   /** Returns the inputs that have had no record for `idleMs`. */
@@ -299,6 +363,9 @@ export class OwnedTask {
       const place = { topic: input.definition.topic, partition: this.partition };
       const fetched = epochBefore(this.#parts.consumer, place, input.position);
       input.leaderEpoch = fetched < 0 ? input.leaderEpoch : fetched;
+      if (input.definition.role === "table" && input.peek() === undefined) {
+        input.upToDateAtMs = upToDateAt(this.#parts.consumer, place);
+      }
     }
     const { deployment, idleTime } = this.#parts;
     const work = task?.seal(idleTime.isWanted && !this.#isWindingDown);
@@ -336,11 +403,11 @@ export class OwnedTask {
 
   /** Returns the task's position in an input; undefined while it reads no records of that input. */
   positionIn(topic: string): number | undefined {
-    const input = this.#task?.inputs.find(({ definition }) => definition.topic === topic);
-    return this.#paused.has(topic) ? undefined : input?.position;
+    const input = this.#inputOf(topic);
+    return this.#paused.has(topic) && input?.isHeld !== true ? undefined : input?.position;
   }
 
-  /** Stops reading all inputs but the `keyBy` topics, from the next `process` on. */
+  /** Stops reading all inputs but the `keyBy` topics and their tables, from the next `process` on. */
   windDown(): void {
     this.#isWindingDown = true;
   }
@@ -355,9 +422,65 @@ export class OwnedTask {
     if (!this.isClosed) {
       this.drain();
       this.#closing.abort("the task is closed");
+      this.#waits.check();
       this.#task = undefined;
       this.#parts.placement.removeTask(this.partition);
       this.#store.close();
+    }
+  }
+
+  #inputOf(topic: string): TaskInput | undefined {
+    return this.#task?.inputs.find(({ definition }) => definition.topic === topic);
+  }
+
+  /** Continues the task after the work. */
+  #inBackground(work: Promise<unknown>): void {
+    work
+      .then(() => this.process())
+      .catch((error: unknown) => (this.isClosed ? undefined : this.#parts.onError(error)));
+  }
+
+  /** Has the streams wait for the first load of all tables, and later for those that they join. */
+  #awaitTables({ inputs }: Task): void {
+    const joined = joinedTables(this.#parts.graph);
+    const tables = inputs.filter(({ isTable }) => isTable);
+    for (const input of inputs) {
+      const topics = joined.get(input.definition.topic) ?? [];
+      const own = tables.filter(({ definition }) => topics.includes(definition.topic));
+      if (own.length > 0) {
+        this.#gates.set(input, new JoinGate(input, own, this.#waits));
+      }
+    }
+    this.#isLoading = tables.length > 0;
+    this.#inBackground(
+      this.#waits.untilCurrent(tables, "committed").then(() => {
+        this.#isLoading = false;
+      }),
+    );
+  }
+
+  /** Starts the background work that an input needs. */
+  #startWaits(task: Task, input: TaskInput): void {
+    const gate = this.#gates.get(input);
+    if (gate?.needsRound) {
+      this.#inBackground(gate.clear());
+    }
+    if (input.tombstones === "missed" && !this.#repairs.has(input)) {
+      this.#repairs.add(input);
+      const repair = repairTable({
+        ...this.#parts,
+        layout: this.#parts.deployment.layout,
+        partition: this.partition,
+        signal: this.#closing.signal,
+        table: input,
+        waits: this.#waits,
+      });
+      this.#inBackground(
+        repair.then(() => {
+          this.#repairs.delete(input);
+          task.touch();
+        }),
+      );
     }
   }
 
@@ -405,29 +528,5 @@ export class OwnedTask {
         );
       }
     }
-  }
-
-  /** Returns the ends of the partitions that fill the task's tables, by topic and partition. */
-  async #findTableEnds(): Promise<Map<string, number[]>> {
-    const { client, graph } = this.#parts;
-    const admin = new Admin({ client });
-    const { signal } = this.#closing;
-    const ends = new Map<string, number[]>();
-    for (const { topic, role } of graph.inputs) {
-      const isMoved = graph.inputs.some(({ copiesTable }) => copiesTable === topic);
-      if (isMoved || (role === "table" && this.#claims.has(topic))) {
-        const options = isMoved ? { signal } : { partitions: [this.partition], signal };
-        const offsets: number[] = [];
-        const found = await admin.listOffsets(topic, "latest", options);
-        for (const { isUnconfirmed, offset, partition } of found) {
-          if (isUnconfirmed === true) {
-            throw new MillraceError("UNCONFIRMED_END");
-          }
-          offsets[partition] = offset ?? 0;
-        }
-        ends.set(topic, offsets);
-      }
-    }
-    return ends;
   }
 }

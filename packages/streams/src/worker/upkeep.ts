@@ -4,7 +4,6 @@ import { isMillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { changelogOf, changeRefusal } from "../application/manifest.js";
 import { idleIntervalMs } from "../task/event-time.js";
-import { highWatermarks } from "./high-watermarks.js";
 import type { OwnedTask, WorkerParts } from "./owned-task.js";
 import { isTimeWanted } from "./wake-times.js";
 
@@ -20,7 +19,7 @@ type Tasks = ReadonlyMap<number, OwnedTask>;
  * @param runTasks runs the tasks. A commit takes a task's new time only after the task has run.
  */
 export async function followClock(
-  { client, config, consumer }: WorkerParts,
+  { client, config, consumer, ends: partitionEnds }: WorkerParts,
   tasks: Tasks,
   signal: AbortSignalLike,
   runTasks: () => void,
@@ -34,7 +33,7 @@ export async function followClock(
     );
     if (isReachable && quiet.length > 0) {
       const askedAtMs = clock.monotonicMs();
-      const ends = await highWatermarks(client, quiet, signal).catch(() => undefined);
+      const ends = await partitionEnds.highWatermarks(quiet).catch(() => undefined);
       isReachable = ends !== undefined && clock.monotonicMs() - askedAtMs < config.idleMs;
       for (const task of isReachable ? tasks.values() : []) {
         task.followClock((topic, partition) => ends?.get(`${topic}-${partition}`));

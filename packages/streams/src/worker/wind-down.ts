@@ -3,7 +3,6 @@
 
 import { AbortSource, onAbort, underSignal } from "@millrace/client-core";
 import type { AbortSignalLike } from "@millrace/runtime";
-import { highWatermarks } from "./high-watermarks.js";
 import type { OwnedTask, WorkerParts } from "./owned-task.js";
 
 const LIMIT_MS = 2_000;
@@ -14,8 +13,6 @@ const BACKLOG_OFFSETS_MAX = 1_000;
 export interface WindDownOptions {
   readonly tasks: ReadonlyMap<number, OwnedTask>;
   readonly signal: AbortSignalLike;
-  /** Commits all work so far. */
-  flush(): Promise<void>;
 }
 
 /** Never rejects: the lag that is left after the limit or an error is harmless. */
@@ -26,7 +23,7 @@ export async function windDown(parts: WorkerParts, options: WindDownOptions): Pr
   try {
     // Each round carries the watermarks across one more topic.
     for (let round = 0; round < parts.deployment.layout.writers.size; round++) {
-      await underSignal(options.flush(), limit.signal);
+      await underSignal(parts.flush(), limit.signal);
       await readToEnds(parts, options.tasks, limit.signal);
     }
   } catch {
@@ -38,7 +35,7 @@ export async function windDown(parts: WorkerParts, options: WindDownOptions): Pr
 }
 
 async function readToEnds(
-  { client, deployment }: WorkerParts,
+  { client, deployment, ends: partitionEnds }: WorkerParts,
   tasks: WindDownOptions["tasks"],
   signal: AbortSignalLike,
 ): Promise<void> {
@@ -47,7 +44,7 @@ async function readToEnds(
       .filter((topic) => task.positionIn(topic) !== undefined)
       .map((topic) => ({ topic, partition: task.partition, task })),
   );
-  const ends = await highWatermarks(client, places, signal);
+  const ends = await underSignal(partitionEnds.highWatermarks(places), signal);
   const isPending = ({ partition, task, topic }: (typeof places)[number]): boolean => {
     const end = ends.get(`${topic}-${partition}`) ?? 0;
     const backlog = end - (task.positionIn(topic) ?? end);

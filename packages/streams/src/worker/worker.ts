@@ -2,7 +2,7 @@
 // continue while a commit is in flight, until they have spent their budget.
 
 import type { Consumer, Gap } from "@millrace/client-consumer";
-import { TimeSlicer } from "@millrace/client-consumer";
+import { onMissedTombstones, onPassedOffsets, TimeSlicer } from "@millrace/client-consumer";
 import { AbortSource, type ClusterClient, onAbort, underSignal } from "@millrace/client-core";
 import { isMillraceError, type TopicPartition } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
@@ -15,6 +15,7 @@ import { Committer } from "./committer.js";
 import type { TaskHealth } from "./health.js";
 import { OutputTopics } from "./output-topics.js";
 import { OwnedTask, type WorkerParts } from "./owned-task.js";
+import { PartitionEnds } from "./partition-ends.js";
 import { purgeKeyByTopics } from "./purge.js";
 import { RegistryLookups } from "./registry-lookups.js";
 import { followClock, renewStamps, watchInputs, watchWakeTimes } from "./upkeep.js";
@@ -35,12 +36,16 @@ export interface WorkerOptions
     | "checkOutput"
     | "client"
     | "consumer"
+    | "ends"
+    | "flush"
     | "idleTime"
     | "inContext"
     | "isStarting"
     | "mustYield"
+    | "onError"
     | "placement"
     | "registry"
+    | "schemas"
   > {
   readonly client: ClusterClient;
   /** Creates the consumer, so that closing the client ends the run. */
@@ -94,6 +99,14 @@ export class Worker {
       const change = `topic ${String(details["topic"])} was deleted`;
       this.#failUnlessStopping(changeRefusal(config.name, [change]));
     });
+    onPassedOffsets(this.#consumer, ({ partition }) => this.#tasks.get(partition)?.skipSoon());
+    onMissedTombstones(this.#consumer, ({ partition, topic }) => {
+      const isTable = graph.inputs.some((each) => each.topic === topic && each.role === "table");
+      if (isTable) {
+        this.#tasks.get(partition)?.noteMissedTombstones(topic);
+      }
+      return isTable;
+    });
     const outputs = new OutputTopics({
       client,
       known: options.deployment.topics,
@@ -110,7 +123,11 @@ export class Worker {
     this.#parts = {
       ...options,
       consumer: this.#consumer,
+      ends: new PartitionEnds(client, this.#stopping.signal),
+      flush: () => this.#flush(),
+      onError: (error) => this.#failUnlessStopping(error),
       registry,
+      schemas: sdk.schemas,
       placement: new Placement(config, options.warnings),
       idleTime: { isWanted: false },
       isStarting: () => [...this.#tasks.values()].some(({ isLoaded }) => !isLoaded),
@@ -393,11 +410,7 @@ export class Worker {
     for (const task of this.#tasks.values()) {
       task.windDown();
     }
-    const options = {
-      tasks: this.#tasks,
-      signal: this.#stopping.signal,
-      flush: () => this.#flush(),
-    };
+    const options = { tasks: this.#tasks, signal: this.#stopping.signal };
     void windDown(this.#parts, options).then(() => this.#stop());
   }
 

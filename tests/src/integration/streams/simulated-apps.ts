@@ -5,7 +5,7 @@ import { Simulation } from "@millrace/runtime/sim";
 import { Streams, type StreamsOptions } from "@millrace/streams";
 import { Millrace } from "millrace";
 import { brokerLog } from "../../harnesses/sim/cluster/broker-log.js";
-import { Site } from "../../harnesses/sim/site.js";
+import { Site, type SiteOptions } from "../../harnesses/sim/site.js";
 
 export interface Run {
   readonly app: Streams;
@@ -31,10 +31,11 @@ export class SimulatedApps {
   static run(
     topics: Readonly<Record<string, number>>,
     body: (apps: SimulatedApps) => Promise<void>,
+    options: SiteOptions = {},
   ): Promise<void> {
     const simulation = new Simulation({ seed: 1, maxVirtualMs: 36_000_000 });
     return simulation.run(async () => {
-      const site = await Site.start(simulation, "site");
+      const site = await Site.start(simulation, "site", options);
       for (const [name, partitions] of Object.entries({ out: 1, ...topics })) {
         await site.admin.createTopic(name, { partitions });
       }

@@ -1,5 +1,5 @@
 // The streams suite: real workers and brokers fail while flights arrive. In the end every window
-// and join has the results of SQL, each exactly once.
+// and join has the results of SQL, each exactly once, and no event has missed an earlier row.
 
 import { Simulation } from "@millrace/runtime/sim";
 import { Millrace } from "millrace";
@@ -10,6 +10,7 @@ import { describeSchedule } from "../cluster/faults.js";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";
 import { drawPlan, STORM_MS } from "../transactions/world.js";
 import { bugs } from "./planted-bugs.js";
+import { RowProbes } from "./row-probes.js";
 import { Workers } from "./workers.js";
 
 const FLIGHTS = 400;
@@ -44,7 +45,9 @@ async function runSeed({ bug, log, seed }: SeedOptions): Promise<SeedResult> {
     flights ??= loadFlights(FLIGHTS);
     const run = new FlightsRun(client, flights, () => simulation.random.float());
     await run.createTopics({ partitions, replicationFactor: nodes });
-    const collecting = run.collect();
+    const probes = new RowProbes(simulation, client);
+    await probes.createTopics({ partitions, replicationFactor: nodes });
+    const collecting = Promise.all([run.collect(), probes.collect()]);
     const sendAll = async (): Promise<void> => {
       for (let sent = 0; sent < FLIGHTS; sent += FLIGHTS_PER_SEND) {
         await Promise.all([
@@ -54,22 +57,24 @@ async function runSeed({ bug, log, seed }: SeedOptions): Promise<SeedResult> {
       }
     };
     simulation.setFaults(weather);
-    const sending = sendAll();
+    const sending = Promise.all([sendAll(), probes.send(STORM_MS)]);
     await Promise.all([host.unleash(schedule, () => undefined), workers.churn(STORM_MS)]);
     host.calm();
     await sending;
     await run.finish();
-    for (let quietMs = 0; results < run.expected.length && quietMs < STANDSTILL_MS; ) {
+    const expected = run.expected.length + probes.expectedCount;
+    for (let quietMs = 0; results < expected && quietMs < STANDSTILL_MS; ) {
       await simulation.sleep(1_000);
-      quietMs = run.results.length > results ? 0 : quietMs + 1_000;
-      results = run.results.length;
+      const count = run.results.length + probes.seenCount;
+      quietMs = count > results ? 0 : quietMs + 1_000;
+      results = count;
     }
     const health = workers.describe();
     await workers.stop();
     await simulation.sleep(1_000);
     await client.close();
     await collecting;
-    const problem = workers.problem ?? run.problem;
+    const problem = workers.problem ?? run.problem ?? probes.problem;
     return problem && `${problem}\n    ${health}`;
   };
 

@@ -7,6 +7,7 @@ import { Millrace } from "millrace";
 import { Client } from "millrace/internal";
 import { describeFlightsApp } from "../../../support/flights/flights.js";
 import { bugs, withAborts } from "./planted-bugs.js";
+import { describeProbes } from "./row-probes.js";
 
 const MACHINES = 3;
 const CHANGE_EVERY_MS = 2_500;
@@ -89,7 +90,7 @@ export class Workers {
       sessionTimeoutMs: SESSION_MS,
     });
     const stopping = new AbortSource();
-    const running = describeFlightsApp(app)
+    const running = describeProbes(describeFlightsApp(app))
       .run({ signal: stopping.signal })
       .catch((error: unknown) => {
         this.problem ??= `${machine.name} ended: ${String(error)}`;
