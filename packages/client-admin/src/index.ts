@@ -150,6 +150,13 @@ export {
   missingTopicsText,
 } from "./internal/group-health.js";
 export { hasLogin } from "./internal/has-login.js";
+export {
+  type LateCount,
+  type LateRecords,
+  lateRecordsIn,
+  lateRecordsText,
+  withLateCount,
+} from "./internal/late-records.js";
 export type { PartitionLag } from "./internal/partition-lag.js";
 export { type PartitionVerdict, verdictsOn } from "./internal/partition-waits.js";
 export { partitionWarning } from "./internal/partition-warning.js";

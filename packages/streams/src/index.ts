@@ -36,6 +36,7 @@ export {
   type SessionWindows,
   session,
   type TimeWindows,
+  type TumblingOptions,
   tumbling,
   type WindowResult,
 } from "./operators/windows.js";

@@ -12,7 +12,7 @@ const app = new Streams({
 });
 app
   .stream("events", { value: bytes() })
-  .window(tumbling({ sizeMs: Number(windowMs) }))
+  .window(tumbling({ sizeMs: Number(windowMs), graceMs: 0 }))
   .count("counts")
   .final()
   .map(({ value }) => value.result)

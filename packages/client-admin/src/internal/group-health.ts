@@ -10,6 +10,7 @@ import {
   pastHalfOfRetention,
 } from "./expiry-warnings.js";
 import type { Sightings } from "./guessed-waits.js";
+import { lateWarningsOf } from "./late-records.js";
 import type { PartitionLag } from "./partition-lag.js";
 import { type LagOptions, measure, type PartitionVerdict, verdictsOn } from "./partition-waits.js";
 import { nameOf, type WorkSources } from "./work-sources.js";
@@ -49,6 +50,8 @@ export interface GroupHealth extends GroupSummary {
   readonly expiringTopics?: readonly string[];
   /** The compacted topics in which the group is half of `delete.retention.ms` behind. Absent if there is none. */
   readonly expiringTombstones?: readonly string[];
+  /** For a stream application, a line for each topic with recent late records. Absent if there is none. */
+  readonly lateWarnings?: readonly string[];
   /** Set when the group has been idle for half of the time after which its offsets can expire. */
   readonly offsetExpiry?: OffsetExpiry;
   /** Absent if the group was not checked. */
@@ -177,6 +180,7 @@ export async function checkGroup(
   const lag = rows.reduce((sum, row) => sum + row.lag, 0);
   const isQueue = rows.some(({ queue }) => queue !== undefined);
   const findings = findingsOf(rows, isQueue);
+  const lateWarnings = lateWarningsOf(groupId, commits, options.nowMs);
   return {
     groupId,
     state,
@@ -186,6 +190,7 @@ export async function checkGroup(
     lagMs: oldestAgeOf(rows),
     ...findings,
     ...(missingTopics.length > 0 && { stall: findings.stall ?? "missing-topic", missingTopics }),
+    ...(lateWarnings.length > 0 && { lateWarnings }),
     ...(await expiriesOf(sources, groupId, rows, signal)),
     ...(await offsetExpiryOf(sources, { commits, isQueue, lag, memberCount }, options)),
     isQueue,

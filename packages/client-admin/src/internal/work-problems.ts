@@ -24,6 +24,7 @@ export interface WorkProblem {
     | "expiring-offsets"
     | "expiring-tombstones"
     | "dead-letters"
+    | "late-records"
     | "node"
     | "schedule-zone"
     | "unchecked";
@@ -142,6 +143,11 @@ export function problemsOf(
       const message = expiryMessage(groupId, offsetExpiry);
       problems.push({ kind: "expiring-offsets", name: groupId, message });
     }
+  }
+  for (const { groupId: name, lateWarnings = [] } of groups) {
+    problems.push(
+      ...lateWarnings.map((message) => ({ kind: "late-records", name, message }) as const),
+    );
   }
   for (const count of deadLetters) {
     const { failure, open, topic } = count;

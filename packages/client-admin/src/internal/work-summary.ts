@@ -23,6 +23,7 @@ const kinds: Record<ShownProblem["kind"], Pick<ShownProblem, "severity" | "title
   "expiring-history": { severity: "warning", title: "Histories will be cut" },
   "expiring-offsets": { severity: "warning", title: "Offsets will expire" },
   "dead-letters": { severity: "warning", title: "Dead letters" },
+  "late-records": { severity: "warning", title: "Records came too late" },
   "abandoned-groups": { severity: "warning", title: "Groups without members" },
   "schedule-zone": { severity: "warning", title: "Ambiguous time zone" },
   unchecked: { severity: "warning", title: "Not checked" },

@@ -53,7 +53,7 @@ export interface ProcessOptions<Key, State, Out> extends StateOptions<State> {
 export interface JoinOptions<Left, Right> extends GraceOptions {
   /** Two records match when their event times differ by at most this. */
   readonly withinMs: Duration;
-  /** The topic for the late records of both streams. Default: they are only counted. */
+  /** The topic for the late records of both streams. Default: they are only reported. */
   readonly late?: string | undefined;
   /** Registers the schema of Avro or Protobuf keys for the topic `late`. */
   readonly register?: boolean | undefined;

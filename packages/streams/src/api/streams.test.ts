@@ -38,7 +38,7 @@ describe("stateless operators", () => {
     const app = appWith();
     app
       .stream("in", { key: bytes() })
-      .window(tumbling({ sizeMs: 10 }))
+      .window(tumbling({ sizeMs: 10, graceMs: 0 }))
       .count("n")
       .final()
       .to("out");
@@ -79,7 +79,7 @@ describe("tables", () => {
       .join(cities, ({ value }, from) => ({ ...value, from }))
       .keyBy("by-end", ({ value }) => value.to)
       .join(cities, ({ value }, to) => `${value.from}-${to}`)
-      .window(tumbling({ sizeMs: 10 }))
+      .window(tumbling({ sizeMs: 10, graceMs: 0 }))
       .reduce("last", (_, value) => value)
       .final()
       .to("out");
@@ -119,7 +119,7 @@ describe("windows", () => {
   it("adds a record to the hopping windows that are still open", () => {
     const app = appWith();
     numbers(app)
-      .window(hopping({ sizeMs: 30, advanceMs: 10 }))
+      .window(hopping({ sizeMs: 30, advanceMs: 10, graceMs: 0 }))
       .count("n")
       .updates()
       .to("out");
@@ -134,7 +134,7 @@ describe("windows", () => {
     const app = appWith();
     numbers(app)
       .keyBy("all", () => "k")
-      .window(tumbling({ sizeMs: 60_000 }))
+      .window(tumbling({ sizeMs: 60_000, graceMs: 0 }))
       .count("n")
       .final()
       .to("out");
@@ -169,7 +169,7 @@ describe("windows", () => {
   it("closes more windows at once than one commit holds", () => {
     const app = appWith();
     numbers(app)
-      .window(hopping({ sizeMs: 10_000, advanceMs: 1 }))
+      .window(hopping({ sizeMs: 10_000, advanceMs: 1, graceMs: 0 }))
       .count("n")
       .final()
       .to("out");
@@ -205,7 +205,10 @@ describe("joins of two streams", () => {
   it("joins a record that is out of order by up to its window, with the oldest partner", () => {
     const app = appWith();
     numbers(app, "l")
-      .joinWithin("j", numbers(app, "r"), { withinMs: 10 }, (l, r) => [l.value, r.value])
+      .joinWithin("j", numbers(app, "r"), { withinMs: 10, graceMs: 0 }, (l, r) => [
+        l.value,
+        r.value,
+      ])
       .to("out");
     const tester = testStreams(app);
     const write = (topic: string, key: string, time: number) =>
@@ -327,7 +330,7 @@ describe("failures", () => {
   it("sets aside only the window whose result fails", () => {
     const app = appWith({ deadLetter: "dead", retry: { attempts: 2 } });
     const results = numbers(app)
-      .window(tumbling({ sizeMs: 10 }))
+      .window(tumbling({ sizeMs: 10, graceMs: 0 }))
       .count("n")
       .final();
     results.map(({ key }) => (key === "a" ? Number.NaN : key)).to("out");
@@ -376,13 +379,13 @@ it.each<[string, (app: Streams) => unknown]>([
   ["a topic that is read twice", (app) => [numbers(app), numbers(app)]],
   ["a reserved keyBy name", (app) => numbers(app).keyBy("changelog", () => "")],
   ["another application's table", (app) => numbers(app).join(appWith().table("t"), () => 1)],
-  ["gaps between windows", () => hopping({ sizeMs: 10, advanceMs: 11 })],
+  ["gaps between windows", () => hopping({ sizeMs: 10, advanceMs: 11, graceMs: 0 })],
   ["a misspelt option", () => tumbling({ sizeMs: 10, graceMS: 1 } as never)],
   [
     "sessions without merge",
     (app) =>
       numbers(app)
-        .window(session({ gapMs: 1 }))
+        .window(session({ gapMs: 1, graceMs: 0 }))
         .aggregate(
           "s",
           () => 0,
@@ -406,4 +409,37 @@ it("refuses to read a topic that the application cannot write", () => {
   const tester = testStreams(app);
   expect([tester.read("out"), tester.read("dead")]).toEqual([[], []]);
   expect(() => tester.read("uot")).toThrow(failing("INVALID_ARGUMENT"));
+});
+
+it("counts the calendar days of a time zone", () => {
+  const app = new Streams({ name: "daily" });
+  const windows = tumbling({ sizeMs: "1d", graceMs: 0, timeZone: "Europe/Berlin" });
+  app.stream("in").window(windows).count("n").final().to("out");
+  const tester = testStreams(app);
+  const [start, end] = ["2026-03-29T00:00+01:00", "2026-03-30T00:00+02:00"].map(Date.parse);
+  for (const timestamp of [start, end - 1, end, end - 1]) {
+    tester.write("in", { key: "a", value: 1, timestamp });
+  }
+  expect(tester.read("out")).toMatchObject([
+    { value: { start, end, result: 2 }, timestamp: end - 1 },
+  ]);
+  expect(tester.counters.late).toBe(1);
+});
+
+it.each([
+  [/graceMs: 0, which needs no reset/, () => tumbling({ sizeMs: 1 } as never)],
+  [/graceMs is required/, () => hopping({ sizeMs: 2, advanceMs: 1 } as never)],
+  [/graceMs is required/, () => session({ gapMs: 1 } as never)],
+  [
+    /graceMs is required/,
+    () => {
+      const stream = new Streams({ name: "app" }).stream("in");
+      stream.joinWithin("j", stream, { withinMs: 1 } as never, () => 0);
+    },
+  ],
+  [/one day/, () => tumbling({ sizeMs: "1h", graceMs: 0, timeZone: "Europe/Berlin" })],
+  [/IANA/, () => tumbling({ sizeMs: "1d", graceMs: 0, timeZone: "Berlin" })],
+  [/Europe\/London/, () => tumbling({ sizeMs: "1d", graceMs: 0, timeZone: "BST" })],
+])("refuses a window or a join with %s", (message, build) => {
+  expect(build).toThrow(message);
 });

@@ -48,7 +48,10 @@ export interface SourceTypes<Key, Value> {
 
 /** Options of `stream`. */
 export interface SourceOptions<Key, Value> extends SourceTypes<Key, Value> {
-  /** Returns a record's event time in milliseconds since 1970. Default: its timestamp. */
+  /**
+   * Returns a record's event time in milliseconds since 1970. Default: its timestamp, which
+   * moves the event time no further than the brokers' clock.
+   */
   readonly timestamp?: ((record: StreamRecord<Key, Value>) => number) | undefined;
 }
 

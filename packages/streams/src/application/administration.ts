@@ -1,6 +1,6 @@
 // Lists, describes and resets the applications of a cluster.
 
-import { Admin, type GroupLag } from "@millrace/client-admin";
+import { Admin, type GroupLag, type LateRecords, lateRecordsIn } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
 import { AbortSource } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
@@ -25,6 +25,8 @@ export interface ApplicationDescription extends Omit<Manifest, "version"> {
   readonly members: number;
   /** The position and the owner of each input partition. */
   readonly offsets: readonly GroupLag[];
+  /** The inputs that have had late records. */
+  readonly late: readonly LateRecords[];
 }
 
 interface Cancellable {
@@ -63,6 +65,7 @@ export async function describeApplication(
   const admin = new Admin({ client });
   const { edges, stores, topics } = manifest;
   const group = await ifExists(admin.describeGroup(name, { signal }));
+  const offsets = (await ifExists(admin.groupLag(name, { signal }))) ?? [];
   return {
     name,
     tasks: Math.max(...topics.map(({ partitions }) => partitions)),
@@ -70,7 +73,8 @@ export async function describeApplication(
     topics,
     stores,
     edges,
-    offsets: (await ifExists(admin.groupLag(name, { signal }))) ?? [],
+    offsets,
+    late: lateRecordsIn(offsets),
   };
 }
 

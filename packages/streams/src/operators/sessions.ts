@@ -27,7 +27,7 @@ export function sessionOutput(
     store: { name, kind: `${kind}, gapMs ${gapMs}, graceMs ${graceMs}` },
     create(task, emit, emitFinal) {
       const state = task.state(name);
-      const writeLate = lateWriterOf(task, aggregation.late);
+      const writeLate = lateWriterOf(task, name, aggregation.late);
       const sessionsOf = (id: string, store = state): OpenSessions =>
         new OpenSessions(store, id, gapMs + graceMs + 1);
 

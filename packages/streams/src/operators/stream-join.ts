@@ -45,7 +45,7 @@ export function streamJoinOutput(join: StreamJoin): Output {
       const buffer = new JoinBuffer(state, join);
 
       const inputOf = (side: "L" | "R", own: JoinSide, other: JoinSide): Push => {
-        const writeLate = lateWriterOf(task, own.late);
+        const writeLate = lateWriterOf(task, name, own.late);
         const otherSide = side === "L" ? "R" : "L";
         return (record, optionalId) => {
           const id = requireKey(optionalId, name);

@@ -68,7 +68,7 @@ export function inputOf({ timestamp: timeOf, ...input }: InputOptions): Input {
       throw cause instanceof SchemaNeeded ? cause : undecodable(source, part, cause);
     }
   };
-  return { ...input, decode };
+  return { ...input, computesTime: timeOf !== undefined, decode };
 }
 
 /** Equal Avro or Protobuf keys must address the same state, whatever their schema ids are. */

@@ -4,20 +4,23 @@ import {
   type Duration,
   duration,
   integerFrom,
+  optional,
+  type Rule,
   readOptions,
   refusal,
-  withDefault,
 } from "@millrace/client-core";
 import type { Push, TaskContext } from "../topology/graph.js";
+import { DAY_MS, timeZoneRule } from "./local-days.js";
 import type { Aggregation } from "./tables.js";
 import { type Sink, writerOf } from "./topics.js";
 
-/** Windows of one size that start at multiples of `advanceMs` since 1970. */
+/** Windows of one size that start at multiples of `advanceMs` since 1970, or the days of a time zone. */
 export interface TimeWindows {
   readonly kind: "time";
   readonly sizeMs: number;
   readonly advanceMs: number;
   readonly graceMs: number;
+  readonly timeZone?: string | undefined;
 }
 
 /** Windows that last while a key's records are at most `gapMs` apart. */
@@ -29,8 +32,18 @@ export interface SessionWindows {
 
 /** The tolerance for records that arrive out of order. */
 export interface GraceOptions {
-  /** A record may be this far behind the event time without being late. Default 0. */
-  readonly graceMs?: Duration | undefined;
+  /** A record may be this far behind the event time without being late. Final results wait as long. */
+  readonly graceMs: Duration;
+}
+
+/** Options of `tumbling`. */
+export interface TumblingOptions extends GraceOptions {
+  readonly sizeMs: Duration;
+  /**
+   * An IANA name such as `"Europe/Berlin"`, for a `sizeMs` of one day. Each window is then a
+   * calendar day there, of 23 to 25 hours. Default: days begin at midnight UTC.
+   */
+  readonly timeZone?: string | undefined;
 }
 
 /** The result of one key in one window. */
@@ -42,17 +55,31 @@ export interface WindowResult<Result> {
   readonly result: Result;
 }
 
-const CENTURY_MS = 100 * 365 * 86_400_000;
+const CENTURY_MS = 100 * 365 * DAY_MS;
 /** Each record updates `sizeMs / advanceMs` windows. */
 const OVERLAP_MAX = 10_000;
 const length = duration(integerFrom(1, CENTURY_MS));
 export const durationOrZero = duration(integerFrom(0, CENTURY_MS));
-export const graceOption = withDefault(durationOrZero, 0);
+export const graceOption: Rule<number> = (value, name) => {
+  if (value === undefined) {
+    throw refusal(
+      `${name} is required: state how far a record may be out of order, such as "10s". Later records are left out. An application that has run without it keeps its state with graceMs: 0, which needs no reset`,
+    );
+  }
+  return durationOrZero(value, name);
+};
 
 /** Describes adjacent windows, so that each record is in one. */
-export function tumbling(options: GraceOptions & { readonly sizeMs: Duration }): TimeWindows {
-  const { sizeMs, graceMs } = readOptions(options, { sizeMs: length, graceMs: graceOption });
-  return { kind: "time", sizeMs, advanceMs: sizeMs, graceMs };
+export function tumbling(options: TumblingOptions): TimeWindows {
+  const { sizeMs, graceMs, timeZone } = readOptions(options, {
+    sizeMs: length,
+    graceMs: graceOption,
+    timeZone: optional(timeZoneRule),
+  });
+  if (timeZone !== undefined && sizeMs !== DAY_MS) {
+    throw refusal(`timeZone: only windows of one day take it; write sizeMs: "1d", or leave it out`);
+  }
+  return { kind: "time", sizeMs, advanceMs: sizeMs, graceMs, ...(timeZone && { timeZone }) };
 }
 
 /** Describes overlapping windows: one starts every `advanceMs`. */
@@ -82,11 +109,11 @@ export interface WindowedAggregation extends Aggregation {
   readKey(id: string): unknown;
 }
 
-/** Returns the function that counts a late record and writes it to its topic. */
-export function lateWriterOf(task: TaskContext, sink: Sink | undefined): Push {
+/** Returns the function that reports a late record and writes it to its topic. */
+export function lateWriterOf(task: TaskContext, store: string, sink: Sink | undefined): Push {
   const write = sink && writerOf(task, sink);
   return (record, id) => {
     write?.(record, id);
-    task.countLate();
+    task.noteLate({ store, timestamp: record.timestamp, keptIn: sink?.topic, isLeftOut: true });
   };
 }

@@ -1,5 +1,6 @@
 // One input partition of a task: its queued records, its position and its event time.
 
+import type { LateCount } from "@millrace/client-admin";
 import type { ConsumerRecord } from "millrace";
 import { NO_TIME } from "../state/operator-state.js";
 import type { Input } from "../topology/graph.js";
@@ -19,6 +20,9 @@ export interface InputCheckpoint {
   readonly upToDateAtMs?: number | undefined;
   /** Present while a table may hold rows whose tombstones it has missed. */
   readonly isStale?: true | undefined;
+  /** The greatest timestamp that was ahead of the brokers' clock, until `time` has followed it. */
+  readonly earlyTime?: number | undefined;
+  readonly late?: LateCount | undefined;
 }
 
 export class TaskInput implements Progress {
@@ -37,6 +41,8 @@ export class TaskInput implements Progress {
   attempts = 0;
   /** The records from this offset on wait for the tables that they are joined with. */
   heldFrom = Number.POSITIVE_INFINITY;
+  earlyTime: number | undefined;
+  late: LateCount | undefined;
   upToDateAtMs: number | undefined;
   /** The steps of a table from missed tombstones back to `"complete"`; see table-repair.ts. */
   tombstones: "complete" | "missed" | "comparing" | "deleting";
@@ -56,6 +62,8 @@ export class TaskInput implements Progress {
     this.leaderEpoch = start.leaderEpoch ?? -1;
     this.stamp = start.stamp;
     this.isMisplaced = start.isMisplaced;
+    this.earlyTime = start.earlyTime;
+    this.late = start.late;
     this.upToDateAtMs = start.upToDateAtMs;
     this.tombstones = start.isStale ? "missed" : "complete";
     this.time = start.time ?? NO_TIME;
@@ -65,8 +73,19 @@ export class TaskInput implements Progress {
 
   get checkpoint(): InputCheckpoint {
     const { isMisplaced, leaderEpoch, position: offset, stamp, time, watermarks } = this;
+    const { earlyTime, late } = this;
     const ofTable = { upToDateAtMs: this.upToDateAtMs, isStale: this.isStale || undefined };
-    return { offset, leaderEpoch, stamp, time, watermarks, isMisplaced, ...ofTable };
+    return {
+      offset,
+      leaderEpoch,
+      stamp,
+      time,
+      watermarks,
+      isMisplaced,
+      earlyTime,
+      late,
+      ...ofTable,
+    };
   }
 
   get isStale(): boolean {

@@ -10,7 +10,13 @@ import { undecodable } from "../operators/topics.js";
 import { NO_TIME, type OperatorState } from "../state/operator-state.js";
 import type { StateChanges, StorePosition } from "../state/store.js";
 import type { StreamsConfig } from "../streams-options.js";
-import { type Graph, type Push, type StateProbe, topicsOf } from "../topology/graph.js";
+import {
+  type Graph,
+  type Lateness,
+  type Push,
+  type StateProbe,
+  topicsOf,
+} from "../topology/graph.js";
 import type { Layout } from "../topology/layout.js";
 import type { TaskRegistry } from "../topology/topic-serde.js";
 import { CHECKPOINT_KEY, CHECKPOINT_STORE, type Checkpoint, readCheckpoint } from "./checkpoint.js";
@@ -35,10 +41,18 @@ import { WatermarkWriter } from "./watermark-writer.js";
 export interface Counters {
   /** The processed records, including those of `keyBy` topics. */
   processed: number;
-  /** The records that came too late for a window or a join. */
+  /** The records that came too late for a join, or for all of their windows. */
   late: number;
   /** The records and timers that went to the dead-letter topic. */
   deadLetters: number;
+}
+
+/** A late record, with the input record or the position at which the task was. */
+export interface LateRecord extends Lateness {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+  readonly eventTime: number;
 }
 
 export interface TaskOptions extends PendingWorkOptions {
@@ -46,6 +60,9 @@ export interface TaskOptions extends PendingWorkOptions {
   readonly layout: Layout;
   readonly config: StreamsConfig;
   readonly onFailed?: FailureListener | undefined;
+  readonly onLate?: (record: LateRecord) => void;
+  /** Returns whether a record's own timestamp is ahead of the brokers' clock. */
+  readonly isEarly?: (timestamp: number) => boolean;
   readonly runtime: TaskRuntime;
   readonly counters: Counters;
   readonly placement: Placement;
@@ -93,13 +110,15 @@ export class Task {
   readonly #timedByWatermarks: readonly OperatorState[];
   /** The record in the operators, until its partition has been checked. */
   #current: { readonly input: TaskInput; readonly source: ConsumerRecord } | undefined;
+  /** The late records of the current step. They count once the step is kept. */
+  #late: Lateness[] = [];
   #sequence: number;
   #isChanged = false;
   /** False while the operators lag behind the event time of the inputs. */
   #isSettled = false;
 
   constructor(options: TaskOptions) {
-    const { config, counters, firstOffsets, graph, layout, partition, registry, runtime } = options;
+    const { config, firstOffsets, graph, layout, partition, registry, runtime } = options;
     const checkpoint = readCheckpoint(options.store);
     const work = new PendingWork(options);
     const partitionsOf = (topic: string): number => layout.partitions.get(topic) as number;
@@ -117,7 +136,7 @@ export class Task {
         return stamps;
       },
       partitionsOf,
-      countLate: () => counters.late++,
+      noteLate: (lateness) => this.#late.push(lateness),
       checkKey: (store, id, probe) => this.#checkKey(store, id, probe),
       warnings: options.warnings,
     });
@@ -246,6 +265,14 @@ export class Task {
     this.#isSettled = false;
   }
 
+  /** Advances the event time of an input that has had an early record. */
+  moveTime(input: TaskInput, time: number): void {
+    input.time = Math.max(input.time, time);
+    input.restartSilence(this.#options.runtime.clock.monotonicMs());
+    this.#isSettled = false;
+    this.#isChanged = true;
+  }
+
   /**
    * Returns the wall-clock time at which the event time can reach the task's next timer behind a
    * `keyBy` topic; infinite without such a timer. Idle writers can stay silent until then.
@@ -322,8 +349,7 @@ export class Task {
       this.#takeWatermark(input, mark);
     }
     if (decoded !== undefined && !isKeyBy && decoded.record.timestamp > input.time) {
-      input.time = decoded.record.timestamp;
-      this.#isSettled = false;
+      this.#takeTime(input, decoded.record.timestamp);
     }
     // Timers up to the record's time fire before the record.
     if (!this.#settle()) {
@@ -343,8 +369,38 @@ export class Task {
         return false;
       }
       this.#options.counters.processed++;
+      this.#reportLate(input, source.offset);
     }
     return true;
+  }
+
+  #takeTime(input: TaskInput, timestamp: number): void {
+    if (input.definition.computesTime !== true && this.#options.isEarly?.(timestamp) === true) {
+      input.earlyTime = Math.max(input.earlyTime ?? 0, timestamp);
+    } else {
+      input.time = timestamp;
+      this.#isSettled = false;
+    }
+  }
+
+  #reportLate(input: TaskInput, offset: number): void {
+    if (this.#late.length === 0) {
+      return;
+    }
+    const { counters, onLate, partition, runtime } = this.#options;
+    const { topic } = input.definition;
+    const lastAtMs = Math.floor(runtime.clock.nowMs());
+    for (const lateness of this.#late.splice(0)) {
+      counters.late += lateness.isLeftOut ? 1 : 0;
+      input.late = { count: (input.late?.count ?? 0) + 1, lastAtMs };
+      const eventTime = this.state(lateness.store).time;
+      onLate?.({ ...lateness, topic, partition, offset, eventTime });
+    }
+  }
+
+  #rollBack(): void {
+    this.#late.length = 0;
+    this.#work.rollBack();
   }
 
   #checkKey(store: string, id: string, probe: StateProbe | undefined): void {
@@ -379,7 +435,7 @@ export class Task {
   }
 
   #recordFailed(input: TaskInput, source: ConsumerRecord, error: unknown): boolean {
-    this.#work.rollBack();
+    this.#rollBack();
     return (
       !this.#awaitsSchema(error) &&
       this.#sendLetter(this.#failures.handle(source, error, ++input.attempts))
@@ -408,7 +464,7 @@ export class Task {
   /** Returns false if the step is rolled back, to run again when its output can be checked. */
   #keepStep(): boolean {
     if (this.#work.hasUncheckedOutput) {
-      this.#work.rollBack();
+      this.#rollBack();
       this.#failures.retryAtMs = Number.POSITIVE_INFINITY;
       return false;
     }
@@ -447,7 +503,7 @@ export class Task {
       try {
         inContext(() => stage.operator.fire?.(key, dueAt));
       } catch (error) {
-        this.#work.rollBack();
+        this.#rollBack();
         if (this.#awaitsSchema(error)) {
           return false;
         }
@@ -460,6 +516,11 @@ export class Task {
       }
       if (!this.#keepStep()) {
         return false;
+      }
+      if (this.#late.length > 0) {
+        const topics = topicsOf(stage.node);
+        const input = this.inputs.find(({ definition }) => topics.includes(definition.topic));
+        this.#reportLate(input as TaskInput, (input as TaskInput).position);
       }
       stage.attempts = 0;
       this.#isChanged = true;

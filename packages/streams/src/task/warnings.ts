@@ -37,6 +37,11 @@ export class Warnings {
     }
   }
 
+  /** Sets the text of a warning that its owner logs. */
+  show(subject: string, text: string): void {
+    this.#texts.set(subject, text);
+  }
+
   delete(subject: string): void {
     this.#texts.delete(subject);
   }

@@ -32,6 +32,16 @@ export const holds =
   (other) =>
     other.get(key) !== undefined;
 
+/** A record that came too late for a window or a join. */
+export interface Lateness {
+  readonly store: string;
+  readonly timestamp: number;
+  /** The operator's topic for late records. */
+  readonly keptIn: string | undefined;
+  /** False if some of the record's hopping windows were still open. */
+  readonly isLeftOut: boolean;
+}
+
 /** The services of a task for its operators. */
 export interface TaskContext {
   state(name: string): OperatorState;
@@ -41,7 +51,7 @@ export interface TaskContext {
   /** Returns undefined while the ids are unknown; the current step then runs again later. */
   stampsOf(output: OutputSchemas): readonly SchemaStamp[] | undefined;
   partitionsOf(topic: string): number;
-  countLate(): void;
+  noteLate(lateness: Lateness): void;
   /**
    * Checks the partition of a record whose key addresses a store. The operator passes a probe if
    * it has found no state for the record.
@@ -82,6 +92,8 @@ export interface Input {
   readonly partitions?: number | undefined;
   /** The table's topic whose records this `keyBy` topic moves. */
   readonly copiesTable?: string | undefined;
+  /** The event time is the result of the option `timestamp`, and not a sender's clock. */
+  readonly computesTime?: boolean;
   readonly key: TopicSerde;
   readonly value: TopicSerde;
   /** @throws MillraceError `INVALID_RECORD`; SchemaNeeded */

@@ -1,7 +1,7 @@
 // A task while this process owns it: restores it, connects it to the consumer, and turns its work
 // into the content of a transaction.
 
-import { Admin } from "@millrace/client-admin";
+import { Admin, withLateCount } from "@millrace/client-admin";
 import type { Consumer, ConsumerBatch } from "@millrace/client-consumer";
 import {
   type Claim,
@@ -28,6 +28,7 @@ import { Task, type TaskOptions } from "../task/task.js";
 import type { TaskInput } from "../task/task-input.js";
 import { joinedTables } from "../topology/joined-tables.js";
 import { changelogRecords, type Restored, restore, withPosition } from "./changelog.js";
+import { catchUpWithClock } from "./early-times.js";
 import { EndWaits } from "./end-waits.js";
 import type { TaskHealth } from "./health.js";
 import { checkInput } from "./input-positions.js";
@@ -52,8 +53,10 @@ export interface WorkerParts
     | "counters"
     | "graph"
     | "inContext"
+    | "isEarly"
     | "mustYield"
     | "onFailed"
+    | "onLate"
     | "placement"
     | "registry"
     | "warnings"
@@ -104,6 +107,8 @@ export class OwnedTask {
   readonly #gates = new Map<TaskInput, JoinGate>();
   /** The tables whose repair has not found its tombstones yet. */
   readonly #repairs = new Set<TaskInput>();
+  /** The inputs whose event time is about to follow an early record. */
+  readonly #catchUps = new Set<TaskInput>();
   /** True until the task has reached the ends that its tables had at the takeover. */
   #isLoading = false;
   #isSkipDue = false;
@@ -379,9 +384,12 @@ export class OwnedTask {
     return {
       owner: this,
       records: [...work.records, ...changelogRecords(this.#changelog, changes, atMs)],
-      offsets: checkpoint.inputs.map(([topic, { offset }]) => {
+      offsets: checkpoint.inputs.map(([topic, { late, offset }]) => {
         const { topicId, partition, epoch } = this.#claims.get(topic) as Claim;
-        const metadata = deployment.layout.writers.has(topic) ? ofReader : plain;
+        const metadata = withLateCount(
+          deployment.layout.writers.has(topic) ? ofReader : plain,
+          late,
+        );
         return { topicId, partition, epoch, offset, leaderEpoch: -1, metadata, progress: null };
       }),
       onCommitted: (stored) => {
@@ -464,6 +472,14 @@ export class OwnedTask {
     const gate = this.#gates.get(input);
     if (gate?.needsRound) {
       this.#inBackground(gate.clear());
+    }
+    if (input.earlyTime !== undefined && !this.#catchUps.has(input)) {
+      const { client, config } = this.#parts;
+      const { signal } = this.#closing;
+      const delayMs = config.commitIntervalMs;
+      const work = catchUpWithClock({ client, task, input, waits: this.#waits, delayMs, signal });
+      this.#catchUps.add(input);
+      this.#inBackground(work.then(() => this.#catchUps.delete(input)));
     }
     if (input.tombstones === "missed" && !this.#repairs.has(input)) {
       this.#repairs.add(input);

@@ -12,7 +12,9 @@ import { changeRefusal } from "../application/manifest.js";
 import { Placement } from "../task/placement.js";
 import { tornState } from "../task/torn-state.js";
 import { Committer } from "./committer.js";
+import { earlyTest } from "./early-times.js";
 import type { TaskHealth } from "./health.js";
+import { LateLog } from "./late-log.js";
 import { OutputTopics } from "./output-topics.js";
 import { OwnedTask, type WorkerParts } from "./owned-task.js";
 import { PartitionEnds } from "./partition-ends.js";
@@ -40,9 +42,11 @@ export interface WorkerOptions
     | "flush"
     | "idleTime"
     | "inContext"
+    | "isEarly"
     | "isStarting"
     | "mustYield"
     | "onError"
+    | "onLate"
     | "placement"
     | "registry"
     | "schemas"
@@ -58,6 +62,7 @@ export class Worker {
   readonly #sdk: Millrace;
   readonly #consumer: Consumer;
   readonly #committer: Committer;
+  readonly #lateLog: LateLog;
   readonly #tasks = new Map<number, OwnedTask>();
   /** The topics that the group has assigned, by partition number. */
   readonly #assigned = new Map<number, Set<string>>();
@@ -120,12 +125,15 @@ export class Worker {
       onDone: () => this.#wakeAll(),
       onError: (error) => this.#failUnlessStopping(error),
     });
+    this.#lateLog = new LateLog(client, config.name, options.warnings);
     this.#parts = {
       ...options,
       consumer: this.#consumer,
       ends: new PartitionEnds(client, this.#stopping.signal),
       flush: () => this.#flush(),
       onError: (error) => this.#failUnlessStopping(error),
+      onLate: (record) => this.#lateLog.add(record),
+      isEarly: earlyTest(client),
       registry,
       schemas: sdk.schemas,
       placement: new Placement(config, options.warnings),
@@ -176,6 +184,7 @@ export class Worker {
     });
     await this.#flush();
     limit.cancel();
+    this.#lateLog.report(0);
     this.#stopped.abort("the application has stopped");
     this.#close([...this.#tasks.values()]);
     await this.#consumer.close();
@@ -237,6 +246,7 @@ export class Worker {
     const { client, config } = this.#parts;
     for (;;) {
       await client.runtime.clock.sleep(config.commitIntervalMs, this.#stopping.signal);
+      this.#lateLog.report();
       client.runtime.clock.defer(() => {
         for (const task of this.#tasks.values()) {
           task.skipMarkers();

@@ -2,6 +2,7 @@
 
 import { recoverQuorum } from "@millrace/controller";
 import { Simulation } from "@millrace/runtime/sim";
+import { Streams, tumbling } from "@millrace/streams";
 import { defineQueue, json } from "millrace";
 import { describe, expect, it } from "vitest";
 import { cluster } from "./operated-cluster.js";
@@ -100,6 +101,31 @@ describe("a group", () => {
       }
       const { topics } = await client.admin().describeStats({ include: ["topics"] });
       expect(topics.find(({ name }) => name === topic).fetchedBytes).toBe(0);
+    }));
+});
+
+describe("a stream application with late records", () => {
+  it("is named by health and by its description", () =>
+    withCluster(1, async (scene) => {
+      const { client, run, simulation } = scene;
+      await run("topics create clicks --partitions 1");
+      const app = new Streams({ client, name: "counts" });
+      app
+        .stream("clicks")
+        .window(tumbling({ sizeMs: 10, graceMs: 0 }))
+        .count("n");
+      const clicks = [50, 1].map((timestamp) => ({
+        topic: "clicks",
+        key: "a",
+        value: "1",
+        timestamp,
+      }));
+      await client.producer().send(clicks);
+      void app.run();
+      await simulation.sleep(10_000);
+      await app.close();
+      expect(await workOf(scene)).toMatchObject([{ kind: "late-records", name: "counts" }]);
+      expect(await run("streams describe counts")).toContain("1 record of clicks came too late");
     }));
 });
 

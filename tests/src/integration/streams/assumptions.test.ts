@@ -46,7 +46,7 @@ it("keeps event times across keyBy, whatever the broker's defaults for timestamp
   app
     .stream("in", { timestamp: ({ value }) => value.at })
     .keyBy("all", () => "all")
-    .window(tumbling({ sizeMs: HOUR_MS }))
+    .window(tumbling({ sizeMs: HOUR_MS, graceMs: 0 }))
     .count("n")
     .updates()
     .to("out");

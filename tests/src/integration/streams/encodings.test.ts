@@ -14,16 +14,21 @@ const operators = {
   reduce: (stream, state) => stream.reduce("s", add, { state }).updates(),
   window: (stream, state) =>
     stream
-      .window(tumbling({ sizeMs: 1e10 }))
+      .window(tumbling({ sizeMs: 1e10, graceMs: 0 }))
       .reduce("s", add, { state })
       .updates(),
   session: (stream, state) =>
     stream
-      .window(session({ gapMs: 1e6 }))
+      .window(session({ gapMs: 1e6, graceMs: 0 }))
       .reduce("s", add, { state })
       .updates(),
   join: (stream, state) =>
-    stream.joinWithin("s", stream, { withinMs: 1e6, left: state, right: state }, () => 0),
+    stream.joinWithin(
+      "s",
+      stream,
+      { withinMs: 1e6, left: state, right: state, graceMs: 0 },
+      () => 0,
+    ),
   process: (stream, state) =>
     stream.process("s", (_, context) => void context.state.set(context.state.get() ?? 1), {
       state,

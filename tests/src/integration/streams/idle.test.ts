@@ -12,7 +12,7 @@ const twoKeyBys = (sizeMs, partitions?) => (app) =>
     .stream("in")
     .keyBy("first", ({ key }) => key, { partitions })
     .keyBy("second", () => "all")
-    .window(tumbling({ sizeMs }))
+    .window(tumbling({ sizeMs, graceMs: 0 }))
     .count("n")
     .final()
     .map(({ value }) => value.result)

@@ -29,7 +29,12 @@ const tableJoin =
 const streamJoin = (app) =>
   app
     .stream("a")
-    .joinWithin("pairs", app.stream("b"), { withinMs: 60_000 }, (_, right) => right.value)
+    .joinWithin(
+      "pairs",
+      app.stream("b"),
+      { withinMs: 60_000, graceMs: 0 },
+      (_, right) => right.value,
+    )
     .to("out");
 
 describe.each([
@@ -81,7 +86,7 @@ it.each([
     "a time window",
     (stream) =>
       stream
-        .window(tumbling({ sizeMs: 1e10 }))
+        .window(tumbling({ sizeMs: 1e10, graceMs: 0 }))
         .count("n")
         .updates(),
   ],
@@ -89,7 +94,7 @@ it.each([
     "a session",
     (stream) =>
       stream
-        .window(session({ gapMs: 60_000 }))
+        .window(session({ gapMs: 60_000, graceMs: 0 }))
         .count("n")
         .updates(),
   ],

@@ -92,7 +92,7 @@ it("emits the last window of a quiet stream whose other partition is empty", asy
   app
     .stream("in")
     .keyBy("all", () => "k")
-    .window(tumbling({ sizeMs: 500 }))
+    .window(tumbling({ sizeMs: 500, graceMs: 0 }))
     .count("n")
     .final()
     .to("out");

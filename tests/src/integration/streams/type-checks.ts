@@ -15,7 +15,7 @@ export function checkTypes(app: Streams): void {
   const amounts = orders
     .keyBy("by-customer", ({ value }) => value.customer)
     .map(({ value }) => value.amount);
-  const sessions = amounts.window(session({ gapMs: 1 }));
+  const sessions = amounts.window(session({ gapMs: 1, graceMs: 0 }));
 
   typeOf(app.stream("any")).is<Stream<string | null, unknown>>(true);
   typeOf(amounts.join(regions, (_, region) => region)).is<Stream<string, string | undefined>>(true);
@@ -24,7 +24,7 @@ export function checkTypes(app: Streams): void {
   typeOf(amounts.merge(orders.map(() => "x"))).is<Stream<string | null, number | string>>(true);
   typeOf(
     amounts
-      .window(tumbling({ sizeMs: 1 }))
+      .window(tumbling({ sizeMs: 1, graceMs: 0 }))
       .count("n")
       .updates(),
   ).is<Stream<string, WindowResult<number>>>(true);

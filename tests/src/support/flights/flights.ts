@@ -117,7 +117,7 @@ export function describeFlightsApp(app: Streams): Streams {
   report(
     "chained",
     hours
-      .window(tumbling({ sizeMs: DAY_MS }))
+      .window(tumbling({ sizeMs: DAY_MS, graceMs: 0 }))
       .count("busy-hours")
       .final(),
   );

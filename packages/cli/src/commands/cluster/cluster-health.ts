@@ -89,6 +89,7 @@ const informational: readonly WorkProblem["kind"][] = [
   "expiring-history",
   "failing-queue",
   "held-log",
+  "late-records",
   "left-out",
   "long-jobs",
   "waiting-jobs",

@@ -1,5 +1,6 @@
 // `millrace streams describe NAME`
 
+import { lateRecordsText } from "@millrace/client-admin";
 import { type ApplicationDescription, describeApplication } from "@millrace/streams/internal";
 import { withClient } from "../../client.js";
 import type { ClientOptions, Definition } from "../../command.js";
@@ -44,12 +45,13 @@ async function describe(
     terminal.out(jsonText(application));
     return;
   }
-  const { members, stores, tasks, topics } = application;
+  const { late, members, stores, tasks, topics } = application;
   const style = { colors: terminal.colors, width: terminal.columns };
   const sections = [
     `Application ${name}, tasks: ${tasks}, processes: ${members}`,
     renderTable(topics, topicColumns(application), style),
     ...(stores.length === 0 ? [] : [renderTable(stores, storeColumns, style)]),
+    ...late.map((each) => escapeControls(lateRecordsText(each, Date.now()))),
   ];
   terminal.out(sections.join("\n\n"));
 }
