@@ -18,7 +18,7 @@ import {
   SimpleSpanProcessor,
 } from "@opentelemetry/sdk-trace-node";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { type ConsumerRecord, isMillraceError, json, Millrace } from "./index.js";
+import { type ConsumerRecord, defineQueue, isMillraceError, json, Millrace } from "./index.js";
 import { openTelemetry } from "./opentelemetry.js";
 
 const directory = mkdtempSync(join(tmpdir(), "millrace-tracing-"));
@@ -189,6 +189,46 @@ describe("a record that run() processes", () => {
     await expect(done).rejects.toMatchObject({ code: "REQUEST_TIMED_OUT" });
     expect(only(`process ${topic}`).attributes["error.type"]).toBe("REQUEST_TIMED_OUT");
   });
+});
+
+it("links a list of runBatches to the trace of each record, beyond the limit of one span", async () => {
+  const producer = client.producer();
+  await Promise.all(
+    Array.from({ length: 300 }, () => producer.send({ topic, partition: 0, value: "x" })),
+  );
+  const consumer = client.consumer({ topics: topic, from: "earliest" });
+  await consumer.runBatches(() => undefined, { maxRecords: 300, until: "end" });
+  const list = only(`process ${topic}`);
+  const children = spans(`links of process ${topic}`);
+  expect(list.attributes["messaging.batch.message_count"]).toBe(300);
+  expect(children.map(traceOf)).toEqual([traceOf(list), traceOf(list)]);
+  expect([list, ...children].flatMap(linked).sort()).toEqual(
+    spans(`send ${topic}`).map(idOf).sort(),
+  );
+});
+
+it("gives a job's span its id, and its successor a new trace with a link", async () => {
+  const name = `${topic}-jobs`;
+  const queue = client.queue(defineQueue(name));
+  await queue.add(1, { id: "first" });
+  void queue.worker().run(async ({ data }) => {
+    if (data === 1) {
+      await tracing.newTrace(() => queue.add(2, { id: "second" }));
+    }
+  });
+  await expect.poll(() => spans(`process ${name}`).length, { timeout: 20_000 }).toBe(2);
+  const [first, second] = ["first", "second"].map((id) =>
+    spans(`process ${name}`).find(({ attributes }) => attributes["messaging.message.id"] === id),
+  );
+  const sent = spans(`send ${name}`).find((span) => traceOf(span) === traceOf(second));
+  expect(traceOf(second)).not.toBe(traceOf(first));
+  expect(linked(sent)).toEqual([idOf(first)]);
+});
+
+it("gives a context to a record that has only baggage, which stays", async () => {
+  await client.producer().send({ topic, value: "x", headers: [{ key: "baggage", value: "a=1" }] });
+  const [record] = await client.consumer({ topics: topic, from: "earliest" }).poll();
+  expect(record.headers.map(({ key }) => key)).toEqual(["baggage", "traceparent"]);
 });
 
 describe("records in loops", () => {

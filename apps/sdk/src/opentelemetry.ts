@@ -14,6 +14,7 @@ import {
   type Attributes,
   type Context,
   context,
+  createContextKey,
   type Link,
   propagation,
   ROOT_CONTEXT,
@@ -38,8 +39,10 @@ export interface ReceivedRecord {
   readonly headers: Headers;
 }
 
-/** More links of one span would tell nothing new, and the SDKs drop them. */
+/** By default, the SDKs drop a span's links beyond this number. */
 const LINKS_MAX = 128;
+/** Holds the context that `newTrace` has left. */
+const LEFT_CONTEXT = createContextKey("millrace: the context before a new trace");
 
 const decoder = createTextDecoder();
 
@@ -72,26 +75,29 @@ export class OpenTelemetryTracing implements Tracing {
     // A record may carry a context already: it was read elsewhere, or its sender knows better. That
     // context stays.
     const fields = propagation.fields();
-    const contexts = records.map(({ headers = [] }) =>
-      headers.some(({ key }) => fields.includes(key)) ? contextIn(headers) : undefined,
-    );
+    const contexts = records.map(({ headers = [] }) => {
+      const own = headers.some(({ key }) => fields.includes(key)) ? contextIn(headers) : undefined;
+      // Baggage alone is no trace.
+      return own && trace.getSpanContext(own) && own;
+    });
     const given = contexts.filter((each) => each !== undefined);
     const parent = (about.isDeadLetter ? given[0] : undefined) ?? context.active();
+    const left = parent.getValue(LEFT_CONTEXT) as Context | undefined;
     const attributes = { ...attributesOf(about), ...countOf(input) };
     const span = this.#start("send", records, {
       kind: SpanKind.PRODUCER,
       attributes,
-      links: given,
+      links: left === undefined ? given : [left, ...given],
       parent,
     });
     const carrier: Record<string, string> = {};
     propagation.inject(trace.setSpan(parent, span), carrier);
     const added = Object.entries(carrier).map(([key, value]) => ({ key, value }));
-    const traced = records.map((record, at) =>
-      contexts[at] === undefined
-        ? { ...record, headers: [...(record.headers ?? []), ...added] }
-        : record,
-    );
+    const traced = records.map((record, at) => {
+      const { headers = [] } = record;
+      const missing = added.filter(({ key }) => !headers.some((header) => header.key === key));
+      return contexts[at] === undefined ? { ...record, headers: [...headers, ...missing] } : record;
+    });
     return ended(span, async () => {
       const sent = await send(Array.isArray(input) ? traced : (traced[0] ?? input));
       span.setAttributes(placeOf(sent));
@@ -105,12 +111,24 @@ export class OpenTelemetryTracing implements Tracing {
     work: () => T | Promise<T>,
     about: TracedAttempt,
   ): Promise<T> {
-    return this.#process([record], work, {
+    const { jobId, list } = about;
+    return this.#process(list ?? [record], work, {
       ...attributesOf(about),
       ...(about.group === undefined ? {} : { "messaging.consumer.group.name": about.group }),
       "messaging.millrace.delivery_attempt": about.attempt,
+      ...(jobId === undefined ? {} : { "messaging.message.id": jobId }),
       ...placeOf(record),
+      ...countOf(list),
     });
+  }
+
+  /**
+   * Runs `work` outside the active trace. Each record that it sends begins a new trace, with a link
+   * to the active span. Use it where a job adds its own successor, whose trace would never end.
+   */
+  newTrace<T>(work: () => T): T {
+    const active = context.active();
+    return context.with(trace.deleteSpan(active).setValue(LEFT_CONTEXT, active), work);
   }
 
   /**
@@ -162,8 +180,10 @@ export class OpenTelemetryTracing implements Tracing {
     const { attributes, kind, links, parent } = options;
     const [topic, ...others] = new Set(records.map((record) => record.topic));
     const isOne = topic !== undefined && others.length === 0;
-    return this.#tracer.startSpan(
-      isOne ? `${operation} ${topic}` : operation,
+    const name = isOne ? `${operation} ${topic}` : operation;
+    const all = linksTo(links);
+    const span = this.#tracer.startSpan(
+      name,
       {
         kind,
         attributes: {
@@ -173,10 +193,16 @@ export class OpenTelemetryTracing implements Tracing {
           ...(isOne ? { "messaging.destination.name": topic } : {}),
           ...attributes,
         },
-        links: linksTo(links),
+        links: all.slice(0, LINKS_MAX),
       },
       parent,
     );
+    // Child spans carry the other links, so that every record's trace leads here.
+    for (let at = LINKS_MAX; at < all.length; at += LINKS_MAX) {
+      const more = { links: all.slice(at, at + LINKS_MAX) };
+      this.#tracer.startSpan(`links of ${name}`, more, trace.setSpan(parent, span)).end();
+    }
+    return span;
   }
 }
 
@@ -210,7 +236,7 @@ function linksTo(contexts: readonly Context[]): Link[] {
   const links = new Map<string, Link>();
   for (const each of contexts) {
     const made = trace.getSpanContext(each);
-    if (made !== undefined && links.size < LINKS_MAX) {
+    if (made !== undefined) {
       links.set(made.spanId, { context: made });
     }
   }

@@ -30,6 +30,10 @@ export interface TracedAttempt extends TracedClient {
   readonly attempt: number;
   /** The consumer group, if there is one. */
   readonly group: string | undefined;
+  /** For `runBatches`, all records of the list. */
+  readonly list?: readonly ConsumerRecord[];
+  /** For a queue, the job's id. */
+  readonly jobId?: string;
 }
 
 /**
@@ -47,7 +51,7 @@ export interface Tracing {
     send: (records: RecordsToSend) => Promise<T>,
     about: TracedSend,
   ): Promise<T>;
-  /** Wraps each call of a `consumer.run` handler. For a list of `runBatches`, it gets the first record. */
+  /** Wraps each call of a `consumer.run` handler. For `runBatches`, `record` is the first of `about.list`. */
   traceAttempt<T>(
     record: ConsumerRecord,
     work: () => T | Promise<T>,

@@ -147,9 +147,14 @@ export class HandlerCalls {
       return result;
     };
     try {
-      const { context, record } = attempt;
+      const { context, list, record } = attempt;
       const value = await around(
-        { record, attempt: context.attempt, group: this.#options.group },
+        {
+          record,
+          attempt: context.attempt,
+          group: this.#options.group,
+          ...(list && { list: list.slice() }),
+        },
         work,
       );
       // A tracer need not wait for the handler, but the commit must.

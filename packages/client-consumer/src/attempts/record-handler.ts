@@ -84,6 +84,10 @@ export type ListHandler<Item = ConsumerRecord> = (
 export type AroundAttempt = (
   attempt: {
     readonly record: ConsumerRecord;
+    /** All records of a list, whose first is `record`. */
+    readonly list?: readonly ConsumerRecord[];
+    /** The id of a queue's job. */
+    readonly jobId?: string;
     /** 1 for the first. */
     readonly attempt: number;
     /** The consumer group, if there is one. */

@@ -31,6 +31,7 @@ import {
 } from "../processing/fate.js";
 import { type RunConfig, type RunOptions, readRunOptions } from "../processing/run-options.js";
 import { failedRecords } from "./failed-records.js";
+import { jobIdOf } from "./job-names.js";
 import { errorNote } from "./job-notes.js";
 import { type RetryChooser, retryOfJob } from "./job-retry.js";
 import type { JobSink, QueueFetcher } from "./queue-fetcher.js";
@@ -120,11 +121,14 @@ export class QueueRun implements JobSink {
     const { runtime } = client;
     this.#context = context;
     this.#config = readRunOptions(options, warnerOf(runtime.logger));
+    const { aroundAttempt } = config;
     this.#calls = new HandlerCalls(context.supervisor, {
       ...this.#config,
       handler: handlerOption(handler, "handler"),
       group: config.groupId,
-      around: config.aroundAttempt,
+      around:
+        aroundAttempt &&
+        ((attempt, work) => aroundAttempt({ ...attempt, jobId: jobIdOf(attempt.record) }, work)),
     });
     this.#pacer = new Pacer(runtime.clock, context.supervisor.slicer, {
       countStartable: () => this.#waiting.length,
