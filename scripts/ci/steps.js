@@ -48,6 +48,7 @@ export const seedCounts = {
   operator: 10,
   services: 300,
   twins: 4,
+  positions: 160,
 };
 
 export const setup = npm("setup", "setup");

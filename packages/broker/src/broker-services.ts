@@ -16,6 +16,7 @@ import type { Pushes } from "./fetching/pushes.js";
 import type { NewestSession, ReplicaSession } from "./fetching/replica-session.js";
 import type { LeaderCheck } from "./fitness/leader-check.js";
 import type { OwnFitness } from "./fitness/own-fitness.js";
+import type { KeptPositions } from "./history/kept-positions.js";
 import type { BrokerMetrics } from "./monitoring/broker-metrics.js";
 import type { ClusterStalls } from "./monitoring/cluster-stalls.js";
 import type { NodeStats } from "./monitoring/node-stats.js";
@@ -68,6 +69,7 @@ export interface BrokerServices {
   readonly pushes: Pushes;
   readonly producerIds: ProducerIds;
   readonly groups: GroupCoordinators;
+  readonly keptPositions: KeptPositions;
   /** The hosts of all replicated state machines. */
   readonly shards: ShardHosts;
   readonly cuts: LocalCuts;

@@ -45,15 +45,13 @@ export interface Extensions extends PartitionExtensions {
   readonly admissionOf?: (topicId: TopicId) => BatchAdmission | undefined;
   /** Waits for the check of a topic that has just got `key.index`, and resolves to its problem. */
   readonly keyCheckProblem?: (topic: string) => Promise<string | undefined>;
-  /**
-   * Returns a queue's position without the jobs before `offset`, and without the lost ones from
-   * `lostFrom` on; undefined if it cannot be read.
-   */
-  readonly queueFrom?: (
-    position: QueuePosition,
-    offset: number,
-    lostFrom?: number,
-  ) => QueuePosition | undefined;
+  /** Returns a queue's position without the jobs before `offset`; undefined if nothing of it stays. */
+  readonly queueFrom?: (position: QueuePosition, offset: number) => QueuePosition | undefined;
+  /** Returns the position of a queue or a group without what it knows from `endOffset` on. */
+  readonly truncateProgress?: <Position extends QueuePosition>(
+    position: Position,
+    endOffset: Offset,
+  ) => Position;
   readonly keptJobs?: KeptJobs;
   /** Resolves to the reason why a topic of one partition gets no second one, if any. */
   readonly partitionObstacle?: (topic: TopicImage) => Promise<MillraceError | undefined>;

@@ -13,7 +13,10 @@ describe("consumer options", () => {
     [{ topics: [] }, "topics: expected at least one topic to read"],
     [{ topics: "t", partitions: [{ topic: "t", partition: 0 }] }, "expected only one of them"],
     [{ topics: ["t", 5] }, "topics[1]: expected a topic's name, got 5"],
-    [{ partitions: [0] }, "partitions[0]: expected { topic, partition, offset, topicId }, got 0"],
+    [
+      { partitions: [0] },
+      "partitions[0]: expected { topic, partition, offset, topicId, leaderEpoch, stamp }, got 0",
+    ],
     [
       { partitions: [0, 0].map((partition) => ({ topic: "t", partition })) },
       "partitions: t-0 is named twice",

@@ -23,7 +23,7 @@ import {
   trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
-import type { Offset, TopicId } from "@millrace/protocol";
+import type { Offset } from "@millrace/protocol";
 import type { AroundAttempt } from "./attempts/record-handler.js";
 import type { OnSlowClose } from "./attempts/supervisor.js";
 import type { ClusterPort } from "./cluster-port.js";
@@ -36,19 +36,15 @@ import {
   readGroupConfig,
 } from "./group-options.js";
 import { keysRule } from "./key-option.js";
-import type { StartPosition } from "./partitions/start-lookup.js";
+import type { PositionHistory, StartPosition } from "./partitions/start-lookup.js";
 import type { DeadLetterProducer } from "./processing/dead-letters.js";
 import { runOptionHints } from "./processing/run-hints.js";
 
 /** One partition, with a start of its own if it names one. */
-export interface AssignedPartition {
+export interface AssignedPartition extends PositionHistory {
   readonly topic: string;
   readonly partition: number;
   readonly offset?: Offset | undefined;
-  /**
-   * The id of the topic that `offset` belongs to, from `positions()`. It detects a recreated topic.
-   */
-  readonly topicId?: TopicId | undefined;
 }
 
 /** Options of a consumer. Only `topics` or `partitions` is required. */
@@ -152,11 +148,19 @@ const topics: Rule<string | readonly string[]> = (value, option) =>
 export const startPosition: Rule<StartPosition> = (value, option, warn) =>
   commonPosition(value, option, warn);
 
+const text = (what: string): Rule<string> => rule(what, (value) => typeof value === "string");
+
+export const historyOptions = {
+  topicId: optional(text("a topic's id")),
+  leaderEpoch: optional(integerFrom(-1, SIZE_MAX)),
+  stamp: optional(text("a stamp from positions()")),
+} satisfies OptionTable<PositionHistory>;
+
 const assignedPartition = {
   topic: name,
   partition: integerFrom(0, SIZE_MAX),
   offset: optional(integerFrom(0, Number.MAX_SAFE_INTEGER)),
-  topicId: optional(rule<string>("a topic's id", (value) => typeof value === "string")),
+  ...historyOptions,
 } satisfies OptionTable<AssignedPartition>;
 
 /** The protocol's values for the isolation levels. */

@@ -13,12 +13,25 @@ import {
 } from "@millrace/protocol";
 import type { ConsumerRecord } from "./consumer-record.js";
 
-export type JobPlace = Omit<JobRecord, "topic">;
+export interface JobPlace extends Omit<JobRecord, "topic"> {
+  /** The log has lost the record, so newer ones can have its offset, or a lower one. Undefined until it is checked. */
+  isLost?: boolean | undefined;
+}
 
 const VERSION = "1:";
 
-export const byAge = (one: JobPlace, other: JobPlace): number =>
-  one.partition === other.partition ? one.offset - other.offset : one.timestamp - other.timestamp;
+export function byAge(one: JobPlace, other: JobPlace): number {
+  if (one.partition !== other.partition || (one.isLost && other.isLost)) {
+    return one.timestamp - other.timestamp;
+  }
+  if (other.isLost) {
+    return -byAge(other, one);
+  }
+  if (one.isLost) {
+    return other.offset >= one.offset || other.timestamp >= one.timestamp ? -1 : 1;
+  }
+  return one.offset - other.offset;
+}
 
 export const placeName = ({ offset, partition }: Omit<JobPlace, "timestamp">): string =>
   `${partition}@${offset}`;

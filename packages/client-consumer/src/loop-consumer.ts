@@ -16,8 +16,8 @@ import {
   type EndOffset,
   lagOf,
   type PartitionLag,
-  type PartitionOffset,
   queryEndOffsets,
+  type SavedPosition,
 } from "./partitions/offset-query.js";
 import type { PartitionState } from "./partitions/partition-state.js";
 import type { StartPosition } from "./partitions/start-lookup.js";
@@ -120,15 +120,16 @@ export class LoopConsumer implements AsyncIterable<ConsumerRecord>, AsyncDisposa
   }
 
   /** Returns the offset of the next record to deliver, for each partition whose start is known. */
-  positions(): Required<PartitionOffset>[] {
+  positions(): SavedPosition[] {
     return this.#offsets(({ position }) => position);
   }
 
   /**
    * Returns the positions at which to resume without loss or repetition. Pass them as `partitions`,
-   * or each to `seek`.
+   * or each to `seek`. If the log has lost records that were read, the consumer emits `gap`, and
+   * continues where the loss begins.
    */
-  processedPositions(): Required<PartitionOffset>[] {
+  processedPositions(): SavedPosition[] {
     return this.#offsets(({ processedPosition }) => processedPosition);
   }
 
@@ -265,11 +266,13 @@ export class LoopConsumer implements AsyncIterable<ConsumerRecord>, AsyncDisposa
       : this.#core.subscription.state(topic, partition);
   }
 
-  #offsets(offsetOf: (state: PartitionState) => Offset): Required<PartitionOffset>[] {
-    const started = [...this.#core.subscription.states()].filter((state) => state.isStarted);
-    return started.map((state) => {
-      const { topic, topicId, partition } = state;
-      return { topic, topicId, partition, offset: offsetOf(state) };
-    });
+  #offsets(offsetOf: (state: PartitionState) => Offset): SavedPosition[] {
+    return [...this.#core.subscription.states()]
+      .filter(({ isStarted, unchecked }) => isStarted || unchecked !== undefined)
+      .map((state) => ({
+        topic: state.topic,
+        partition: state.partition,
+        ...state.keptAt(offsetOf(state)),
+      }));
   }
 }

@@ -40,6 +40,7 @@ import { memberWithInstance } from "./members/membership.js";
 import { STEP_RECORDS_MAX } from "./offsets/deletion.js";
 import { ExpiryRunner, type FindLogStarts } from "./offsets/expiry-runner.js";
 import { reportsOf } from "./offsets/fetch.js";
+import { kindOf } from "./offsets/position-epoch.js";
 import { type GroupOverview, overview } from "./operations/describe.js";
 import type { TopicPartitions } from "./partitions.js";
 import type { ClientInfo, GroupState } from "./state/group-state.js";
@@ -273,7 +274,14 @@ export class GroupCoordinator {
     await this.#submit({ kind: "transactionEnded", ...ended });
   }
 
-  fetchOffsets(request: RequestOf<"offsetFetch">): Promise<ResponseOf<"offsetFetch">> {
+  /** Whether the group's members commit the epochs of the records that they have read. */
+  hasTrueEpochs(groupId: string): boolean {
+    const group = this.#groups.state.groups.get(groupId);
+    return group !== undefined && kindOf(group).hasTrueEpochs;
+  }
+
+  /** Returns the positions as they were committed. They may count records that their logs have lost. */
+  fetchOffsets(request: RequestOf<"offsetFetch">): Promise<AnswerOf<"fetch">> {
     return this.#submit({ kind: "fetch", request });
   }
 

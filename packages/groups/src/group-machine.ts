@@ -129,7 +129,7 @@ export function createGroupMachine({
         command: GroupCommand,
         at: Moment,
       ) => GroupDecision<CommandKind>;
-      const decision = withFirstCommits(state, command, decide(state, command, at));
+      const decision = withFirstCommits(state, command, decide(state, command, at), at.nowMs);
       // The writers of pages delete those that they do not need.
       const keepsPages = command.kind === "queueState" || command.kind === "restoreOffsets";
       return keepsPages || state.pages.size === 0 ? decision : withoutOrphans(state, decision);
@@ -143,10 +143,14 @@ function withFirstCommits(
   state: GroupState,
   { kind }: GroupCommand,
   decision: GroupDecision<CommandKind>,
+  nowMs: number,
 ): GroupDecision<CommandKind> {
   return kind === "queueState" || "error" in decision || decision.records === undefined
     ? decision
-    : { ...decision, records: decision.records.map((record) => withFirstCommit(state, record)) };
+    : {
+        ...decision,
+        records: decision.records.map((record) => withFirstCommit(state, record, nowMs)),
+      };
 }
 
 /** A queue's pages go with the offset that is reset or deleted, whichever command does that. */

@@ -285,6 +285,22 @@ type AnyShape = Readonly<Record<string, Schema<any>>>;
 
 type Values = Record<string | number, unknown>;
 
+/** Returns how many fields a tuple writes. It leaves out its last one, and then those that have no value. */
+export function tupleLength(
+  fields: readonly { readonly name: string; readonly schema: Schema<unknown> }[],
+  value: Readonly<Record<string, unknown>>,
+): number {
+  let length = fields.length;
+  for (; length > 0; length--) {
+    const { name, schema } = fields[length - 1] as (typeof fields)[number];
+    const mayBeLeftOut = length === fields.length || schema.absent === undefined;
+    if (!mayBeLeftOut || schema.isLeftOut?.(value[name]) !== true) {
+      break;
+    }
+  }
+  return length;
+}
+
 function composite<S extends AnyShape>(kind: "map" | "tuple", shape: S): Schema<ShapeOf<S>> {
   const entries = Object.entries(shape);
   const isMap = kind === "map";
@@ -303,10 +319,10 @@ function composite<S extends AnyShape>(kind: "map" | "tuple", shape: S): Schema<
         throw unwritable("", "an object");
       }
       const wire = (isMap ? {} : []) as Values;
+      const length = isMap ? 0 : tupleLength(fields, value);
       for (const { name, schema, key } of fields) {
         try {
-          const mayBeLeftOut = isMap || key === fields.length - 1;
-          if (!mayBeLeftOut || schema.isLeftOut?.(value[name]) !== true) {
+          if (typeof key === "number" ? key < length : schema.isLeftOut?.(value[name]) !== true) {
             wire[key] = schema.toWire(value[name]);
           }
         } catch (error) {

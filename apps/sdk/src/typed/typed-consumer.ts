@@ -13,12 +13,12 @@ import type {
   KeyedRecordTransaction,
   ListHandler,
   PartitionLag,
-  PartitionOffset,
   PollOptions,
   ReaderCloseOptions,
   RecordContext,
   RunBatchesOptions,
   RunOptions,
+  SavedPosition,
   StartPosition,
   TransactionalRunOptions,
 } from "@millrace/client-consumer";
@@ -268,7 +268,7 @@ export class TypedConsumer<Key, Value>
   }
 
   /** Returns the offset of the next record to deliver, for each partition whose start is known. */
-  positions(): Required<PartitionOffset>[] {
+  positions(): SavedPosition[] {
     return this.untyped.positions();
   }
 
@@ -276,7 +276,7 @@ export class TypedConsumer<Key, Value>
    * Returns the positions at which to resume without loss or repetition. Pass them as `partitions`,
    * or each to `seek`.
    */
-  processedPositions(): Required<PartitionOffset>[] {
+  processedPositions(): SavedPosition[] {
     return this.untyped.processedPositions();
   }
 

@@ -13,7 +13,6 @@ import {
   type ProducerId,
   RECORD_BATCH_HEADER_BYTES,
 } from "@millrace/protocol";
-import { hasTrueEpochs } from "../history/epoch-ends.js";
 
 type Stored<Kind extends GroupRecord["kind"]> = Extract<GroupRecord, { kind: Kind }> & {
   readonly body: object;
@@ -84,11 +83,10 @@ export class CoordinatorState {
   /** Returns the leader epoch by which a position shows lost records; -1 if it has none that is true. */
   epochOf(
     groupId: string,
-    position: Pick<Position, "leaderEpoch" | "metadata" | "progress">,
+    position: Pick<Position, "leaderEpoch" | "metadata" | "positionEpoch" | "progress">,
   ): number {
-    return this.#withTrueEpochs.has(groupId)
-      ? positionEpochOf(position, this.isQueue(groupId))
-      : -1;
+    const hasTrueEpochs = this.#withTrueEpochs.has(groupId);
+    return positionEpochOf(position, { isQueue: this.isQueue(groupId), hasTrueEpochs });
   }
 
   isQueue(groupId: string): boolean {
@@ -143,7 +141,7 @@ export class CoordinatorState {
     } else {
       this.#queues.delete(groupId);
     }
-    if (body !== null && hasTrueEpochs(body)) {
+    if (body?.type === "consumer" && body.epoch > 0) {
       this.#withTrueEpochs.add(groupId);
     } else {
       this.#withTrueEpochs.delete(groupId);

@@ -12,13 +12,14 @@ import {
   type ResponseOf,
 } from "@millrace/protocol";
 import { groupBy } from "@millrace/runtime";
-import type { Needs } from "../broker-services.js";
+import type { NodeRequests } from "../nodes/node-requests.js";
 import { inParallel } from "../partitions/in-parallel.js";
 import { UNCOMMITTED } from "../partitions/partition.js";
 import { type PartitionName, partitionKey } from "../util/partition-map.js";
 
-/** A leader that takes longer counts as away, so that it holds up no reset. */
+/** A leader that takes longer counts as away, so that it holds up no commit. */
 const TIMEOUT_MS = 2_000;
+const ENDS_MAX = 200_000;
 
 export interface Leader {
   readonly leaderId: NodeId;
@@ -64,7 +65,7 @@ export class EpochEnds {
     this.#send = send;
   }
 
-  static inOwnCluster({ nodes }: Needs<"nodes">): EpochEnds {
+  static inOwnCluster(nodes: NodeRequests): EpochEnds {
     const options = { channel: "control", timeoutMs: TIMEOUT_MS } as const;
     return new EpochEnds(
       async (nodeId, request) => (await nodes.request(nodeId, "fetch", request, options)).body,
@@ -87,6 +88,9 @@ export class EpochEnds {
    * The leader's own epoch ends at the present end of its log.
    */
   async ask(places: readonly PartitionEpoch[], leaderOf: LeaderOf): Promise<void> {
+    if (this.#ends.size > ENDS_MAX) {
+      this.#ends.clear();
+    }
     const questions = new Map<string, Question>();
     for (const { epoch, partition, topicId } of places) {
       const place = { topicId, partition, epoch };
@@ -102,8 +106,9 @@ export class EpochEnds {
     );
   }
 
-  clear(): void {
-    this.#ends.clear();
+  /** Makes the next `ask` repeat its question, because the leader's own epoch grows. */
+  forget(place: PartitionEpoch): void {
+    this.#ends.delete(keyOf(place));
   }
 
   /** A fetch beyond every log returns the end of its `lastFetchedEpoch`, in every release. */
@@ -150,10 +155,3 @@ function endIn(result: ResponseOf<"fetch">["partitions"][number] | undefined): O
 /** Whether a later leader can have lost records of the epoch. */
 export const hasEnded = (place: PartitionEpoch, leaderOf: LeaderOf): boolean =>
   place.epoch >= 0 && place.epoch < (leaderOf(place)?.leaderEpoch ?? Number.POSITIVE_INFINITY);
-
-/**
- * Whether the epochs of a group's positions are true. The SDK and the clients of Kafka's new protocol
- * check theirs. Older clients and tools may commit 0, or the epoch of a much earlier record.
- */
-export const hasTrueEpochs = (group: { readonly type: string; readonly epoch: number }): boolean =>
-  group.type === "share" || (group.type === "consumer" && group.epoch > 0);

@@ -18,6 +18,7 @@ import { UnreadableFiles } from "../fitness/unreadable-files.js";
 import { giveUpReplica } from "../fitness/unreadable-replica.js";
 import { EncodedTopics } from "../handlers/cluster/metadata.js";
 import type { NativeOperations } from "../handlers/native-operations.js";
+import { KeptPositions } from "../history/kept-positions.js";
 import { BrokerMetrics, unknownProcess } from "../monitoring/broker-metrics.js";
 import { ClusterStalls } from "../monitoring/cluster-stalls.js";
 import { NodeStats } from "../monitoring/node-stats.js";
@@ -211,6 +212,7 @@ export function createServices(
     pushes: new Pushes({ controller, runtime }),
     producerIds: new ProducerIds(controller),
     groups,
+    keptPositions: new KeptPositions({ controller, extensions, freshMetadata, nodes }),
     shards,
     cuts: new LocalCuts(runtime.clock, partitions, () => extensions.schedule?.schedulers() ?? []),
     extensions,
@@ -218,7 +220,7 @@ export function createServices(
     figures,
     stats: createStats(options, { capacity, figures, partitions, responses }, hooks),
     clients: hooks.connections,
-    encodedTopics: new EncodedTopics({ controller, partitions }),
+    encodedTopics: new EncodedTopics({ clusterId: logs.clusterId, controller, partitions }),
     advertisedUrl: ({ host, security }) =>
       listener.advertisedUrl(host, { isEncrypted: security !== undefined }),
     callers: new Callers(controller, options.requiresLogin),

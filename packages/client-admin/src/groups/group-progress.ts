@@ -76,7 +76,7 @@ export async function groupLag(
   options: GroupLagOptions,
 ): Promise<readonly GroupLag[]> {
   const group = await describeGroup(context, groupId, options);
-  const offsets = await listCommits(context, { groupId, withoutLostRecords: true }, options);
+  const offsets = await listCommits(context, { groupId }, options);
   const owners = new Map<string, string>();
   for (const { memberId, partitions } of group.members) {
     for (const { partitions: numbers, topic } of partitions) {
@@ -140,11 +140,10 @@ export async function planGroupMove(
   options: GroupMoveOptions,
 ): Promise<readonly GroupMove[]> {
   const { partitions, topic: onlyTopic } = options;
-  const offsets = await listCommits(context, { groupId, withoutLostRecords: true }, options);
   const query = { groupId, withProgress: true, withStandstills: true };
-  const commits = await listCommits(context, query, options);
+  const offsets = await listCommits(context, query, options);
   const progress = new Map(
-    commits.map((it) => [`${it.topic}-${it.partition}@${it.offset}`, it.progress]),
+    offsets.map((it) => [`${it.topic}-${it.partition}@${it.offset}`, it.progress]),
   );
   const topics = onlyTopic === undefined ? offsets.map(({ topic }) => topic) : [onlyTopic];
   const moves: GroupMove[] = [];

@@ -181,7 +181,6 @@ interface CommitQuery {
   readonly groupId: string;
   readonly withProgress?: boolean;
   readonly withStandstills?: boolean;
-  readonly withoutLostRecords?: boolean;
 }
 
 export const listCommits = async (
@@ -251,8 +250,7 @@ export async function alterGroupOffsets(
       metadata,
       progress: null,
     }));
-    const places = partitions.map(({ partition, topicId }) => ({ topicId, partition }));
-    const lookUp = { groupId, partitions: places, withProgress: true };
+    const lookUp = { groupId, partitions: null, withProgress: true };
     const before = await context.client.request({ nodeId }, "offsetFetch", lookUp, attempt).then(
       (found) => found.body.partitions,
       // The commit decides whether the caller may do this, and names what is wrong.

@@ -15,7 +15,9 @@ import {
   trueOrFalse,
 } from "@millrace/client-core";
 import type { Offset } from "@millrace/protocol";
+import { historyOptions } from "../consumer-config.js";
 import type { EndOffset, PartitionOffset } from "../partitions/offset-query.js";
+import type { PositionHistory } from "../partitions/start-lookup.js";
 import type { IterationOptions } from "../reading/delivery.js";
 
 /** Where a loop ends; see `ConsumerIterationOptions.until`. */
@@ -50,13 +52,13 @@ export const isInPast = (until: EndPosition, nowMs: number): boolean =>
 const count = integerFrom(0, Number.MAX_SAFE_INTEGER);
 
 const offsetList = listOf(
-  objectOf<ListedEnd>({
+  objectOf<ListedEnd & PositionHistory>({
     topic: textOf("a topic's name"),
     partition: integerFrom(0, 0x7fffffff),
     offset: count,
-    topicId: optional(textOf("a topic's id")),
+    ...historyOptions,
     isUnconfirmed: optional(trueOrFalse),
-  } satisfies OptionTable<ListedEnd>),
+  } satisfies OptionTable<ListedEnd & PositionHistory>),
 );
 
 const FORMS = '"end", { offset }, { timestamp } or a list of { topic, partition, offset }';

@@ -45,6 +45,8 @@ interface Topic {
 export class DeadLetterMarks {
   /** Whether a job has run again under a generated id. It is stored with the next marks. */
   hasRetries = false;
+  /** By partition, the leader epoch in which the letters were read. Marks of lost letters are then ignored. */
+  readonly epochs: Map<number, number>;
   readonly #client: ClusterClient;
   readonly #topic: Topic;
   readonly #link: CoordinatorLink;
@@ -63,6 +65,7 @@ export class DeadLetterMarks {
     this.#client = client;
     this.#topic = topic;
     this.#finished = finished;
+    this.epochs = finished?.epochs ?? new Map();
     this.#groupId = finished ? groupBesideMarks(topic, "~superseded") : deadLetterMarksGroup(topic);
     this.#link = new CoordinatorLink(client, this.#groupId);
   }
@@ -188,7 +191,8 @@ export class DeadLetterMarks {
           { details: { topic: name, partition } },
         );
       }
-      return { owned: { topicId, partition, epoch: -1 }, spans, ...stored };
+      const leaderEpoch = this.epochs.get(partition);
+      return { owned: { topicId, partition, epoch: -1 }, leaderEpoch, spans, ...stored };
     });
   }
 

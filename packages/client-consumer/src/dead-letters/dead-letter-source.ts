@@ -54,6 +54,9 @@ export class LetterSource {
     await using consumer = hasAll ? undefined : consumerOf(place);
     const ends = consumer === undefined ? [] : await endsOf(consumer, place);
     const marks = new DeadLetterMarks(client, await client.metadata.topic(topic, { signal }));
+    for (const state of consumer ? Consumer.coreOf(consumer).subscription.states() : []) {
+      marks.epochs.set(state.partition, state.leaderEpoch);
+    }
     await marks.load(signal);
     return new LetterSource(place, marks, ends);
   }

@@ -190,7 +190,7 @@ export class JobVerdicts {
     const unproven = all.filter(({ verdict }) => verdict === "unproven");
     const reason =
       this.#refusal === undefined
-        ? "the queue's older records are deleted"
+        ? `the queue's older records are ${unproven.some(({ first }) => first.isLost) ? "lost" : "deleted"}`
         : `a look-up was refused (${reasonOf(this.#refusal)})`;
     const doubt = `Cannot tell whether a newer job has superseded ${counted(unproven.length, "failed job")}, because ${reason}. A retry may put old data over new: ${listIds(unproven)}.`;
     const unstored = `Could not store which letters are superseded, so a retry may run them once retention has deleted the newer jobs: ${reasonOf(this.#storeError)}`;

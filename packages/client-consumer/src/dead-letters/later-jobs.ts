@@ -73,7 +73,34 @@ const headerOf = ({ headers }: Pick<FoundRecord, "headers">, name: string): stri
   headers.findLast(({ key }) => key === name)?.value;
 
 const startIn = (partition: number, oldest: JobPlace): Offset =>
-  oldest.partition === partition ? oldest.offset : 0;
+  oldest.partition === partition && !oldest.isLost ? oldest.offset : 0;
+
+/** Sets `isLost` in the places that are not checked yet. A refusal is left to the questions that follow. */
+export async function findLost(source: Source, places: readonly JobPlace[]): Promise<void> {
+  const open = places.filter(
+    ({ isLost, timestamp }) => isLost === undefined && Number.isSafeInteger(timestamp),
+  );
+  for (const [partition, own] of groupBy(open, (place) => place.partition)) {
+    own.sort((one, other) => one.offset - other.offset);
+    const { partitions } =
+      (await source.client.metadata
+        .topic(source.topic, { signal: source.signal })
+        .catch(undefinedIfUnavailable)) ?? {};
+    for (
+      let from = 0;
+      partitions?.[partition] !== undefined && from < own.length;
+      from += SEARCHED_NAMES_MAX
+    ) {
+      const some = own.slice(from, from + SEARCHED_NAMES_MAX);
+      const found = await search(source, { partition, offset: 0, places: some }).catch(
+        undefinedIfUnavailable,
+      );
+      for (const [at, place] of some.entries()) {
+        place.isLost = found?.areLost?.[at];
+      }
+    }
+  }
+}
 
 export class QueueHistory {
   /** The first question that was refused. */
@@ -110,7 +137,7 @@ export class QueueHistory {
 
   /** Resolves to whether a record has only copied the id of other jobs, as from forwarded headers. */
   async hasCopiedId(jobId: string, place: JobPlace): Promise<boolean> {
-    if (!this.isDelayed(jobId) && !this.#candidates.has(jobId)) {
+    if (place.isLost || (!this.isDelayed(jobId) && !this.#candidates.has(jobId))) {
       return false;
     }
     const { offset, partition } = place;
@@ -178,6 +205,7 @@ export class QueueHistory {
     const starts = (await this.#starts) ?? [];
     return (
       this.refusal !== undefined ||
+      first.isLost === true ||
       starts.some((start, partition) => start > startIn(partition, first))
     );
   }
@@ -220,7 +248,9 @@ export class QueueHistory {
       const unseenFrom = new Map<string, Offset>();
       for (let from = 0; from < all.length; from += SEARCHED_NAMES_MAX) {
         const some = all.slice(from, from + SEARCHED_NAMES_MAX);
-        const starts = some.map(([, it]) => (it.partition === partition ? it.offset + 1 : 0));
+        const starts = some.map(([, it]) =>
+          it.partition === partition && !it.isLost ? it.offset + 1 : 0,
+        );
         const names = some.map(([jobId]) => jobId);
         const request = { partition, offset: Math.min(...starts), name: names[0] ?? null, names };
         const { lastOffsets = [] } = await search(this.#source, request);

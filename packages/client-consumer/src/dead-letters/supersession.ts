@@ -3,10 +3,11 @@
 // - A job is superseded if a newer job of its id is done or unfinished. One whose outcome is no longer
 //   known counts as done, and so does one that has a result.
 // - Of an id's unique and debounced jobs, only the newest failure runs, and never beside another job of the id.
+// - If the log has lost a job's record, timestamps tell which jobs are newer, and the history has a gap.
 // - A stored verdict counts once the history has a gap. Until then the newer job may still fail or be removed.
 
 import { byAge, type JobPlace, placeName } from "../job-age.js";
-import { type AgedJob, forEachId, QueueHistory, type QueueSource } from "./later-jobs.js";
+import { type AgedJob, findLost, forEachId, QueueHistory, type QueueSource } from "./later-jobs.js";
 
 /**
  * - `"done"`, `"unfinished"`, `"failed"`: the state of the newer job that supersedes this one.
@@ -47,7 +48,7 @@ function supersede(failures: readonly Failure[], newer: JobPlace, verdict: Verdi
 
 async function weighRecords(history: QueueHistory, failures: Failure[]): Promise<void> {
   const [{ first, jobId }] = failures as [Failure];
-  const failed = new Map(failures.map((failure) => [placeName(failure), failure]));
+  const failed = new Map(failures.filter((it) => !it.isLost).map((it) => [placeName(it), it]));
   const others: AgedJob[] = [];
   for (const record of await history.recordsOf(jobId, first)) {
     const own = failed.get(placeName(record));
@@ -106,7 +107,7 @@ async function weighReplacements(
     const job = await history.find({ jobId: newest.jobId });
     // A worker writes the letter before it gives its job up.
     const isOwn = failures.some(
-      (it) => it.partition === job?.partition && it.offset === job.offset,
+      (it) => !it.isLost && it.partition === job?.partition && it.offset === job.offset,
     );
     if (job === undefined) {
       newest.verdict = "unproven";
@@ -148,6 +149,11 @@ export async function judgeFailures(
   queue: QueueSource,
   byId: ReadonlyMap<string, Failure[]>,
 ): Promise<QueueHistory> {
+  const reusable = [...byId.values()].flat().filter(({ hasOwnId }) => hasOwnId);
+  await findLost(
+    queue,
+    reusable.flatMap((failure) => [failure, failure.first]),
+  );
   const oldest = new Map<string, JobPlace>();
   for (const [jobId, failures] of byId) {
     oldest.set(jobId, (failures.sort(oldestJobFirst)[0] as Failure).first);

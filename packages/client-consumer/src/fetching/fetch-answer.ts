@@ -23,6 +23,7 @@ export function applyFetched(
     return new MillraceError("OFFSET_OUT_OF_RANGE", "the log lost records that were fetched");
   }
   state.contact.succeeded();
+  state.confirmedIn ??= state.leaderEpoch;
   state.highWatermark = entry.highWatermark;
   state.logStartOffset = entry.logStartOffset;
   if (records.length === 0) {

@@ -10,6 +10,7 @@ import type { GroupConfig } from "../group-options.js";
 import { FetchHealth, isRetriable } from "../partitions/contact.js";
 import { queryEndOffsets } from "../partitions/offset-query.js";
 import { type PartitionState, partitionKey } from "../partitions/partition-state.js";
+import type { KeptPosition } from "../partitions/start-lookup.js";
 import { FoundProgress } from "../processing/run-progress.js";
 import type { CoordinatorLink } from "./coordinator-link.js";
 import { FirstStart } from "./first-start.js";
@@ -90,8 +91,12 @@ export class StartOffsets {
       const offsets = new Map(
         answer.partitions.map((each) => [partitionKey(each.topicId, each.partition), each]),
       );
+      const kept = new Map(
+        answer.committed?.map((each) => [partitionKey(each.topicId, each.partition), each]),
+      );
       for (const owned of gained) {
-        this.#takeOne(owned, offsets.get(partitionKey(owned.topicId, owned.partition)));
+        const key = partitionKey(owned.topicId, owned.partition);
+        this.#takeOne(owned, offsets.get(key), kept.get(key));
       }
     } catch (error) {
       if (!this.#options.isClosed()) {
@@ -127,7 +132,12 @@ export class StartOffsets {
     }
   }
 
-  #takeOne(owned: OwnedPartition, committed: FetchedOffset | undefined): void {
+  /** @param kept the position as it was committed, if the coordinator has given it its epoch */
+  #takeOne(
+    owned: OwnedPartition,
+    committed: FetchedOffset | undefined,
+    kept: KeptPosition | undefined,
+  ): void {
     const { topicId, partition } = owned;
     const topic = this.#topics.nameOf(topicId);
     if (topic === undefined || !this.#options.member.owns(owned)) {
@@ -144,12 +154,18 @@ export class StartOffsets {
       });
       return;
     }
-    const found = progress && this.#read(progress, leaderEpoch, { topic, partition, offset });
-    const position = this.#options.positions.has({ owned, offset, leaderEpoch, progress });
+    // A commit without an epoch may have been copied from another log, whose epochs mean nothing here.
+    const known = leaderEpoch < 0 || kept !== undefined ? { leaderEpoch: kept?.leaderEpoch } : {};
+    const found = progress && this.#read(progress, known, { topic, partition, offset });
+    const commit = { owned, offset: kept?.offset ?? offset, leaderEpoch, progress };
+    const position = this.#options.positions.has(commit);
     this.#options.taken.add({
       owned,
       topic,
-      start: { ...position, topicId },
+      start:
+        position === commit && kept !== undefined && kept.offset > 0
+          ? kept
+          : { ...position, topicId },
       committedAtMs: committed?.committedAtMs,
       found: found ?? undefined,
     });
@@ -161,16 +177,11 @@ export class StartOffsets {
    */
   #read(
     progress: Uint8Array,
-    leaderEpoch: number,
+    known: { readonly leaderEpoch?: number | undefined },
     place: { readonly topic: string; readonly partition: number; readonly offset: number },
   ): FoundProgress | undefined {
     try {
-      const stored = decodeOffsetProgress(progress);
-      // A commit without an epoch may have been copied from another log: see `progressEpochOf`.
-      return new FoundProgress(
-        place.offset,
-        leaderEpoch < 0 ? { ...stored, leaderEpoch: undefined } : stored,
-      );
+      return new FoundProgress(place.offset, { ...decodeOffsetProgress(progress), ...known });
     } catch (error) {
       this.#options.client.runtime.logger.warn(
         { group: this.#options.member.groupId, ...place, error: String(error) },

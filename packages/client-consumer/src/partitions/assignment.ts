@@ -63,9 +63,9 @@ export class ChosenPartitions implements PartitionSource {
         { details: { topic: topic.name, partition } },
       );
     }
-    return own.map(({ partition, offset, topicId }) => ({
+    return own.map(({ partition, offset, topicId, leaderEpoch, stamp }) => ({
       partition,
-      start: offset === undefined ? from : { offset, topicId },
+      start: offset === undefined ? from : { offset, topicId, leaderEpoch, stamp },
     }));
   }
 }

@@ -14,6 +14,7 @@ import {
 import type { ClusterPort } from "../cluster-port.js";
 import { type ConsumerConfig, isolationLevels } from "../consumer-config.js";
 import { type PartitionState, partitionKey } from "./partition-state.js";
+import type { KeptPosition } from "./start-lookup.js";
 
 type QueryOptions = Pick<ConsumerConfig, "isIdleTimeout" | "isolation" | "requestTimeoutMs">;
 
@@ -29,6 +30,9 @@ export interface PartitionOffset extends TopicPartition {
   readonly topicId?: TopicId;
   readonly offset: Offset;
 }
+
+/** A position that a consumer can resume from. Keep all its fields. */
+export interface SavedPosition extends TopicPartition, KeptPosition {}
 
 /** The end of one partition. */
 export interface EndOffset extends Required<PartitionOffset> {

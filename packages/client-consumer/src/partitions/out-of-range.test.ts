@@ -171,7 +171,7 @@ describe("a topic that was created again", () => {
     log.append(["x", "y"]);
     await read(old, 2);
     const kept = old.positions();
-    expect(kept).toEqual([{ topic: "t", topicId: TOPIC_ID, partition: 0, offset: 2 }]);
+    expect(kept).toMatchObject([{ topic: "t", topicId: TOPIC_ID, partition: 0, offset: 2 }]);
     await inTime({ partitions: kept }, async ({ cluster, consumer, gaps }) => {
       cluster.recreate(fresh());
       expect(await read(consumer, 3)).toEqual(["a", "b", "c"]);

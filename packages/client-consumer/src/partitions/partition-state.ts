@@ -7,12 +7,12 @@
 // an earlier one counts no more.
 
 import { AbortSource, type CurrentLeader } from "@millrace/client-core";
-import type { MillraceError, Offset, TopicId } from "@millrace/protocol";
+import type { LeaderEpoch, MillraceError, Offset, TopicId } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { FetchHealth } from "./contact.js";
 import { HeldResults } from "./held-results.js";
 import { ReadEpochs } from "./read-epochs.js";
-import { isLost, StartLookup, type StartPosition } from "./start-lookup.js";
+import { isLost, type KeptPosition, StartLookup, type StartPosition } from "./start-lookup.js";
 
 /** Bytes of whole batches, back to back, as one response brought them. */
 export interface FetchedChunk {
@@ -40,6 +40,8 @@ export class PartitionState {
   key: string;
   leaderId = -1;
   leaderEpoch = -1;
+  /** Names the history of the log that is read; empty until the metadata has come. */
+  stamp = "";
   /** -1 until the first response. */
   highWatermark = -1;
   logStartOffset = -1;
@@ -64,6 +66,10 @@ export class PartitionState {
   knownEnd: Offset = -1;
   /** The leader epochs fetched since the last seek. */
   readonly epochs = new ReadEpochs();
+  /** The epoch of the leader that has first confirmed the position. No record before it has a later one. */
+  confirmedIn: LeaderEpoch | undefined;
+  /** The position from which reading will begin, once its leader has checked it. */
+  unchecked: KeptPosition | undefined;
   /**
    * The leader's log is another one from here on: it lost records that were fetched. undefined: it
    * did not.
@@ -158,8 +164,13 @@ export class PartitionState {
       this.lookup = new StartLookup(start);
       return;
     }
-    const { offset, topicId = this.topicId, leaderEpoch = -1 } = start;
+    const { offset, topicId = this.topicId, leaderEpoch = -1, stamp } = start;
     this.arriveAt(offset);
+    if (stamp) {
+      this.unchecked = { offset, topicId, leaderEpoch, stamp };
+      this.lookup = new StartLookup(this.unchecked);
+      return;
+    }
     this.epochs.add(leaderEpoch, offset - 1);
     if (topicId !== this.topicId) {
       this.lookup = new StartLookup({ lostOffset: offset, isOfEarlierTopic: true });
@@ -178,6 +189,13 @@ export class PartitionState {
   /** Returns a start at a fetched offset, with the epoch that shows a later loss. */
   startAt(offset: Offset): StartPosition {
     return { offset, leaderEpoch: this.epochs.before(offset) };
+  }
+
+  /** Returns a position that can be kept outside the consumer. */
+  keptAt(offset: Offset): KeptPosition {
+    const { confirmedIn = -1, epochs, stamp, topicId, unchecked } = this;
+    const read = epochs.before(offset);
+    return unchecked ?? { topicId, offset, leaderEpoch: read < 0 ? confirmedIn : read, stamp };
   }
 
   /** Forgets what was fetched beyond the position. */
@@ -236,6 +254,7 @@ export class PartitionState {
   skipTo(offset: Offset): void {
     this.fetchOffset = offset;
     this.epochs.clear();
+    this.confirmedIn = undefined;
     this.handedOut(offset);
   }
 
@@ -252,6 +271,8 @@ export class PartitionState {
   #drop(): void {
     this.generation++;
     this.epochs.clear();
+    this.confirmedIn = undefined;
+    this.unchecked = undefined;
     this.truncatedTo = undefined;
     this.chunks.length = 0;
     this.bufferedBytes = 0;

@@ -2,6 +2,8 @@
 // log.
 
 import { errorFromItem } from "@millrace/client-core";
+import { isMillraceError } from "@millrace/protocol";
+import { groupBy } from "@millrace/runtime";
 import type { ClusterPort } from "../cluster-port.js";
 import type { ConsumerConfig } from "../consumer-config.js";
 import type { Gap } from "../consumer-events.js";
@@ -9,7 +11,7 @@ import { type OffsetQuery, type OffsetResponse, queryOffsets } from "./offset-qu
 import { resume } from "./out-of-range.js";
 import type { PartitionState } from "./partition-state.js";
 import type { LogRange } from "./start-lookup.js";
-import { isLost, type LostStart, type StartLookup } from "./start-lookup.js";
+import { isKept, isLost, type LostStart, StartLookup } from "./start-lookup.js";
 
 export interface StartFinderOptions {
   readonly client: ClusterPort;
@@ -39,6 +41,7 @@ export class StartFinder {
    */
   async find(states: readonly PartitionState[]): Promise<void> {
     const { client, config } = this.#options;
+    await this.#check(states);
     for (let round = 0; round < ROUNDS; round++) {
       const queries = states.flatMap((state) => queryOf(state) ?? []);
       if (queries.length === 0) {
@@ -53,15 +56,67 @@ export class StartFinder {
     }
   }
 
+  /** Asks the leaders whether kept positions are still in the history of their logs. */
+  async #check(states: readonly PartitionState[]): Promise<void> {
+    const { client, config } = this.#options;
+    const open = states.flatMap((state) => {
+      const { leaderId, lookup, partition, topicId } = state;
+      return lookup !== undefined && isKept(lookup.start) && leaderId >= 0
+        ? { ...lookup.start, partition, state, lookup, target: `${leaderId} ${topicId}` }
+        : [];
+    });
+    const ask = async (positions: typeof open): Promise<void> => {
+      const { leaderId: nodeId, topicId } = (positions[0] as (typeof open)[number]).state;
+      const options = { timeoutMs: config.requestTimeoutMs, isIdleTimeout: config.isIdleTimeout };
+      const { body } = await client.request(
+        { nodeId },
+        "checkPositions",
+        { topicId, positions },
+        options,
+      );
+      for (const [at, { lookup, offset, state, topicId: keptId }] of positions.entries()) {
+        const checked = body.positions[at];
+        if (state.lookup !== lookup || checked === undefined) {
+          continue;
+        }
+        if (keptId !== topicId && !body.formerTopicIds.includes(keptId)) {
+          state.lookup = new StartLookup({ lostOffset: offset, isOfEarlierTopic: true });
+        } else if (checked.offset < offset) {
+          state.epochs.add(checked.leaderEpoch, checked.offset - 1);
+          const truncatedTo = checked.offset;
+          state.lookup = new StartLookup({
+            lostOffset: offset,
+            isOfEarlierTopic: false,
+            truncatedTo,
+          });
+        } else {
+          state.restart({ offset, leaderEpoch: checked.leaderEpoch });
+        }
+      }
+    };
+    await Promise.all(
+      Array.from(groupBy(open, ({ target }) => target).values(), (positions) =>
+        ask(positions).catch((error: unknown) => {
+          for (const { state } of positions) {
+            this.#retryOrThrow(state, error);
+          }
+        }),
+      ),
+    );
+  }
+
+  #retryOrThrow(state: PartitionState, error: unknown): void {
+    if (!isMillraceError(error) || !(error.retriable || error.refreshMetadata)) {
+      throw error;
+    }
+    const { topic, partition } = state;
+    const work = { operation: "looking up the start offset", topic, partition };
+    state.contact.retrying(error, this.#options.client.runtime, work);
+  }
+
   #take(state: PartitionState, lookup: StartLookup, answer: OffsetResponse): void {
     if (answer.errorCode !== 0) {
-      const error = errorFromItem(answer);
-      if (!error.retriable && !error.refreshMetadata) {
-        throw error;
-      }
-      const { topic, partition } = state;
-      const work = { operation: "looking up the start offset", topic, partition };
-      state.contact.retrying(error, this.#options.client.runtime, work);
+      this.#retryOrThrow(state, errorFromItem(answer));
       return;
     }
     lookup.answer(answer.offset);
@@ -74,6 +129,7 @@ export class StartFinder {
       this.#resume(state, start, lookup.range);
     } else {
       state.arriveAt(lookup.offset);
+      state.confirmedIn = state.leaderEpoch;
     }
   }
 

@@ -17,19 +17,33 @@ export interface LogRange {
   readonly endOffset: Offset;
 }
 
+/** What `positions()` returns beside an offset. With all three, a consumer notices if the offset has come to mean another record. */
+export interface PositionHistory {
+  /** The id of the topic that the offset belongs to. It detects a recreated topic. */
+  readonly topicId?: TopicId | undefined;
+  /** The leader epoch of the record before the offset. It detects a log that has lost that record. */
+  readonly leaderEpoch?: LeaderEpoch | undefined;
+  /** Names the topic's history. It detects a restore or a switch-over that has gone back before the offset. */
+  readonly stamp?: string | undefined;
+}
+
+/** An offset with its history. The partition's leader checks it before reading begins there. */
+export interface KeptPosition {
+  /** The next offset to read. */
+  readonly offset: Offset;
+  /** The id of the topic that the offset belongs to. */
+  readonly topicId: TopicId;
+  /** The leader epoch of the record before the offset, or a later one; -1 if it is unknown. */
+  readonly leaderEpoch: LeaderEpoch;
+  /** Names the restores and switch-overs that the topic has come through. */
+  readonly stamp: string;
+}
+
 /** Where to begin in a partition; see `ConsumerOptions.from`. */
 export type StartPosition =
   | "earliest"
   | "latest"
-  /**
-   * `topicId`: of the topic the offset was kept for, from `positions()`. It detects a recreated
-   * topic. `leaderEpoch`: of the record before. It detects a log that lost that record.
-   */
-  | {
-      readonly offset: Offset;
-      readonly topicId?: TopicId | undefined;
-      readonly leaderEpoch?: LeaderEpoch | undefined;
-    }
+  | ({ readonly offset: Offset } & PositionHistory)
   | { readonly timestamp: Moment }
   | { readonly last: number };
 
@@ -41,7 +55,14 @@ export interface LostStart {
   readonly truncatedTo?: Offset | undefined;
 }
 
-export type LookupStart = Exclude<StartPosition, { readonly offset: Offset }> | LostStart;
+export type LookupStart =
+  | Exclude<StartPosition, { readonly offset: Offset }>
+  | LostStart
+  | KeptPosition;
+
+export function isKept(start: LookupStart): start is KeptPosition {
+  return typeof start === "object" && "stamp" in start;
+}
 
 export function isLost(start: LookupStart): start is LostStart {
   return typeof start === "object" && "lostOffset" in start;
@@ -92,6 +113,9 @@ export class StartLookup {
 }
 
 function questionsOf(start: LookupStart): readonly number[] {
+  if (isKept(start)) {
+    return [];
+  }
   if (start === "earliest") {
     return [EARLIEST_TIMESTAMP];
   }

@@ -253,6 +253,7 @@ export class Subscription {
     for (const assignment of assigned) {
       const { partition } = assignment;
       const state = this.#followPartition(topic, assignment);
+      state.stamp = topic.stamps?.[partition] ?? topic.stamps?.[0] ?? "";
       const leader = topic.partitions[partition];
       if (leader !== undefined) {
         state.follow(leader);

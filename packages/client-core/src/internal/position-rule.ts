@@ -63,8 +63,8 @@ export const partitionPosition: Rule<StartPosition> = (value, name) => {
   if (!Number.isSafeInteger(number) || number < 0) {
     throw refusal(`${mismatch(name, FORMS, number)} as its ${field}`);
   }
-  const { leaderEpoch, topicId } = fields;
-  return field === "last" ? { last: number } : { offset: number, leaderEpoch, topicId };
+  const { leaderEpoch, stamp, topicId } = fields;
+  return field === "last" ? { last: number } : { offset: number, leaderEpoch, stamp, topicId };
 };
 
 /** The rule for a position that holds for every partition. */

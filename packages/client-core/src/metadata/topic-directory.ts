@@ -177,6 +177,7 @@ export class TopicDirectory {
       partitionsAddedAtMs: answer.partitionsAddedAtMs,
       hasKeyIndex: answer.hasKeyIndex,
       isReplaced: answer.isReplaced,
+      stamps: answer.stamps,
       partitions: newest(isSameTopic ? known.topic.partitions : [], answer.partitions),
     };
     if (!isSameTopic) {

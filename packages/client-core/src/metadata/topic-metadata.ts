@@ -30,6 +30,8 @@ export interface TopicMetadata {
   readonly hasKeyIndex?: boolean | undefined;
   /** @internal A switch-over has moved the topic to another cluster. */
   readonly isReplaced?: boolean | undefined;
+  /** @internal By partition, the stamp of the positions that are read now. A single one holds for all. */
+  readonly stamps?: readonly string[] | undefined;
   /** Ordered by number, without gaps. */
   readonly partitions: readonly PartitionMetadata[];
 }

@@ -12,7 +12,7 @@ import {
 } from "../command.js";
 import { connectionProblem, kindProblem, membershipOf } from "../members/membership.js";
 import { PartitionMap } from "../partitions.js";
-import { replacePages } from "../queues/queue-pages.js";
+import { pagesOf, replacePages } from "../queues/queue-pages.js";
 import { queueStart } from "../queues/queue-state.js";
 import { EMPTY_GROUP_ID, newGroupRefusal } from "../refusals.js";
 import { groupRecord, type StateRecord } from "../state/apply.js";
@@ -24,6 +24,7 @@ import {
 } from "../state/group-state.js";
 import { freeBytes, GROUP_BYTES, sizeOfOffset } from "../state/size.js";
 import { withStoredMarks } from "./letter-marks.js";
+import { kindOf, positionEpochOf, type StoredPosition } from "./position-epoch.js";
 
 type Request = CommandOf<"commit">["request"];
 type Committed = Request["partitions"][number];
@@ -143,28 +144,33 @@ function committed(
   request: Request,
   ownerProblemOf: (entry: Committed) => Refusal | undefined,
 ): Outcome {
-  const { groupId, partitions } = request;
+  const { groupId, history, partitions } = request;
   const room = roomFor(state, groupId);
   const results = partitions.map((given) => {
-    const entry = withStoredMarks(state, request, withKeptProgress(state, request, given));
+    const stored =
+      request.memberId === null && !request.isCopy ? storedAt(state, request, given) : undefined;
+    const entry = withStoredMarks(request, stored, withKeptProgress(request, stored, given));
     if ("error" in entry) {
-      return { entry: given, problem: entry };
+      return { entry: given, stored, problem: entry };
     }
     const problem = ownerProblemOf(entry) ?? metadataProblem(state, entry) ?? room(entry);
-    return { entry, problem };
+    return { entry, stored, problem };
   });
   const isQueue = state.groups.get(groupId)?.share !== undefined;
   const records = results
     .filter(({ problem }) => problem === undefined)
-    .flatMap(({ entry }): StateRecord[] => {
+    .flatMap(({ entry, stored }): StateRecord[] => {
       const { topicId, partition, offset, leaderEpoch, metadata, progress } = entry;
       const place = { groupId, topicId, partition };
+      const positionEpoch = history?.stampOf(entry);
       if (!isQueue) {
-        return [{ kind: "offset", ...place, body: { offset, leaderEpoch, metadata, progress } }];
+        const body = { offset, leaderEpoch, metadata, progress, positionEpoch };
+        return [{ kind: "offset", ...place, body }];
       }
-      const key = `${topicId} ${partition}`;
-      const kept = request.keptJobs?.get(key);
-      const start = queueStart(kept?.offset ?? offset, request.positionEpochs?.get(key));
+      // A queue that is moved forward keeps the state of the jobs beyond its new offset.
+      const from = stored && (history?.fit(stored) ?? stored);
+      const kept = from && offset > from.offset ? history?.queueFrom?.(from, offset) : undefined;
+      const start = queueStart(kept?.offset ?? offset, positionEpoch);
       const body = { ...start, progress: kept?.progress ?? null };
       // Pages without any progress are deleted with their offset's record.
       const pages = kept?.progress ? replacePages(state, place, kept.pages) : [];
@@ -184,16 +190,30 @@ function committed(
   };
 }
 
+function storedAt(
+  state: GroupState,
+  { groupId }: Request,
+  { partition, topicId }: Committed,
+): StoredPosition | undefined {
+  const group = state.groups.get(groupId);
+  const stored = group?.offsets.get(topicId)?.get(partition);
+  if (group === undefined || stored === undefined) {
+    return undefined;
+  }
+  const kind = kindOf(group);
+  const pages = pagesOf(state, { groupId, topicId, partition });
+  return { ...stored, ...kind, topicId, partition, pages, epoch: positionEpochOf(stored, kind) };
+}
+
 /** Kafka's tools and older clients move a group forward without its progress. */
 function withKeptProgress(
-  { groups }: GroupState,
-  { groupId, isCopy, memberId }: Request,
+  { history }: Request,
+  stored: StoredPosition | undefined,
   entry: Committed,
 ): Committed {
-  const isMove = memberId === null && !isCopy && entry.progress === null;
-  const group = isMove ? groups.get(groupId) : undefined;
-  const stored = group?.share ? undefined : group?.offsets.get(entry.topicId)?.get(entry.partition);
-  return stored?.progress ? { ...entry, progress: progressAfterMove(stored, entry.offset) } : entry;
+  return entry.progress === null && stored?.progress && !stored.isQueue
+    ? { ...entry, progress: progressAfterMove(history?.fit(stored) ?? stored, entry.offset) }
+    : entry;
 }
 
 function metadataProblem({ config }: GroupState, { metadata }: Committed): Refusal | undefined {

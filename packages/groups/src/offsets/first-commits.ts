@@ -4,17 +4,28 @@
 import type { StateRecord } from "../state/apply.js";
 import type { GroupState } from "../state/group-state.js";
 
-/** Returns the record with the time of its offset's first commit, if it repeats that offset. */
-export function withFirstCommit({ groups }: GroupState, record: StateRecord): StateRecord {
+/**
+ * Returns the record with the time of its offset's first commit, if it repeats that offset. A record with a
+ * stamp always has that time, because the stamp lies behind it.
+ */
+export function withFirstCommit(
+  { groups }: GroupState,
+  record: StateRecord,
+  nowMs: number,
+): StateRecord {
   if (record.kind !== "offset" || record.body === null) {
     return record;
   }
   const { body, groupId, partition, topicId } = record;
   const before = groups.get(groupId)?.offsets.get(topicId)?.get(partition);
-  if (before?.offset !== body.offset) {
+  const isRepeated = before?.offset === body.offset;
+  if (!isRepeated && body.positionEpoch === undefined) {
     return record;
   }
-  const { leaderEpoch, metadata, offset, progress } = body;
-  const firstCommittedAtMs = before.reachedAtMs;
-  return { ...record, body: { offset, leaderEpoch, metadata, progress, firstCommittedAtMs } };
+  const { leaderEpoch, metadata, offset, positionEpoch, progress } = body;
+  const firstCommittedAtMs = isRepeated ? before.reachedAtMs : Math.floor(nowMs);
+  return {
+    ...record,
+    body: { offset, leaderEpoch, metadata, progress, firstCommittedAtMs, positionEpoch },
+  };
 }

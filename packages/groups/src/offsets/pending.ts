@@ -26,8 +26,8 @@ export function commitLater(
   for (const record of decision.records) {
     if (record.kind === "offset" && record.body !== null) {
       const { partition, topicId } = record;
-      const { leaderEpoch, metadata, offset } = record.body;
-      const one = { topicId, partition, offset, leaderEpoch, metadata };
+      const { leaderEpoch, metadata, offset, positionEpoch } = record.body;
+      const one = { topicId, partition, offset, leaderEpoch, metadata, positionEpoch };
       offsets.set(placeOf(one), one);
     } else {
       others.push(record);

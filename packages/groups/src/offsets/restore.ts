@@ -21,6 +21,7 @@ export function restoreOffsets(
       // A queue's metadata is the claim of a leader, and the new topic has other leader epochs.
       const body = {
         ...queueStart(offset, isQueue ? positionEpoch : -1),
+        ...(!isQueue && { positionEpoch }),
         ...(isSameKind && !isQueue && { metadata }),
         progress: isSameKind ? progress : null,
       };

@@ -7,7 +7,6 @@ import type { Moment } from "@millrace/coordinator";
 import {
   EARLIEST_TIMESTAMP,
   type GroupRecordBody,
-  progressEpochOf,
   queueStateSteps as steps,
 } from "@millrace/protocol";
 import { type CommandOf, type GroupDecision, type Refusal, refused } from "../command.js";
@@ -42,15 +41,11 @@ interface Claim {
 type Claimed = Pick<CommittedOffset, "leaderEpoch" | "metadata" | "progress">;
 
 /** A reset stores no state epoch, so no leader's fits afterwards. */
-function claimOf(stored: Claimed | undefined): Claim {
+export function claimOf(stored: Claimed | undefined): Claim {
   const [stateEpoch = -1, sequence = 0, positionEpoch] =
     stored?.metadata?.split(".").map(Number) ?? [];
   return { stateEpoch, sequence, positionEpoch };
 }
-
-/** Returns the leader epoch after which a stored position knows no record; -1 if it is unknown. */
-export const positionEpochOf = (stored: Claimed, isQueue: boolean): number =>
-  (isQueue ? claimOf(stored).positionEpoch : progressEpochOf(stored)) ?? stored.leaderEpoch;
 
 function claimMetadata(
   stored: CommittedOffset | undefined,
@@ -67,6 +62,7 @@ export const queueStart = (offset: number, positionEpoch = -1): GroupRecordBody<
   leaderEpoch: -1,
   metadata: positionEpoch < 0 ? null : `-1.0.${positionEpoch}`,
   progress: null,
+  positionEpoch: undefined,
 });
 
 const noShareGroup = (groupId: string): Refusal =>
@@ -119,14 +115,15 @@ export function queueState(
     return { answer: { ...known, stateEpoch, ...found } };
   }
   const recordOf = (metadata: string): StateRecord => {
-    const body = { offset: position.offset, leaderEpoch, metadata, progress: position.progress };
+    const { offset, progress } = position;
+    const body = { offset, leaderEpoch, metadata, progress, positionEpoch: undefined };
     return { kind: "offset", groupId, topicId, partition, body };
   };
   if (step === steps.claim) {
     if (leaderEpoch < known.formerLeaderEpoch) {
       return refused("FENCED_LEADER_EPOCH", "a newer leader of the partition holds the queue");
     }
-    if (sizeOfOffset({ ...position, leaderEpoch, metadata: null }) > freeBytes(state) && !stored) {
+    if (sizeOfOffset({ ...position, metadata: null }) > freeBytes(state) && !stored) {
       return MEMORY_FULL;
     }
     // The record's offset is an epoch that no earlier claim had, even in a deleted group.

@@ -184,12 +184,13 @@ const appliers: Appliers = {
     fill(state, sizeOfOffset(body) - sizeOf(before, sizeOfOffset));
     // Copy `progress`: as a view it would keep the whole buffer alive.
     const progress = body.progress === null ? null : body.progress.slice();
-    const { leaderEpoch, metadata, offset } = body;
+    const { leaderEpoch, metadata, offset, positionEpoch } = body;
     topic.set(partition, {
       offset,
       leaderEpoch,
       metadata,
       progress,
+      positionEpoch,
       committedAtMs: timestampMs,
       reachedAtMs,
     });

@@ -31,7 +31,10 @@ export function sizeOfClassicMember({ assignment, protocols }: ClassicMember): n
   );
 }
 
-export function sizeOfOffset({ metadata, progress }: GroupRecordBody<"offset">): number {
+export function sizeOfOffset({
+  metadata,
+  progress,
+}: Pick<GroupRecordBody<"offset">, "metadata" | "progress">): number {
   return OFFSET_BYTES + CHARACTER_BYTES * (metadata?.length ?? 0) + (progress?.length ?? 0);
 }
 

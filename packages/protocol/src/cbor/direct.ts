@@ -5,7 +5,7 @@
 // A schema becomes a tree of plans, which two functions interpret. All plans have one shape, so V8
 // compiles those functions once, and a field costs no call of a closure.
 
-import type { Schema, SchemaNode } from "../schema.js";
+import { type Schema, type SchemaNode, tupleLength } from "../schema.js";
 import { below, mismatch, unwritable } from "../schema-mismatch.js";
 import type { CborReader } from "./reader.js";
 import { readUuid, writeUuid } from "./uuid-item.js";
@@ -59,10 +59,7 @@ function partsOf(node: SchemaNode): Plan[] {
     case "map":
       return node.fields.map(([name, field]) => planOf(field, name, true));
     case "tuple":
-      // A tuple leaves out only its last field.
-      return node.fields.map(([name, field], index, all) =>
-        planOf(field, name, index === all.length - 1),
-      );
+      return node.fields.map(([name, field]) => planOf(field, name));
     default:
       return [];
   }
@@ -135,14 +132,15 @@ function writeFields(writer: CborWriter, { kind, parts }: Plan, value: Values): 
     throw unwritable("", "an object");
   }
   const isMap = kind === "map";
+  const length = isMap ? parts.length : tupleLength(parts, value);
   if (isMap) {
     writer.map(writtenCount(parts, value));
   } else {
-    writer.array(writtenCount(parts, value));
+    writer.array(length);
   }
   let index = 0;
   try {
-    for (; index < parts.length; index++) {
+    for (; index < length; index++) {
       const field = parts[index] as Plan;
       const item = value[field.name];
       if (field.isLeftOut?.(item) === true) {

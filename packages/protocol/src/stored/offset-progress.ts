@@ -28,14 +28,8 @@ export function ifReadable<T>(
   }
 }
 
-/**
- * Returns the leader epoch after which a group's progress knows no record; undefined if it is unknown.
- * A commit without an epoch may have been copied from another log, whose epochs mean nothing here.
- */
-export function progressEpochOf(committed: {
-  readonly leaderEpoch?: number | undefined;
-  readonly progress?: Uint8Array | null | undefined;
-}): number | undefined {
-  const { leaderEpoch = -1, progress } = committed;
-  return leaderEpoch < 0 ? undefined : ifReadable(progress, decodeOffsetProgress)?.leaderEpoch;
+/** Returns the progress if it knows any record beyond its offset. */
+export function progressAhead(bytes: Uint8Array | null): OffsetProgress | undefined {
+  const progress = ifReadable(bytes, decodeOffsetProgress);
+  return progress && progress.done.length + progress.attempts.length > 0 ? progress : undefined;
 }

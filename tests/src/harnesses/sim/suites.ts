@@ -11,6 +11,7 @@ import { jobAnswersSuite } from "./job-answers/job-answers-suite.js";
 import { jobsSuite } from "./jobs/jobs-suite.js";
 import { livenessSuite } from "./liveness/liveness-suite.js";
 import { operatorSuite } from "./operator/operator-suite.js";
+import { positionsSuite } from "./positions/positions-suite.js";
 import { queuesSuite } from "./queues/queues-suite.js";
 import { raftSuite } from "./raft/raft-suite.js";
 import { replicationSuite } from "./replication/replication-suite.js";
@@ -35,6 +36,7 @@ export const suites: readonly Suite[] = [
   transactionsSuite,
   transactionRulesSuite,
   queuesSuite,
+  positionsSuite,
   jobsSuite,
   jobAnswersSuite,
   handlersSuite,

@@ -1,7 +1,6 @@
 // A log has lost records that its queue or group had finished. New ones take their offsets, and must run.
 
 import { loadMirrors } from "@millrace/broker";
-import { silentLogger } from "@millrace/runtime";
 import { defineQueue, Millrace } from "millrace";
 import { describe, expect, it } from "vitest";
 import { Site } from "../../harnesses/sim/site.js";
@@ -300,31 +299,85 @@ it.each([
     ),
 );
 
-it("a reset that finds no leader warns that it cannot notice a loss", async () => {
-  const warnings = [];
-  const warn = (fields, message) => void warnings.push({ ...fields, message });
-  const logger = { ...silentLogger, warn, child: () => logger };
-  await World.run(async (world) => {
-    const site = await Site.start(world.simulation, "other", { nodes: 3, logger });
-    await site.admin.createTopic("jobs", { partitions: 1, replicationFactor: 1 });
-    await site.write("jobs", numbered(5));
-    const { machine } = startWorker(world, "first", site);
-    await world.simulation.sleep(5_000);
-    machine.crash();
-    await world.simulation.sleep(50_000);
-    const reset = async (offset: number) => {
-      await site.admin.alterGroupOffsets("jobs", [{ topic: "jobs", partition: 0, offset }]);
-      return warnings.filter(({ message }) => message.includes("repeat the reset"));
-    };
-    expect(await reset(3)).toEqual([]);
-
-    const [{ replicas }] = (await site.admin.describeTopic("jobs")).partitions;
-    site.host.hosts.find(({ node }) => node?.nodeId === replicas[0]).crash({}, 1e9);
-    await world.simulation.sleep(30_000);
-    expect(await reset(0)).toEqual([]);
-    expect(await reset(3)).toMatchObject([{ group: "jobs", partitions: ["jobs-0"] }]);
+/** Runs a test on a topic whose records a power cut loses. */
+const withUnsynced = (topic: string, test) =>
+  World.run(async (world) => {
+    await world.prod.admin.createTopic(topic, { partitions: 1, config: UNSYNCED });
+    await test(world, clientOf(world.prod));
   });
-});
+
+it("a group that was reset tells its user of a loss, and so does a saved position", () =>
+  withUnsynced("jobs", async ({ prod }: World, client) => {
+    await prod.write("jobs", numbered(20));
+    await prod.admin.alterGroupOffsets("jobs", [{ topic: "jobs", partition: 0, offset: 20 }]);
+    const first = client.consumer({ topics: "jobs" });
+    await first.ready();
+    const saved = first.processedPositions();
+    await first.close();
+    await prod.cutPower();
+    await prod.write("jobs", numbered(30, 100));
+
+    for (const options of [{ group: "jobs", topics: "jobs" }, { partitions: saved }]) {
+      await using consumer = client.consumer(options);
+      const gaps = [];
+      consumer.on("gap", (gap) => gaps.push(gap));
+      const seen = [];
+      for await (const record of consumer.records({ until: "end" })) {
+        seen.push(record.text());
+      }
+      expect(seen).toEqual(numbered(30, 100));
+      expect(gaps).toMatchObject([{ reason: "truncated", fromOffset: 20, toOffset: 0 }]);
+    }
+  }));
+
+it("finishing letters that were lost meanwhile leaves the new ones open", () =>
+  withUnsynced("dead", async ({ prod }: World, client) => {
+    await prod.write("dead", numbered(3));
+    const lost = await client.deadLetters("dead");
+    await prod.cutPower();
+    await prod.write("dead", numbered(5, 100));
+    await lost.finish(lost.open);
+    expect((await client.deadLetters("dead")).open).toHaveLength(5);
+  }));
+
+it("a reset that finds no leader notices a later loss, and a saved position waits for its leader", () =>
+  World.run(
+    async (world) => {
+      const { prod, simulation } = world;
+      await prod.admin.createTopic("jobs", {
+        partitions: 1,
+        replicationFactor: 1,
+        config: UNSYNCED,
+      });
+      const worker = startWorker(world, "first");
+      await simulation.sleep(5_000);
+      worker.machine.crash();
+      await simulation.sleep(50_000);
+      await prod.write("jobs", numbered(20));
+      const client = clientOf(prod);
+      const first = client.consumer({ topics: "jobs" });
+      await first.ready();
+      const saved = first.processedPositions();
+      await first.close();
+      const [{ replicas }] = (await prod.admin.describeTopic("jobs")).partitions;
+      const leader = prod.host.hosts.find(({ node }) => node?.nodeId === replicas[0]);
+      leader.crash({ powerLoss: true, model: "nothing" }, 60_000);
+      await simulation.sleep(30_000);
+      await prod.admin.alterGroupOffsets("jobs", [{ topic: "jobs", partition: 0, offset: 10 }]);
+      const resumed = client.consumer({ partitions: saved });
+      void resumed.ready().catch(() => {});
+      await simulation.sleep(5_000);
+      expect(resumed.processedPositions()).toEqual(saved);
+      await resumed.close();
+      await simulation.sleep(40_000);
+
+      await prod.write("jobs", numbered(30, 100));
+      const { seen } = startWorker(world, "second");
+      await simulation.sleep(60_000);
+      expect(seen.sort()).toEqual(numbered(30, 100));
+    },
+    { nodes: 3 },
+  ));
 
 it("a reset beyond the end of the log stays, also through a restart", () =>
   World.run(

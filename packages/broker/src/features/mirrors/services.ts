@@ -8,6 +8,7 @@ export type MirrorBroker = Needs<
   | "clusterId"
   | "config"
   | "controller"
+  | "keptPositions"
   | "cuts"
   | "freshMetadata"
   | "groups"

@@ -9,6 +9,7 @@ export type QueueBroker = Needs<
   | "advertisedUrl"
   | "config"
   | "controller"
+  | "keptPositions"
   | "freshMetadata"
   | "fitness"
   | "groups"

@@ -7,5 +7,4 @@ export { pageBytesOf, shortenBacklogs } from "./storage/shorten-backlogs.js";
 export {
   countFinished,
   truncateProgress,
-  withoutLostRecords,
 } from "./storage/truncate-progress.js";

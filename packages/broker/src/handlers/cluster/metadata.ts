@@ -21,6 +21,8 @@ import {
   topicNameProblem,
 } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
+import { stampText } from "../../history/stamp.js";
+import { stampsOf } from "../../history/topic-history.js";
 import type { Call } from "../../requests/operation.js";
 import type { Access } from "../../security/access.js";
 import { itemError } from "../../util/wire-error.js";
@@ -47,7 +49,7 @@ export class EncodedTopics {
   readonly #byId = new Map<string, Uint8Array>();
   readonly #encode: (topic: TopicImage) => Uint8Array;
 
-  constructor(broker: Needs<"controller" | "partitions">) {
+  constructor(broker: Needs<"clusterId" | "controller" | "partitions">) {
     this.#encode = (topic) => encodeTopic(found(broker, topic));
     broker.controller.subscribe(() => this.#byId.clear());
   }
@@ -215,8 +217,13 @@ export function urlOf(
   return url ?? (staysPlain ? (nodeUrl?.replace(/^wss:/i, "ws:") ?? null) : nodeUrl);
 }
 
-function found(broker: Needs<"controller" | "partitions">, topic: TopicImage): TopicResponse {
+function found(
+  broker: Needs<"clusterId" | "controller" | "partitions">,
+  topic: TopicImage,
+): TopicResponse {
   const { image } = broker.controller;
+  const stampOf = stampsOf({ clusterId: broker.clusterId, image }, topic.topicId);
+  const stamped = stampOf(0).branches.length > 0 ? topic.partitions : topic.partitions.slice(0, 1);
   const isIndexed = topicConfig(image, topic.name).get(KEY_INDEX_KEY) === "true";
   return {
     name: topic.name,
@@ -229,6 +236,7 @@ function found(broker: Needs<"controller" | "partitions">, topic: TopicImage): T
     partitionsAddedAtMs: partitionsAddedAtMs(image, topic.topicId) ?? -1,
     hasKeyIndex: (isIndexed && !keyChecks.has(image, topic.topicId)) || undefined,
     isReplaced: isTopicReplaced(image, topic.topicId) || undefined,
+    stamps: stamped.map(({ partition }) => stampText(stampOf(partition))),
     partitions: topic.partitions.map(({ partition, leader, leaderEpoch, replicas, isr }) => ({
       partition,
       leaderId: leader,

@@ -6,6 +6,7 @@ import { errorCode } from "@millrace/protocol";
 import type { TransactionName } from "@millrace/transactions";
 import type { Needs } from "../../broker-services.js";
 import { commitOffsets as commitNatively } from "../../handlers/groups/groups.js";
+import type { HistoryServices } from "../../handlers/groups/position-history.js";
 import { namedTopic, ofGroup } from "../../requests/authorization.js";
 import { kafkaCode, problemOf } from "../translation/errors.js";
 import type { KafkaCall, KafkaOperation, Problem } from "../translation/handler.js";
@@ -13,9 +14,8 @@ import { ask, validateSliced } from "../translation/native.js";
 import { identifierProblem } from "../translation/text-limits.js";
 import { forAllPartitions, topicOf, translated, UNKNOWN_TOPIC } from "../translation/topics.js";
 
-type Services = Needs<
-  "advertisedUrl" | "controller" | "groups" | "nodeId" | "nodes" | "partitions"
->;
+type Services = HistoryServices &
+  Needs<"advertisedUrl" | "controller" | "groups" | "nodeId" | "nodes" | "partitions">;
 
 type Committed = RequestOf<"offsetCommit">["topics"][number];
 

@@ -12,6 +12,7 @@ import {
 } from "@millrace/protocol";
 import { EPOCH_MAX, type TopicPartitions, type TransactionName } from "@millrace/transactions";
 import type { Needs } from "../../broker-services.js";
+import type { HistoryServices } from "../../handlers/groups/position-history.js";
 import {
   clusterResource,
   groupResource,
@@ -251,7 +252,7 @@ export const addOffsetsToTxn: KafkaOperation<"addOffsetsToTxn", Services> = {
   refuse: (_, problem) => ({ errorCode: problem.errorCode }),
 };
 
-export const txnOffsetCommit: KafkaOperation<"txnOffsetCommit", Services> = {
+export const txnOffsetCommit: KafkaOperation<"txnOffsetCommit", Services & HistoryServices> = {
   authorize: {
     transactionalId: "write",
     group: "read",

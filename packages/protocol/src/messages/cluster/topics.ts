@@ -28,6 +28,7 @@ import {
   topicName,
   topicResult,
 } from "../fields.js";
+import { stamp } from "../records/history.js";
 
 export const metadataRequest = map({
   /** By name; null: all topics (if `topicIds` is empty, too). */
@@ -46,7 +47,7 @@ export const partitionMetadata = tuple({
 });
 
 export const topicMetadata = withOptional<
-  "deleteRetentionMs" | "partitionsAddedAtMs" | "hasKeyIndex" | "isReplaced"
+  "deleteRetentionMs" | "partitionsAddedAtMs" | "hasKeyIndex" | "isReplaced" | "stamps"
 >()(
   map({
     name: nullable(topicName),
@@ -64,6 +65,8 @@ export const topicMetadata = withOptional<
     hasKeyIndex: sparse<boolean | undefined>(boolean, undefined),
     /** A switch-over has moved the topic to another cluster, which may have newer records. */
     isReplaced: sparse<boolean | undefined>(boolean, undefined),
+    /** By partition, the stamp of the positions that are read now. A single one holds for all. */
+    stamps: sparse<readonly string[] | undefined>(array(stamp), undefined),
     partitions: array(partitionMetadata),
   }),
 );

@@ -28,6 +28,12 @@ import {
   topicPartitions,
 } from "./groups.js";
 
+/**
+ * The coordinator's stamp: the leader epoch after which a position knows no record; -1 if it is unknown.
+ * Absent in a queue's position, whose metadata has it, and where a member has committed its own epoch.
+ */
+const positionEpoch = sparse<number | undefined>(int32, undefined);
+
 /** The committed offset of a partition. */
 export const offsetRecordKey = tuple({
   type: integer(1, 1),
@@ -43,8 +49,9 @@ export const offsetRecord = withOptional<"firstCommittedAtMs">()(
     metadata: optional(nullable(text()), null),
     /** One `offset-progress` as CBOR. */
     progress: optional(nullable(bytes(65536)), null),
-    /** Set if this commit repeats the offset: the time of its first commit. It is only for display. */
+    /** The time of the offset's first commit, if this one repeats it or has `positionEpoch`. It is only for display. */
     firstCommittedAtMs: sparse<number | undefined>(safeInteger, undefined),
+    positionEpoch,
   }),
 );
 
@@ -81,6 +88,7 @@ export const pendingRecord = map({
       offset: integer(0),
       leaderEpoch: int32,
       metadata: nullable(text()),
+      positionEpoch,
     }),
   ),
 });

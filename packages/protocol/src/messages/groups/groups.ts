@@ -26,6 +26,7 @@ import {
   topicIdPartition,
   topicName,
 } from "../fields.js";
+import { stamp } from "../records/history.js";
 
 export const GROUP_ID_LENGTH_MAX = 249;
 /** 1 to 249 characters. */
@@ -240,7 +241,7 @@ export const offsetFetchRequest = withOptional<
     knowsFailures: sparse<boolean | undefined>(boolean, undefined),
     /** The response has `standstills`. */
     withStandstills: sparse<boolean | undefined>(boolean, undefined),
-    /** An offset that counts lost records is lowered to where the group will continue, and has no progress. */
+    /** Only a broker of 0.10.0 reads it. It then lowers an offset that counts lost records. */
     withoutLostRecords: sparse<boolean | undefined>(boolean, undefined),
   }),
 );
@@ -301,8 +302,23 @@ const memberReport = withOptional<"stated">()(
   }),
 );
 
-export const offsetFetchResponse = withOptional<"queueDefaults" | "standstills" | "reports">()(
+/** A position as it was committed, in the form that `checkPositions` takes. */
+const committedPosition = tuple({
+  topicId,
+  partition: count,
+  offset: integer(0),
+  /** The leader epoch after which the position knows no record. */
+  leaderEpoch: int32,
+  stamp,
+  /** The log has lost records that the position knows, so the entry in `partitions` differs. */
+  hasLoss: boolean,
+});
+
+export const offsetFetchResponse = withOptional<
+  "queueDefaults" | "standstills" | "reports" | "committed"
+>()(
   map({
+    /** Without the records that their logs have lost. A member checks the epoch of a member's commit itself. */
     partitions: array(
       withOptional<"pages">()(
         tuple({
@@ -322,6 +338,11 @@ export const offsetFetchResponse = withOptional<"queueDefaults" | "standstills" 
           pages: queuePages,
         }),
       ),
+    ),
+    /** The positions that a loss has changed. A member also gets those whose epoch the coordinator has added. */
+    committed: sparse<readonly Infer<typeof committedPosition>[] | undefined>(
+      array(committedPosition),
+      undefined,
     ),
     /** Only for a share group, and only with `withProgress`. */
     queueDefaults: sparse<Infer<typeof queueDefaults> | undefined>(queueDefaults, undefined),

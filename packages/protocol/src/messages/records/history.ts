@@ -3,7 +3,7 @@
 import { array, map, nullable, oneOf, text, tuple } from "../../schema.js";
 import { count, int32, safeInteger, topicId } from "../fields.js";
 
-const stamp = text(249);
+export const stamp = text(249);
 
 export const branchKind = oneOf("planned", "forced", "unknown");
 

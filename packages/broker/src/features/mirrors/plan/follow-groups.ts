@@ -18,9 +18,9 @@ import {
   recordQueue,
   truncateProgress,
 } from "../../queues/shared.js";
-import type { Source, SourceGroup, SourceView } from "../sources/source.js";
-import type { Pass } from "../workers/pass.js";
-import { LostRecordsCheck } from "./check-positions.js";
+import type { Source, SourceGroup, SourceOffset, SourceView } from "../sources/source.js";
+import { partitionName } from "../topics.js";
+import { isCompared, type Pass } from "../workers/pass.js";
 import { explained, type Settings, SettingsFollower } from "./follow-settings.js";
 
 /** Unchanged offsets are committed again after this time, because they would expire here. */
@@ -40,23 +40,42 @@ function hasReached(here: GroupOffset, there: GroupOffset, isQueue: boolean): bo
   return here.offset >= there.offset && countFinished(here) > countFinished(there);
 }
 
+/** Until a copy is compared with its source's new leader, it may still have the records that the source has lost. */
+function awaitsComparison(
+  view: SourceView,
+  { beforeLoss, partition, topic = "" }: SourceOffset,
+  here: ReturnType<Pass["progressOf"]>,
+): boolean {
+  const leader = view.topics.get(topic)?.partitions[partition];
+  return (
+    beforeLoss !== undefined && !isCompared(here, leader?.leaderEpoch ?? beforeLoss.leaderEpoch + 1)
+  );
+}
+
+function noteLoss({ notes }: Pass, { groupId, isQueue }: SourceGroup, there: SourceOffset): void {
+  const { beforeLoss, offset, partition, topic = "" } = there;
+  if (offset < (beforeLoss?.offset ?? 0)) {
+    notes.push(
+      `${isQueue ? "queue" : "group"} ${groupId} continues at offset ${offset} of ${partitionName({ topic, partition })}, because the source has lost the records that it had read from there on`,
+    );
+  }
+}
+
 export class GroupFollower {
   readonly #source: Source;
   /** The last copied position by group, topic id and partition. */
   readonly #copied = new Map<string, string>();
-  readonly #lostRecords: LostRecordsCheck;
   readonly #settings = new SettingsFollower();
   /** The groups whose last copy was refused, because they had members here. */
   readonly #busy = new Set<string>();
   /** The positions to copy again unless their group has reached them here, by the keys of `#copied`. */
   readonly #doubtful = new Set<string>();
-  /** The leader epoch here of each queue's copy, by the keys of `#copied`. */
+  /** The leader epoch here of each position's copy, by the keys of `#copied`. */
   readonly #epochs = new Map<string, number | undefined>();
   #refreshedMs = Number.NEGATIVE_INFINITY;
 
   constructor(source: Source) {
     this.#source = source;
-    this.#lostRecords = new LostRecordsCheck(source);
   }
 
   /** Needs the pass's progress. Rejects with the first failure, after all groups were tried. */
@@ -68,7 +87,6 @@ export class GroupFollower {
       this.#busy.clear();
       this.#doubtful.clear();
       this.#epochs.clear();
-      this.#lostRecords.clear();
     }
     const topicIds = new Map(
       pass
@@ -89,16 +107,16 @@ export class GroupFollower {
         if (positions.length > 0) {
           unplaced.delete(group.groupId);
         }
-        const copied = positions.filter(({ topic = "" }) => topicIds.has(topic));
-        const checked = await this.#lostRecords.fit(pass, view, group, copied);
-        const offsets = checked.flatMap(({ topic, ...there }) => {
-          const topicId = topic === undefined ? undefined : topicIds.get(topic);
+        const offsets = positions.flatMap((there) => {
+          const topicId = there.topic === undefined ? undefined : topicIds.get(there.topic);
           const here =
             topicId === undefined ? undefined : pass.progressOf(topicId, there.partition);
+          if (here === undefined || there.offset < 0 || awaitsComparison(view, there, here)) {
+            return [];
+          }
+          noteLoss(pass, group, there);
           // A group beyond the copied records would skip those written after a promotion.
-          return here === undefined || there.offset < 0
-            ? []
-            : [truncateProgress({ ...there, topicId: here.topicId }, here.endOffset)];
+          return [truncateProgress({ ...there, topicId: here.topicId }, here.endOffset)];
         });
         if (offsets.length > 0) {
           followed.add(group.groupId);
@@ -131,9 +149,7 @@ export class GroupFollower {
       const reason = `a group id has at most ${GROUP_ID_LENGTH_MAX} characters here`;
       throw new MillraceError("INVALID_GROUP_ID", reason);
     }
-    if (isQueue) {
-      this.#noteLeaders(pass, groupId, offsets);
-    }
+    this.#noteLeaders(pass, groupId, offsets);
     if (offsets.some((each) => this.#doubtful.has(keyOf(groupId, each)))) {
       await this.#reviewDoubtful(pass, group, offsets);
     }

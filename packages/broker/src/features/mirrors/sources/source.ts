@@ -45,8 +45,8 @@ export interface FetchedPartition {
 export type SourceOffset = Omit<GroupOffset, "topicId"> & {
   /** Undefined for a topic outside the view. */
   readonly topic: string | undefined;
-  /** The leader epoch after which the position knows no record, if the source tells. */
-  readonly epoch?: number;
+  /** Set if the source has lost records that the position knew: its former offset and leader epoch. */
+  readonly beforeLoss?: { readonly offset: number; readonly leaderEpoch: number } | undefined;
 };
 
 export interface SourceGroup {
@@ -54,8 +54,6 @@ export interface SourceGroup {
   readonly isQueue: boolean;
   /** Fetches the group's offsets. A source without settings omits those outside `view`. */
   offsets(view: SourceView): Promise<readonly SourceOffset[]>;
-  /** Fetches whether the epochs of the group's offsets are true. */
-  hasTrueEpochs?(): Promise<boolean>;
   /** Fetches the start and the isolation that a queue's first member chose, if the source tells. */
   queueDefaults?(): Promise<QueueDefaults | undefined>;
 }

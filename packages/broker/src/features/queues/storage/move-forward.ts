@@ -5,11 +5,7 @@ import { checkedItem, isMillraceError, type Offset, queueProgress } from "@millr
 import { lengthOf } from "../jobs/queue-window.js";
 import { positionOf, type QueuePosition, windowOf } from "./queue-progress.js";
 
-export function queueFrom(
-  position: QueuePosition,
-  offset: Offset,
-  lostFrom?: Offset,
-): QueuePosition | undefined {
+export function queueFrom(position: QueuePosition, offset: Offset): QueuePosition | undefined {
   if (position.progress === null) {
     return undefined;
   }
@@ -18,9 +14,6 @@ export function queueFrom(
     // The clock stands at the time of the stored state, so that all due times stay.
     const clock = { monotonicMs: () => 0, nowMs: () => atMs };
     const window = windowOf(position, clock);
-    if (lostFrom !== undefined && window.reaches(lostFrom)) {
-      window.truncateTo(lostFrom);
-    }
     const hasRemovals = window.removed.reaches(offset);
     const deliveredCount = Math.max(0, window.next - offset);
     window.dropBefore(offset);

@@ -7,7 +7,6 @@ import {
   encodeOffsetProgress,
   isMillraceError,
   type Offset,
-  progressEpochOf,
   queueProgress,
 } from "@millrace/protocol";
 import { RemovedJobs } from "../jobs/removed-jobs.js";
@@ -38,7 +37,7 @@ export function truncateProgress<Position extends QueuePosition>(
     const stored = checkedItem(progress).as(queueProgress, "the group's progress");
     const isQueue =
       stored.tried.length > 0 || stored.outcomesFrom >= 0 || stored.paged !== undefined;
-    if (!isQueue && offset >= endOffset) {
+    if (!isQueue && offset > endOffset) {
       return bare;
     }
     const truncated = isQueue
@@ -51,21 +50,6 @@ export function truncateProgress<Position extends QueuePosition>(
     }
     return bare;
   }
-}
-
-/**
- * Takes lost records out of a position whose leader epoch ends at `epochEnd`. A queue's epoch covers
- * all its progress, and so does the epoch in a group's progress. Without that one, a group's epoch is
- * that of the record before its offset, and later ones may be finished.
- */
-export function withoutLostRecords<Position extends QueuePosition>(
-  position: Position,
-  epochEnd: Offset | undefined,
-  isQueue: boolean,
-): Position {
-  const coversAll = isQueue || progressEpochOf(position) !== undefined;
-  const mayHaveLost = epochEnd !== undefined && (coversAll || position.offset > epochEnd);
-  return mayHaveLost ? truncateProgress(position, epochEnd) : position;
 }
 
 /** Returns the number of offsets that a queue has finished, counted from 0. */
