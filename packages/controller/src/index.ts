@@ -150,7 +150,6 @@ export {
 } from "./keys/catalogue.js";
 export { topicDefaultKeys, topicDefaultMeaning } from "./keys/topic-default-keys.js";
 export { readAll } from "./log/read-log.js";
-export { VOTE_FILE } from "./log/vote-file.js";
 export { isHidden, revealedTopicOf, visibleTopic } from "./mirrors/hidden-topics.js";
 export {
   blankEntry,

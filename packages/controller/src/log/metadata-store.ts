@@ -14,6 +14,7 @@ import type { LogEnd, LogState, SnapshotEnd, Voter } from "@millrace/raft";
 import type { ServerRuntime } from "@millrace/runtime";
 import { Budget, yieldToEventLoop } from "@millrace/runtime";
 import type { AppendOutcome, Log, LogManager } from "@millrace/storage";
+import { VOTE_FILE } from "@millrace/storage";
 import { imageDifference } from "../image/image-difference.js";
 import type { MetadataImage } from "../image/metadata-image.js";
 import { decodeMetadataRecord, type MetadataRecord } from "../image/metadata-record.js";
@@ -24,7 +25,7 @@ import { KnownNodes } from "./known-nodes.js";
 import { openMetadataLog, SNAPSHOT_INTERVAL_BYTES_DEFAULT } from "./metadata-log.js";
 import { MetadataSnapshots } from "./metadata-snapshots.js";
 import { readAll } from "./read-log.js";
-import { VOTE_FILE, VoteFile } from "./vote-file.js";
+import { VoteFile } from "./vote-file.js";
 
 /** Other work of the node waits at most this long while entries are applied. */
 const SLICE_MS = 5;

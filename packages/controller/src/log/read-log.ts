@@ -2,7 +2,7 @@
 
 import { MillraceError, type Offset } from "@millrace/protocol";
 import { Budget } from "@millrace/runtime";
-import type { Log } from "@millrace/storage";
+import { type Log, unlessUnreadable } from "@millrace/storage";
 
 const READ_BYTES = new Budget("metadata.read.bytes", 1024 * 1024);
 
@@ -17,12 +17,13 @@ export async function* readAll(
   const endOffset = log.logEndOffset;
   let offset = Math.max(fromOffset, log.logStartOffset);
   while (offset < endOffset) {
-    const slice = await log.read({
-      offset,
-      maxBytes: READ_BYTES.limit,
-      endOffset,
-      minOneBatch: true,
-    });
+    const range = { offset, maxBytes: READ_BYTES.limit, endOffset, minOneBatch: true };
+    const slice = await unlessUnreadable(
+      () => log.read(range),
+      (cause) => {
+        throw new MillraceError("CORRUPT_MESSAGE", cause.message, { cause });
+      },
+    );
     if (slice.nextOffset <= offset) {
       throw new MillraceError(
         "CORRUPT_MESSAGE",

@@ -1,6 +1,7 @@
 import { createSimRuntime } from "@millrace/runtime/sim";
+import { VOTE_FILE } from "@millrace/storage";
 import { describe, expect, it } from "vitest";
-import { VOTE_FILE, VoteFile } from "./vote-file.js";
+import { VoteFile } from "./vote-file.js";
 
 const voter = { nodeId: 2, directoryId: "0194f3a2-5c1e-7b3a-9d42-0123456789ab" };
 const PATH = `/data/${VOTE_FILE}`;

@@ -14,9 +14,8 @@ import {
   type FileSystem,
   Mutex,
 } from "@millrace/runtime";
-import { START_EMPTY } from "@millrace/storage";
+import { readIfPresent, START_EMPTY, VOTE_FILE } from "@millrace/storage";
 
-export const VOTE_FILE = "quorum-state";
 /** No write of one slot touches a disk's block with the other. */
 const SLOT_DISTANCE_BYTES = 4096;
 const SLOT_BYTES = 256;
@@ -25,6 +24,11 @@ interface Slot {
   /** The sequence number of the write; the higher one is the newer. */
   readonly sequence: number;
   readonly state: TermAndVote;
+}
+
+function lostVote(problem: string, cause?: unknown): MillraceError {
+  const message = `${problem}: this node has lost its vote. ${START_EMPTY}`;
+  return new MillraceError("KAFKA_STORAGE_ERROR", message, { cause, retriable: false });
 }
 
 export class VoteFile {
@@ -46,11 +50,8 @@ export class VoteFile {
    */
   static async open(fileSystem: FileSystem, directory: string): Promise<VoteFile> {
     const path = `${directory}/${VOTE_FILE}`;
-    const bytes = await fileSystem.readFile(path).catch((error: unknown) => {
-      if (error instanceof FileError && error.code === "NOT_FOUND") {
-        return undefined;
-      }
-      throw error;
+    const bytes = await readIfPresent(fileSystem, path, (cause) => {
+      throw lostVote(`the disk cannot read ${path}`, cause);
     });
     const slots =
       bytes === undefined ? [] : [0, SLOT_DISTANCE_BYTES].map((at) => decode(bytes, at));
@@ -60,11 +61,7 @@ export class VoteFile {
     // The very first write may have been interrupted: nothing had been promised then.
     const wasWritten = (bytes?.length ?? 0) >= SLOT_DISTANCE_BYTES;
     if (newest === undefined && wasWritten) {
-      throw new MillraceError(
-        "KAFKA_STORAGE_ERROR",
-        `${path} is damaged: this node has lost its vote. ${START_EMPTY}`,
-        { retriable: false },
-      );
+      throw lostVote(`${path} is damaged`);
     }
     return new VoteFile(fileSystem, directory, newest);
   }

@@ -93,10 +93,7 @@ export class DataDirectory implements DirectoryIdentity {
     const { path, runtime } = options;
     const lock = await lockDirectory(options);
     try {
-      const text = await readTextIfPresent(
-        runtime.fileSystem,
-        `${path}/${DIRECTORY_METADATA_FILE}`,
-      );
+      const text = await readIdentity(runtime.fileSystem, path);
       const identity =
         text === undefined ? await initialize(options) : checkIdentity(options, text);
       return new DataDirectory(options, lock, identity);
@@ -186,6 +183,16 @@ function unusable(message: string, cause?: unknown): MillraceError {
   return new MillraceError("KAFKA_STORAGE_ERROR", message, { cause, retriable: false });
 }
 
+async function readIdentity(
+  fileSystem: FileSystem,
+  directory: string,
+): Promise<string | undefined> {
+  const path = `${directory}/${DIRECTORY_METADATA_FILE}`;
+  return await readTextIfPresent(fileSystem, path, (cause) => {
+    throw unusable(`the disk cannot read ${path}. ${IDENTITY_REMEDY}`, cause);
+  });
+}
+
 async function initialize(options: OpenDirectoryOptions): Promise<DirectoryIdentity> {
   const { path, nodeId = 0, runtime } = options;
   const entries = await runtime.fileSystem.readDirectory(path);
@@ -244,7 +251,7 @@ async function syncAncestors(options: OpenDirectoryOptions): Promise<void> {
  * @throws MillraceError `UNSUPPORTED_VERSION`
  */
 export async function assertKnownFormat(fileSystem: FileSystem, path: string): Promise<void> {
-  const text = await readTextIfPresent(fileSystem, `${path}/${DIRECTORY_METADATA_FILE}`);
+  const text = await readIdentity(fileSystem, path);
   assertFormat({ path }, Number(decodeProperties(text ?? "")?.get("millrace.format.version")));
 }
 

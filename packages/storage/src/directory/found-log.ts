@@ -16,7 +16,8 @@ import { decodePartitionMetadata } from "../files/text-checkpoints.js";
 import { NIL_TOPIC_ID } from "../log/log.js";
 import { parseLogConfig } from "../log-config.js";
 import type { RecoveryReport } from "../log-types.js";
-import { type LogEnvironment, type RecoveredLog, recoverLog } from "../recovery/log-recovery.js";
+import type { LogEnvironment, RecoveredLog } from "../recovery/log-recovery.js";
+import { recoverAnyLog } from "../recovery/unreadable-log.js";
 import { START_EMPTY } from "./remedies.js";
 
 export interface FoundLog {
@@ -49,7 +50,7 @@ export async function recoverFoundLog(found: FoundLog): Promise<RecoveredLog | u
   }
   const { topic, partition } = parsePartitionDirectory(name) as PartitionName;
   const topicId = (text === undefined ? undefined : decodePartitionMetadata(text)) ?? NIL_TOPIC_ID;
-  const recovered = await recoverLog({
+  const recovered = await recoverAnyLog({
     recoveryPoint: offsets.recoveryPoints?.get(name) ?? 0,
     isRecoveryPointLost: offsets.recoveryPoints === undefined,
     logStartOffset: offsets.logStartOffsets?.get(name),

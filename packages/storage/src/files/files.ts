@@ -10,6 +10,7 @@ import {
   totalBytes,
 } from "@millrace/runtime";
 import { TEMPORARY_SUFFIX } from "./segment-name.js";
+import { unlessUnreadable } from "./unreadable.js";
 
 /** The chunk size for reading or rewriting a whole file. */
 export const CHUNK_BYTES = 1024 * 1024;
@@ -132,24 +133,31 @@ export async function exists(fileSystem: FileSystem, path: string): Promise<bool
   }
 }
 
-/** The whole file; undefined when there is none. */
+const DAMAGED = createTextEncoder().encode("the disk cannot read this file");
+
+/**
+ * Reads a file whose damage the caller survives. Undefined when there is none. An unreadable file
+ * gives the result of `onUnreadable`, by default bytes that fit no format.
+ */
 export async function readIfPresent(
   fileSystem: FileSystem,
   path: string,
+  onUnreadable: (error: FileError) => Uint8Array = () => DAMAGED,
 ): Promise<Uint8Array | undefined> {
   try {
-    return await fileSystem.readFile(path);
+    return await unlessUnreadable(() => fileSystem.readFile(path), onUnreadable);
   } catch (error) {
     return ignoreMissing(error, undefined);
   }
 }
 
-/** The whole file as text; undefined when there is none. */
+/** As `readIfPresent`, as text. */
 export async function readTextIfPresent(
   fileSystem: FileSystem,
   path: string,
+  onUnreadable?: (error: FileError) => Uint8Array,
 ): Promise<string | undefined> {
-  const bytes = await readIfPresent(fileSystem, path);
+  const bytes = await readIfPresent(fileSystem, path, onUnreadable);
   return bytes === undefined ? undefined : createTextDecoder().decode(bytes);
 }
 

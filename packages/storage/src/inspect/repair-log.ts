@@ -20,17 +20,16 @@ import { removeQuarantine } from "../files/quarantine-marker.js";
 import {
   LOG_SUFFIX,
   OFFSET_INDEX_SUFFIX,
-  SCHEDULE_INDEX_SUFFIX,
   segmentFileName,
   TEMPORARY_SUFFIX,
   TIME_INDEX_SUFFIX,
 } from "../files/segment-name.js";
 import { loadStoredOffsets } from "../files/stored-offsets.js";
+import { salvaging } from "../files/unreadable.js";
 import { journaledPlaces } from "../journal/journal-reader.js";
-import { isRunFileName } from "../names/run-format.js";
+import { removeDerived } from "../recovery/derived-state.js";
 import { INDEX_STATE_SUFFIX } from "../segment/index-state.js";
 import type { DamagedRange } from "../segment/survey.js";
-import { removeSnapshotsBeyond } from "../state/producer-snapshots.js";
 import type { StorageRuntime } from "../storage-config.js";
 import { openDirectoryAtRest, openLogAtRest } from "./log-at-rest.js";
 import { planRepair, type SegmentPlan } from "./repair-plan.js";
@@ -84,7 +83,8 @@ export interface RepairReport {
  *   there is no such partition, and what reading and writing may throw; a repair that was
  *   interrupted can be repeated.
  */
-export async function repairLog(options: RepairOptions): Promise<RepairReport> {
+export async function repairLog(given: RepairOptions): Promise<RepairReport> {
+  const options = { ...given, runtime: salvaging(given.runtime) };
   const { apply, path, runtime } = options;
   await assertKnownFormat(runtime.fileSystem, path);
   // An unknown partition is told before a lock is left in a directory that is none of ours.
@@ -162,17 +162,6 @@ async function beginAgain(options: RepairOptions, recoveryPoint: number): Promis
   await fileSystem.syncDirectory(directory);
 }
 
-/** The index is built again, and then marks the gaps. A lost marker has no entry that would lead there. */
-async function removeNameIndex({ runtime }: RepairOptions, directory: string): Promise<void> {
-  const { fileSystem } = runtime;
-  for (const { name } of await fileSystem.readDirectory(directory)) {
-    if (isRunFileName(name) || name.endsWith(SCHEDULE_INDEX_SUFFIX)) {
-      await fileSystem.removeFile(`${directory}/${name}`);
-    }
-  }
-  await fileSystem.syncDirectory(directory);
-}
-
 const partitionName = ({ partition, topic }: RepairOptions): string => `${topic}-${partition}`;
 
 async function repair(options: RepairOptions): Promise<RepairReport> {
@@ -193,11 +182,7 @@ async function repair(options: RepairOptions): Promise<RepairReport> {
   const plans = await planRepair(runtime, log);
   await assertNotJournaled(options, directory, plans);
   if (apply && (plans.length > 0 || quarantine !== undefined)) {
-    // A start that could not read on from the damage stored what it knew: nothing of the producers
-    // behind it.
-    const firstLost = plans[0]?.ranges[0]?.baseOffset ?? 0;
-    await removeSnapshotsBeyond({ fileSystem, compute, directory }, firstLost);
-    await removeNameIndex(options, directory);
+    await removeDerived({ fileSystem, compute, directory }, plans[0]?.ranges[0]?.baseOffset ?? 0);
   }
   const ranges: RepairedRange[] = [];
   const side = `${name}.${stamp(runtime.clock.nowMs())}-repair`;

@@ -6,6 +6,7 @@ import { splitPath } from "@millrace/runtime";
 import { isFileError } from "../files/files.js";
 import { parsePartitionDirectory, RECOVERY_POINT_FILE } from "../files/segment-name.js";
 import { loadStoredOffsets, type StoredOffsets } from "../files/stored-offsets.js";
+import { salvaging } from "../files/unreadable.js";
 import { journaledPlaces } from "../journal/journal-reader.js";
 import { type InspectRuntime, openDirectoryAtRest } from "./log-at-rest.js";
 import {
@@ -34,9 +35,10 @@ export type VerifyItem =
 
 /** Yields each log behind what was found in it; those that had to be looked at again come last. */
 export async function* verifyDirectory(
-  runtime: InspectRuntime,
+  given: InspectRuntime,
   { path, onProgress = () => undefined }: VerifyOptions,
 ): AsyncGenerator<VerifyItem, void, undefined> {
+  const runtime = salvaging(given);
   const whole = path.replace(/(?<=.)\/+$/, "");
   const { name, parent } = splitPath(whole);
   const isPartition =

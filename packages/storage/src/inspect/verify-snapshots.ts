@@ -4,6 +4,7 @@
 
 import { isMillraceError } from "@millrace/protocol";
 import { KAFKA_SNAPSHOT_SUFFIX, PRODUCER_SNAPSHOT_SUFFIX } from "../files/segment-name.js";
+import { unlessUnreadable } from "../files/unreadable.js";
 import type { JournalRuntime } from "../journal/journal-reader.js";
 import { parseSnapshotFileName, type SnapshotId } from "../snapshots/state-snapshot-format.js";
 import { StateSnapshotReader } from "../snapshots/state-snapshot-reader.js";
@@ -86,7 +87,10 @@ async function verifyProducers(
     if (decode === undefined) {
       continue;
     }
-    const bytes = await fileSystem.readFile(`${directory}/${file}`);
+    const bytes = await unlessUnreadable(
+      () => fileSystem.readFile(`${directory}/${file}`),
+      () => new Uint8Array(),
+    );
     if (decode(bytes, compute) === undefined) {
       problems.push({ severity: "hint", file, problem: "the producer snapshot is damaged" });
     }

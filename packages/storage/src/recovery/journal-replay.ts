@@ -2,6 +2,7 @@
 // are recovered. Idempotent: the same bytes go to the same places, and the journal is removed only
 // when all of them are synced. `removeJournal` keeps that true for a crash between its two files.
 
+import { MillraceError } from "@millrace/protocol";
 import { createTextDecoder, type FileHandle, type FileSystem } from "@millrace/runtime";
 import { finishSwaps } from "../compaction/compaction-swap.js";
 import { storeDoubt } from "../files/doubt-marker.js";
@@ -22,6 +23,7 @@ import {
   segmentFileName,
 } from "../files/segment-name.js";
 import { decodeEpochCheckpoint, type EpochEntry } from "../files/text-checkpoints.js";
+import { isUnreadable, Salvage } from "../files/unreadable.js";
 import { JOURNAL_FILES, JOURNAL_HEADER_BYTES } from "../journal/commit-journal-format.js";
 import {
   collectExtents,
@@ -36,6 +38,7 @@ import {
 import { removeJournal } from "../journal/remove-journal.js";
 import type { StorageRuntime } from "../storage-config.js";
 import { rebuildEpochs } from "./epoch-rebuild.js";
+import { unreadableDamage } from "./unreadable-log.js";
 
 /** As many as a start recovers at once by default. */
 const FIRST_EPOCHS_AT_ONCE_MAX = 4;
@@ -44,18 +47,28 @@ interface ReplayOptions {
   readonly runtime: Pick<StorageRuntime, "fileSystem" | "compute" | "logger">;
   /** The data directory. */
   readonly path: string;
+  /** Returns whether other brokers may have the records. */
+  readonly isInCluster: () => Promise<boolean>;
+}
+
+/** The replay removes the journal, so a single broker would lose records that may still be rescued. */
+async function assertReplicated({ isInCluster }: ReplayOptions, path: string): Promise<void> {
+  if (!(await isInCluster())) {
+    const message = `the disk cannot read a part of ${path}, and no other broker has its records. Nothing was removed. Check the disk and start again. If the error lasts, replace the file with a copy that \`ddrescue\` or \`dd conv=noerror,sync\` has made: the records in the unreadable part may be lost`;
+    throw new MillraceError("KAFKA_STORAGE_ERROR", message, { retriable: false });
+  }
 }
 
 /**
  * Writes and syncs what the journal holds, then removes it. A log whose bytes cannot be put in
  * place without a gap is quarantined.
  */
-export async function replayJournal(
-  runtime: ReplayOptions["runtime"],
-  path: string,
-): Promise<void> {
-  const options = { runtime, path };
-  const journals = await openJournals(runtime, path);
+export async function replayJournal(options: ReplayOptions): Promise<void> {
+  const { path, runtime } = options;
+  let isCollecting = true;
+  // Afterwards only verified frames are read, and an error must not put other bytes into a log.
+  const salvage = new Salvage(runtime.fileSystem, () => isCollecting);
+  const journals = await openJournals({ ...runtime, fileSystem: salvage.fileSystem }, path);
   let bytes = 0;
   let currentPath: string | undefined;
   try {
@@ -65,6 +78,12 @@ export async function replayJournal(
     const found = await collectExtents(runtime, journals, (file, position) => {
       damages.push({ path: file.path, position });
     });
+    isCollecting = false;
+    if (salvage.found !== undefined) {
+      await assertReplicated(options, salvage.found.path);
+      // At the journal's end, it would pass for an interrupted write.
+      damages.unshift(salvage.found);
+    }
     await noteDamage(options, damages);
     for (const [name, extents] of found) {
       bytes += await replayLog(options, name, extents);
@@ -158,7 +177,19 @@ async function replayLog(
   // A sealed segment was synced before its successor was made, and may have been compacted or
   // removed since.
   const due = extents.filter(({ baseOffset, kind }) => kind === "extent" && baseOffset === last);
-  return due.length === 0 ? 0 : await replayExtents(runtime, { directory, last }, due);
+  try {
+    return due.length === 0 ? 0 : await replayExtents(runtime, { directory, last }, due);
+  } catch (error) {
+    // A write into an unreadable block fails, because the kernel reads the rest of the block first.
+    await unreadableDamage(runtime.fileSystem, error);
+    await assertReplicated(options, `${directory}/${segmentFileName(last, LOG_SUFFIX)}`);
+    await storeQuarantine(
+      runtime.fileSystem,
+      directory,
+      `the commit journal was not replayed: ${(error as Error).message}`,
+    );
+    return 0;
+  }
 }
 
 async function replayExtents(
@@ -236,7 +267,9 @@ async function replayFirstEpochs(
       await replaceFile(fileSystem, { directory, name, content });
     }
   } catch (error) {
-    if (!isFileError(error, "STORAGE_FULL") && !isFileError(error, "TOO_MANY_OPEN_FILES")) {
+    const isShortage =
+      isFileError(error, "STORAGE_FULL") || isFileError(error, "TOO_MANY_OPEN_FILES");
+    if (!isShortage && !(isUnreadable(error) && error.path.endsWith(LOG_SUFFIX))) {
       throw error;
     }
     logger.warn({ directory, error }, "leader epochs not stored");

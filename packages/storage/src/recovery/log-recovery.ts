@@ -38,7 +38,6 @@ import type { LogConfig } from "../log-config.js";
 import type { LogId, RecoveryReport } from "../log-types.js";
 import { LeaderEpochs } from "../segment/leader-epochs.js";
 import { Segment } from "../segment/segment.js";
-import type { SegmentLocation } from "../segment/segment-indexes.js";
 import { EpochCheckpoint, loadEpochs } from "../state/epoch-checkpoint.js";
 import { type LogServices, type LogState, segmentLocation } from "../state/log-state.js";
 import { OffsetMarks } from "../state/offset-marks.js";
@@ -84,6 +83,8 @@ export interface RecoverLogOptions {
   readonly committedOffset: number;
   /** The checkpoints know the log, and its files are gone. */
   readonly isMissing?: boolean;
+  /** Why the log is quarantined, if a segment is unreadable. Reads then fill in the blocks. */
+  readonly unreadable?: string;
   /** The directory was left in order: its names are on the disk. */
   readonly areNamesDurable: boolean;
 }
@@ -111,7 +112,7 @@ export async function recoverLog(options: RecoverLogOptions): Promise<RecoveredL
   const { fileSystem, compute } = environment.runtime;
   const location = { fileSystem, compute, directory };
   const names = await finishSwaps(location);
-  const { marked, storedEpochs, storedFlush } = await readNotes(location, names);
+  const { marked, storedEpochs, storedFlush } = await readNotes(options, names);
   const doubt = await Doubt.load(options, names);
   const bases = await findSegments(options, names, storedEpochs);
   // Before anything is judged by them.
@@ -197,13 +198,14 @@ export async function recoverLog(options: RecoverLogOptions): Promise<RecoveredL
  * Most logs lack one or both: not to ask for them is a good part of a start with thousands of logs.
  */
 async function readNotes(
-  { directory, fileSystem }: Pick<SegmentLocation, "directory" | "fileSystem">,
+  { directory, environment, unreadable }: RecoverLogOptions,
   names: readonly string[],
 ): Promise<Notes & { readonly storedEpochs: LeaderEpochs | undefined }> {
+  const { fileSystem } = environment.runtime;
   const has = (name: string): boolean => names.includes(name);
   return {
     storedEpochs: has(EPOCH_CHECKPOINT_FILE) ? await loadEpochs(fileSystem, directory) : undefined,
-    marked: has(QUARANTINE_FILE) ? await readQuarantine(fileSystem, directory) : undefined,
+    marked: has(QUARANTINE_FILE) ? await readQuarantine(fileSystem, directory) : unreadable,
     storedFlush: has(FLUSH_OS_FILE) ? "os" : "sync",
   };
 }
@@ -253,7 +255,7 @@ async function durableDamage(
   if (found !== undefined && marked === undefined) {
     await storeFinding(options, () => storeQuarantine(fileSystem, directory, found));
   }
-  return found ?? marked;
+  return options.unreadable ?? found ?? marked;
 }
 
 /**
@@ -357,6 +359,7 @@ async function recoverSegments(options: SegmentsOptions): Promise<RecoveredSegme
     epochs,
     indexIntervalBytes,
     isQuarantined: options.marked !== undefined,
+    isUnreadable: options.unreadable !== undefined,
     isSizeDurable: options.areNamesDurable,
     onDoubt: (evidence) => options.doubt.found(evidence),
   });

@@ -101,6 +101,8 @@ export interface ActiveRecoveryOptions {
    * damage.
    */
   readonly isQuarantined: boolean;
+  /** Some bytes that are read are not the file's, so none are written again. */
+  readonly isUnreadable: boolean;
   /**
    * After a clean stop. A size that is set again counts as a write, by which retention judges a
    * file's age.
@@ -146,7 +148,7 @@ export async function recoverActive(
     }
     const to = isDamaged ? size : indexes.logBytes;
     await writeAgain(file, {
-      from: trusted === undefined ? indexes.logBytes : from,
+      from: options.isUnreadable ? to : trusted === undefined ? indexes.logBytes : from,
       to,
       size,
       isSizeDurable,

@@ -5,6 +5,7 @@
 import { MillraceError } from "@millrace/protocol";
 import type { FileHandle } from "@millrace/runtime";
 import { CHUNK_BYTES } from "../files/files.js";
+import { salvaging } from "../files/unreadable.js";
 import { type ScannedBatch, scanBatches } from "../segment/batch-scanner.js";
 import type { StorageRuntime } from "../storage-config.js";
 import { type SnapshotId, SnapshotSequence, snapshotFileName } from "./state-snapshot-format.js";
@@ -44,7 +45,7 @@ export class StateSnapshotReader {
     const { runtime, directory, id } = options;
     const path = `${directory}/${snapshotFileName(id)}`;
     const { size } = await runtime.fileSystem.status(path);
-    const file = await runtime.fileSystem.open(path, "read");
+    const file = await salvaging(runtime).fileSystem.open(path, "read");
     try {
       const sequence = new SnapshotSequence(id);
       let problem: string | undefined;

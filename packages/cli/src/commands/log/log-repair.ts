@@ -3,11 +3,10 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { VOTE_FILE } from "@millrace/controller";
 import { counted, silentLogger } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { rememberOwner } from "@millrace/server/internal";
-import { type RepairedRange, type RepairReport, repairLog } from "@millrace/storage";
+import { type RepairedRange, type RepairReport, repairLog, VOTE_FILE } from "@millrace/storage";
 import { InvalidArgumentError } from "commander";
 import { CliError } from "../../cli-error.js";
 import type { Definition, OutputOptions } from "../../command.js";

@@ -2,8 +2,11 @@
 // writes that are in the first but not yet in the second. Decides what a power loss leaves. Knows
 // no names and no time.
 
+import { FileError } from "../../file-system.js";
 import type { Prng } from "../core/prng.js";
 import { PagedBytes } from "./paged-bytes.js";
+
+export const BLOCK_BYTES = 4096;
 
 interface PendingWrite {
   readonly kind: "write";
@@ -65,6 +68,8 @@ export class FileInode {
   openCount = 0;
   /** Directory entries: 0 or 1. */
   linkCount = 0;
+  /** The position of a block that gives an error when it is read, until the file is cut before it. */
+  unreadableAt: number | undefined;
   #pending: PendingOperation[] = [];
   #pendingBytes = 0;
   #sequence = 0;
@@ -93,7 +98,19 @@ export class FileInode {
     }
   }
 
+  /** @throws FileError if the range touches the unreadable block */
+  checkReadable(path: string, position: number, length: number): void {
+    const at = this.unreadableAt;
+    const end = Math.min(position + length, this.cached.size);
+    if (at !== undefined && position < Math.min(end, at + BLOCK_BYTES) && end > at) {
+      throw new FileError("IO_ERROR", path, `${path}: simulated unreadable block at byte ${at}`);
+    }
+  }
+
   truncate(size: number): void {
+    if (size <= (this.unreadableAt ?? -1)) {
+      this.unreadableAt = undefined;
+    }
     this.cached.resize(size);
     this.#pending.push({ kind: "truncate", sequence: this.#sequence++, size });
   }

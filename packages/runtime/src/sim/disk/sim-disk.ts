@@ -5,7 +5,7 @@ import { type DirectoryLock, FileError, type FileErrorCode } from "../../index.j
 import type { Prng } from "../core/prng.js";
 import type { SimProcess } from "../core/sim-process.js";
 import { countFault, type World } from "../core/world.js";
-import type { FileInode, PowerLossModel } from "./file-inode.js";
+import { BLOCK_BYTES, type FileInode, type PowerLossModel } from "./file-inode.js";
 import { type DirectoryInode, type Inode, Volume } from "./volume.js";
 import { WindowsRules } from "./windows-rules.js";
 
@@ -300,6 +300,12 @@ export class SimDisk {
     const bytes = new Uint8Array(length);
     file.damage(damage.position, damage.kind === "noise" ? this.#prng.fill(bytes) : bytes);
     countFault(this.#world, "disk.corrupt");
+  }
+
+  /** Makes reads of the block with this byte fail, also after a restart. Undefined ends the fault. */
+  makeUnreadable(path: string, position: number | undefined): void {
+    this.#volume.file(path).unreadableAt = position && position - (position % BLOCK_BYTES);
+    countFault(this.#world, "disk.makeUnreadable");
   }
 
   /**

@@ -49,7 +49,10 @@ export class SimFileHandle implements FileHandle {
       kind: "read",
       path: this.path,
       bytes: target.length,
-      perform: () => this.#file.cached.read(target, position),
+      perform: () => {
+        this.#file.checkReadable(this.path, position, target.length);
+        return this.#file.cached.read(target, position);
+      },
     });
   }
 

@@ -58,6 +58,7 @@ export class SimFileSystem implements FileSystem {
   readFile(path: string): Promise<Uint8Array> {
     const perform = (): Uint8Array => {
       this.#checkAccess(path);
+      this.#disk.volume.file(path).checkReadable(path, 0, Number.POSITIVE_INFINITY);
       return this.#disk.peek(path);
     };
     return this.#queue.run({ kind: "read", path, perform });

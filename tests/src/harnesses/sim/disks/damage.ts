@@ -63,6 +63,8 @@ const fileFaults: Record<Exclude<FaultKind, "none" | "old directory">, (target: 
     const block = Math.floor(drawPosition(random, disk.peek(path).length) / BLOCK_BYTES);
     disk.corrupt(path, { position: block * BLOCK_BYTES, length: BLOCK_BYTES });
   },
+  "unreadable block": ({ disk, path, random }) =>
+    disk.makeUnreadable(path, drawPosition(random, disk.peek(path).length)),
   "short file": ({ disk, path, random }) => {
     const bytes = disk.peek(path);
     disk.replaceContent(path, bytes.subarray(0, drawPosition(random, bytes.length)));

@@ -143,6 +143,11 @@ class Run {
       members.every((member) => member.host.isServing || member.host.failedStarts > 0);
     await this.#cluster.until("all brokers start", haveStarted);
     if (!host.isServing && host.failedStarts > 0) {
+      const mustStart =
+        this.#plan.fault === "unreadable block" && !/meta\.prop|quorum-state/.test(this.file);
+      if (mustStart) {
+        throw new Error(`an unreadable block keeps the broker down: ${host.lastProblem}`);
+      }
       if (!host.lastProblem.includes("empty data directory")) {
         throw new Error(`a start fails without a safe remedy: ${host.lastProblem}`);
       }
@@ -179,7 +184,7 @@ async function runSeed(options: SeedOptions): Promise<SeedResult> {
   const { log, seed } = options;
   await loadModules();
   const simulation = new Simulation({ seed, maxVirtualMs: 900_000, ...(log && { log }) });
-  const plan = drawPlan(simulation.random);
+  const plan = drawPlan(simulation.random, seed);
   const run = new Run(simulation, plan, options);
   const problem = await simulation
     .run(() => run.run())
@@ -216,7 +221,7 @@ export const disksSuite: Suite = {
     "trusts-an-epoch-that-was-used-twice": 35,
     "keeps-quiet-about-a-loss": 32,
   },
-  requiredFaults: ["reported loss"],
+  requiredFaults: ["reported loss", "unreadable block"],
   faultsSeenWithin: 300,
   run: runSeed,
 };

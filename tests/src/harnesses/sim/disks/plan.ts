@@ -12,7 +12,7 @@ export const faultKinds = [
   "old file",
   "old directory",
 ] as const;
-export type FaultKind = (typeof faultKinds)[number];
+export type FaultKind = (typeof faultKinds)[number] | "unreadable block";
 
 export type Stop = "kill" | "power cut" | "stop" | "none";
 
@@ -38,8 +38,10 @@ export const BROKERS = 3;
 export const pick = <Item>(random: Random, items: readonly Item[]): Item =>
   items[random.below(items.length)] as Item;
 
-export function drawPlan(random: Random): Plan {
-  const fault = pick<FaultKind>(random, [...faultKinds, "flipped bit", "old directory"]);
+export function drawPlan(random: Random, seed: number): Plan {
+  const drawn = pick<FaultKind>(random, [...faultKinds, "flipped bit", "old directory"]);
+  // By the seed, so that the seeds of the planted bugs keep their plans.
+  const fault = seed % 7 === 5 ? "unreadable block" : drawn;
   const victim = random.below(BROKERS);
   const other = (victim + 1 + random.below(BROKERS - 1)) % BROKERS;
   const absent = random.below(2) === 0 ? other : undefined;
@@ -71,6 +73,9 @@ export function drawPlan(random: Random): Plan {
  */
 export function isUndetectable({ absent, copyLeadMs, fault, stops, victim }: Plan): boolean {
   const isOtherAway = stops.every((stop, index) => stop !== "none" || index === absent);
-  const looksSound = fault === "old directory" ? copyLeadMs < 60_000 : fault !== "flipped bit";
+  const looksSound =
+    fault === "old directory"
+      ? copyLeadMs < 60_000
+      : fault !== "flipped bit" && fault !== "unreadable block";
   return fault !== "none" && absent !== undefined && absent !== victim && isOtherAway && looksSound;
 }
