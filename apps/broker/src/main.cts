@@ -9,10 +9,7 @@ process.env["UV_THREADPOOL_SIZE"] ??= "32";
 // it is small. With 1.5 times what a collection left there are few of them; more than that costs memory where the heap
 // is not small (thousands of partitions or connections) and saves no time since the memory of messages is used again.
 // (Each 64 MiB of buffers still cause a collection, so what waits for one has a bound.)
-// Under a memory limit below 1 GiB, the heap grows in smaller steps.
-const limitBytes = process.constrainedMemory();
-const growthPercent = limitBytes > 0 && limitBytes < 2 ** 30 ? 30 : 150;
-process.getBuiltinModule("node:v8").setFlagsFromString(`--heap-growing-percent=${growthPercent}`);
+process.getBuiltinModule("node:v8").setFlagsFromString("--heap-growing-percent=150");
 // Requests outlive a young collection while they wait for the disk. V8 would then allocate their like as old objects,
 // which only a full collection frees.
 process.getBuiltinModule("node:v8").setFlagsFromString("--no-allocation-site-pretenuring");

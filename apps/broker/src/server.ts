@@ -12,7 +12,8 @@ import { storageConfigDefaults } from "@millrace/storage";
 import { loadDashboard } from "./dashboard-files.js";
 import { HeapWatch } from "./host/heap-watch.js";
 import { storedNodeCount } from "./host/host-directory.js";
-import { type MemorySizing, memoryLimitBytes, sizeForMemory } from "./host/memory-sizing.js";
+import { memoryBudget } from "./host/memory-budget.js";
+import { AMPLE_BYTES, type MemorySizing, sizeForMemory } from "./host/memory-sizing.js";
 import { openFilesMax } from "./host/open-files.js";
 import { syncsAtOnceFor } from "./host/thread-pool.js";
 import { rememberOwner } from "./internal/directory-owner.js";
@@ -128,7 +129,7 @@ export async function startServerNode(
   warn(config, logger);
   const watch = new EventLoopWatch(runtime.clock, logger);
   const reader = new ProcessReader(config.dataDirectory, () => watch.stalls);
-  const heap = isOwnProcess() ? new HeapWatch(options.nodes ?? 1) : undefined;
+  const heap = isOwnProcess() ? watchHeap(options.nodes ?? 1) : undefined;
   const filesMax = openFilesMax();
   const stopWatching = (): void => {
     heap?.stop();
@@ -327,15 +328,22 @@ async function nodeConfig(options: ServerOptions, logger?: Logger): Promise<Node
   };
 }
 
+function watchHeap(nodes: number): HeapWatch {
+  const budget = memoryBudget(nodes);
+  if (budget.sizedForBytes < AMPLE_BYTES) {
+    // The heap grows in smaller steps than the program's entry point has set.
+    process.getBuiltinModule("node:v8").setFlagsFromString("--heap-growing-percent=30");
+  }
+  return new HeapWatch(budget);
+}
+
 /** The nodes of one server share its memory limit. */
 function memorySizing(
   config: Readonly<Record<string, string>>,
   nodes: number,
   logger: Logger | undefined,
 ): MemorySizing | undefined {
-  const limitBytes = memoryLimitBytes();
-  const sizing =
-    limitBytes === undefined ? undefined : sizeForMemory(Math.floor(limitBytes / nodes), config);
+  const sizing = sizeForMemory(memoryBudget(nodes).sizedForBytes, config);
   if (sizing !== undefined) {
     logger?.info(
       { limitBytes: sizing.limitBytes, ...sizing.config, ...sizing.storage },

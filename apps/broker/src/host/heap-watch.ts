@@ -2,10 +2,10 @@
 // asks for collections. They are incremental, and do not hold up the event loop for long.
 
 import { constants, PerformanceObserver, performance } from "node:perf_hooks";
-import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
+import { getHeapSpaceStatistics } from "node:v8";
 import { measureMemory } from "node:vm";
 import type { HeapReading } from "@millrace/broker";
-import { memoryLimitBytes } from "./memory-sizing.js";
+import type { MemoryBudget } from "./memory-budget.js";
 
 /** Below this share of the limit, V8's own collections are frequent enough. */
 const WATCHED_SHARE = 0.55;
@@ -16,15 +16,6 @@ const LOOK_INTERVAL_MS = 50;
 
 interface Collection {
   readonly detail?: { readonly kind: number };
-}
-
-/** Returns the limit of the old generation, which is where a heap runs out. */
-function heapLimitBytes(nodes: number): number {
-  const flags = [process.env["NODE_OPTIONS"] ?? "", ...process.execArgv].join(" ");
-  const given = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
-  // Node sizes each process's heap as if it were alone, and gives a small container more than half.
-  const ownHalf = (memoryLimitBytes() ?? Number.POSITIVE_INFINITY) / nodes / 2;
-  return Number(given) * 2 ** 20 || Math.min(getHeapStatistics().heap_size_limit, ownHalf);
 }
 
 const oldBytes = (): number =>
@@ -50,9 +41,8 @@ export class HeapWatch {
   #lookedAtMs = 0;
   #isCollecting = false;
 
-  /** @param nodes the processes of this server */
-  constructor(nodes: number) {
-    this.#reading = { liveBytes: oldBytes(), limitBytes: heapLimitBytes(nodes) };
+  constructor({ heapBound, heapBytes }: MemoryBudget) {
+    this.#reading = { liveBytes: oldBytes(), limitBytes: heapBytes, bound: heapBound };
     this.#collections = new PerformanceObserver((list) => {
       const kinds = list.getEntries().map((entry) => (entry as Collection).detail?.kind);
       if (kinds.includes(constants.NODE_PERFORMANCE_GC_MAJOR)) {

@@ -1,10 +1,8 @@
 import { parseBrokerConfig } from "@millrace/broker";
-import { afterEach, expect, test, vi } from "vitest";
-import { memoryLimitBytes, sizeForMemory } from "./memory-sizing.js";
+import { expect, test } from "vitest";
+import { sizeForMemory } from "./memory-sizing.js";
 
 const MIB = 1024 * 1024;
-
-afterEach(() => void vi.restoreAllMocks());
 
 test("a node with 1 GiB keeps its defaults", () => {
   expect(sizeForMemory(1024 * MIB, {})).toBeUndefined();
@@ -30,13 +28,4 @@ test.each<Record<string, string>>([
   const config = { ...given, ...sizeForMemory(64 * MIB, given)?.config };
   expect(config).toMatchObject(given);
   expect(parseBrokerConfig(config)["fetch.max.bytes"]).toBeLessThan(4 * MIB);
-});
-
-test.each([
-  [0, undefined],
-  [2 ** 64, undefined],
-  [256 * MIB, 256 * MIB],
-])("when Node.js reports %d, the limit is %s", (reported, expected) => {
-  vi.spyOn(process, "constrainedMemory").mockReturnValue(reported);
-  expect(memoryLimitBytes()).toBe(expected);
 });

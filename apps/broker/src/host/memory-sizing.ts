@@ -1,13 +1,12 @@
-// Fits a node's buffers and caches into the memory limit of its container or service. The defaults
+// Fits a node's buffers and caches into its memory budget. The defaults
 // suit 1 GiB. Below that, each shrinks in proportion to what the process itself leaves free.
 
-import { totalmem } from "node:os";
 import { parseBrokerConfig } from "@millrace/broker";
 import { type StorageConfig, storageConfigDefaults } from "@millrace/storage";
 
 const MIB = 1024 * 1024;
 /** From this limit on, a node keeps its defaults. */
-const AMPLE_BYTES = 1024 * MIB;
+export const AMPLE_BYTES = 1024 * MIB;
 /** The code, the heap, and freed buffers that wait for a garbage collection. */
 const PROCESS_BYTES = 192 * MIB;
 /** Smaller buffers would slow the node down, and save little. */
@@ -26,13 +25,6 @@ export interface MemorySizing {
   /** Values for the broker keys that the operator has not set. */
   readonly config: Readonly<Record<string, string>>;
   readonly storage: Partial<StorageConfig>;
-}
-
-/** Returns the limit of this process's control group, or undefined if it has none. */
-export function memoryLimitBytes(): number | undefined {
-  // Without a limit, Node.js reports 0 or a huge number, depending on the system.
-  const bytes = process.constrainedMemory();
-  return bytes > 0 && bytes < totalmem() ? bytes : undefined;
 }
 
 /**

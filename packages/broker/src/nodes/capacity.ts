@@ -8,6 +8,8 @@ export interface HeapReading {
   readonly liveBytes: number;
   /** The process ends at this size. */
   readonly limitBytes: number;
+  /** Names the limit from which that size follows. */
+  readonly bound?: string;
 }
 
 export interface ProcessLimits {
