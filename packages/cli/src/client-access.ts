@@ -2,7 +2,15 @@
 // or the profile names, and the user to log in as.
 
 import type { Auth } from "@millrace/client-core";
-import { type ClientRuntime, type Logger, printable, silentLogger } from "@millrace/runtime";
+import { OPERATOR_QUERY } from "@millrace/protocol";
+import {
+  type ClientRuntime,
+  DialError,
+  type Logger,
+  type Network,
+  printable,
+  silentLogger,
+} from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { usageError } from "./cli-error.js";
 import type { CommandContext } from "./context.js";
@@ -32,6 +40,24 @@ function recordWarnings(terminal: CommandContext["terminal"]): Logger {
     child: () => logger,
   };
   return logger;
+}
+
+/** Returns whether a broker has refused the connection because it has no slot for it. */
+export const isFull = (error: unknown): boolean =>
+  error instanceof DialError &&
+  error.status === 503 &&
+  error.message.includes("too many connections");
+
+/** Lets a short command into a full broker, through the slots that it keeps for operators. */
+export function asOperator({ auth, runtime }: ClientAccess): ClientAccess {
+  const dial: Network["dial"] = (url, ...rest) =>
+    runtime.network.dial(url, ...rest).catch((error: unknown) => {
+      if (!isFull(error)) {
+        throw error;
+      }
+      return runtime.network.dial(`${new URL(url).href}${OPERATOR_QUERY}`, ...rest);
+    });
+  return { auth, runtime: { ...runtime, network: { dial } } };
 }
 
 /** @throws CliError when the certificates and keys that were named do not belong together */

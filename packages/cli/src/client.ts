@@ -5,7 +5,7 @@ import { ClusterClient, nearestOf } from "@millrace/client-core";
 import { isMillraceError, pasteable, reasonOf } from "@millrace/protocol";
 import { DialError, retry } from "@millrace/runtime";
 import { CliError } from "./cli-error.js";
-import { clientAccess } from "./client-access.js";
+import { asOperator, clientAccess, isFull } from "./client-access.js";
 import type { ClientOptions } from "./command.js";
 import type { CommandContext } from "./context.js";
 import { exitCodes } from "./exit-codes.js";
@@ -24,12 +24,14 @@ const STARTING_RETRY_MS = 100;
  */
 export async function withClient<Result>(
   context: CommandContext,
-  options: ClientOptions,
+  options: ClientOptions & { readonly movesRecords?: boolean },
   use: (client: ClusterClient, waiting: Waiting) => Promise<Result>,
 ): Promise<Result> {
   const { signal, terminal } = context;
+  const access = clientAccess(context);
   const client = new ClusterClient({
-    ...clientAccess(context),
+    // Such a command can run for days, so it takes none of the slots for operators.
+    ...(options.movesRecords ? access : asOperator(access)),
     bootstrap: options.bootstrap,
     clientId: "millrace-cli",
     connectTimeoutMs: CONNECT_TIMEOUT_MS,
@@ -89,7 +91,9 @@ async function firstAnswer(client: ClusterClient, signal: AbortSignal): Promise<
     throw new CliError(reasonOf(error), {
       code: "CONNECTION_FAILED",
       exitCode: exitCodes.UNREACHABLE,
-      hint: "A broker of a cluster starts when most of the others are there: its log says what it waits for.",
+      hint: isFull(Object(error).cause)
+        ? "`millrace cluster health` still gets in, and `millrace top` shows who is connected."
+        : "A broker of a cluster starts when most of the others are there: its log says what it waits for.",
       cause: error,
     });
   }

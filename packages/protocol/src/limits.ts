@@ -1,5 +1,7 @@
 // Every bound of the protocol, with its default.
 
+/** Ends the URL of an operator's short connection, for which a full broker keeps a few slots. */
+export const OPERATOR_QUERY = "?operator";
 /** Until a connection has said hello. */
 export const PRE_HELLO_FRAME_BYTES_MAX = 16 * 1024;
 /** Room in a frame beside one record batch of the largest allowed size. */

@@ -66,4 +66,7 @@ export const failureResponse = (error: unknown): HttpResponse =>
     ? { status: error.status, body: `${error.message}\n` }
     : { status: 500, body: "internal error\n" };
 
-export const tooManyStreams: HttpResponse = { status: 503, body: "too many connections\n" };
+export const tooManyStreams = (reason: string): HttpResponse => ({
+  status: 503,
+  body: `${reason}\n`,
+});

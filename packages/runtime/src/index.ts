@@ -56,6 +56,7 @@ export {
   type ListenOptions,
   type ListenTls,
   type Network,
+  PROBE_SOCKETS,
   refusalOf,
   SUB_PROTOCOL,
   type TlsIdentity,

@@ -5,7 +5,7 @@
 // is closed.
 
 import { changesUser, endsToken } from "@millrace/controller";
-import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
+import { isMillraceError, MillraceError, OPERATOR_QUERY, reasonOf } from "@millrace/protocol";
 import type { AcceptedConnection, ConnectionEvents, Logger } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
 import type { NativeOperations } from "../handlers/native-operations.js";
@@ -19,6 +19,8 @@ import { Peer } from "./peer.js";
 
 /** The number of slots for unauthenticated connections. */
 export const UNAUTHENTICATED_MAX = 1_000;
+/** The slots beyond those of clients, for the commands of an operator. */
+export const OPERATOR_SEATS = 8;
 const UNPROVEN_NODES_MAX = 64;
 
 /** A user who changes their own password gets the response first. */
@@ -28,6 +30,8 @@ export interface ConnectionsOptions {
   readonly broker: BrokerServices;
   readonly operations: NativeOperations;
   readonly logger: Logger;
+  /** HTTP streams and long polls take the slots of clients too. */
+  readonly streamCount: () => number;
   /** While true requests are answered with BROKER_NOT_AVAILABLE. */
   readonly isStopping: () => boolean;
 }
@@ -40,6 +44,7 @@ export class Connections {
   /** In the order in which they came. */
   readonly #connections = new Set<BaseConnection>();
   readonly #unauthenticated = new Set<BaseConnection>();
+  readonly #operators = new Set<BaseConnection>();
   readonly #warnings: RepeatedWarnings;
   #acceptedCount = 0;
   #isEndingLogins = false;
@@ -83,12 +88,25 @@ export class Connections {
     return this.#budgets.requests.usedBytes;
   }
 
-  /** Whether a connection slot is free for one more client. */
-  get hasSeat(): boolean {
+  /**
+   * Returns why no connection slot is free for one more client, and names the limit.
+   * @param path the target of its upgrade request
+   */
+  seatProblem(path?: string): string | undefined {
+    if (path?.endsWith(OPERATOR_QUERY) === true && this.#operators.size < OPERATOR_SEATS) {
+      return undefined;
+    }
     const { capacity, config } = this.#options.broker;
-    const max = Math.min(config["connections.max"], capacity.connectionsMax);
-    // Counting the nodes is only worth it near the bound.
-    return this.#connections.size - this.#unauthenticated.size < max || [...this].length < max;
+    const streamCount = this.#options.streamCount();
+    const max = config["connections.max"];
+    const count = this.#connections.size - this.#unauthenticated.size + streamCount;
+    // Counting the nodes is only worth it near a bound.
+    const nodeCount = (): number => count - streamCount - [...this].length;
+    const problem =
+      count >= max && count - nodeCount() >= max
+        ? `the broker's connections.max is ${max}`
+        : capacity.seatProblem(count, nodeCount);
+    return problem && `too many connections: ${problem}`;
   }
 
   /** `createKafkaClient` is present for a client that speaks Kafka's protocol. */
@@ -99,7 +117,9 @@ export class Connections {
   ): ConnectionEvents {
     const { broker, isStopping, logger, operations } = this.#options;
     broker.figures.openedConnections += 1;
-    const { hasSeat } = this;
+    const { path, remoteAddress } = connection;
+    const seatProblem = this.seatProblem(path);
+    const hasSeat = seatProblem === undefined;
     const { certified, refusal } = hasSeat ? this.#certified(connection) : {};
     const mustAuthenticate =
       !hasSeat || refusal !== undefined || (broker.logins.isRequired && certified === undefined);
@@ -108,11 +128,11 @@ export class Connections {
     // Without a free slot only a node may connect, and no node speaks Kafka's protocol. That
     // protocol also has no response for a bad certificate.
     if (speaksKafka && (!hasSeat || refusal !== undefined)) {
-      if (refusal !== undefined) {
-        const { remoteAddress } = connection;
-        const fields = { remoteAddress, reason: reasonOf(refusal) };
-        this.#warnings.warn(logger, fields, "a client certificate maps to no user");
-      }
+      const [reason, message] =
+        refusal === undefined
+          ? [String(seatProblem), "connection refused"]
+          : [reasonOf(refusal), "a client certificate maps to no user"];
+      this.#warnings.warn(logger, { remoteAddress, reason }, message);
       connection.terminate();
       return { onMessage: () => {}, onClose: () => {} };
     }
@@ -122,7 +142,7 @@ export class Connections {
       mustAuthenticate,
       certified,
       refusal,
-      hasSeat: () => this.hasSeat,
+      seatProblem: () => (this.#operators.has(client) ? undefined : this.seatProblem()),
       assertMayConnect: (user) => this.#assertMayConnect(user),
       onKnown: () => {
         this.#unauthenticated.delete(client);
@@ -151,10 +171,14 @@ export class Connections {
       onClosed: (closed) => {
         this.#connections.delete(closed);
         this.#unauthenticated.delete(closed);
+        this.#operators.delete(closed);
         broker.sessions.endAllOf(closed);
       },
     });
     this.#connections.add(client);
+    if (hasSeat && path?.endsWith(OPERATOR_QUERY) === true) {
+      this.#operators.add(client);
+    }
     if (mustAuthenticate) {
       this.#addUnauthenticated(client);
     }

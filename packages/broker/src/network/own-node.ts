@@ -113,7 +113,7 @@ function nodeCaller(broker: BrokerServices): CallConnection {
   const credentials = new Peer({
     origin: undefined,
     mustAuthenticate: false,
-    hasSeat: () => true,
+    seatProblem: () => undefined,
     assertMayConnect: ignore,
     onKnown: ignore,
   });

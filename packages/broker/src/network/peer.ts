@@ -14,8 +14,8 @@ export interface PeerOptions {
   readonly certified?: User | undefined;
   /** Why its certificate keeps it out: the response to whatever it asks. */
   readonly refusal?: MillraceError | undefined;
-  /** Whether one more client may come. */
-  readonly hasSeat: () => boolean;
+  /** Returns why no further client may come. */
+  readonly seatProblem: () => string | undefined;
   /**
    * @throws MillraceError `THROTTLING_QUOTA_EXCEEDED` when this user has as many connections as
    *   allowed
@@ -67,8 +67,9 @@ export class Peer implements Credentials {
         `this connection is ${former.name}'s: another user needs another one`,
       );
     }
-    if (this.mustAuthenticate && !this.#options.hasSeat()) {
-      throw new MillraceError("BROKER_OVERLOADED", "the broker has too many connections");
+    const problem = this.mustAuthenticate ? this.#options.seatProblem() : undefined;
+    if (problem !== undefined) {
+      throw new MillraceError("BROKER_OVERLOADED", problem);
     }
     if (this.user?.name !== user.name) {
       this.#options.assertMayConnect(user.name);

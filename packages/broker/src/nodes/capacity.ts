@@ -37,14 +37,17 @@ const reservedFiles = (openFilesMax: number): number => within(96, openFilesMax 
 export const cachedFilesMax = (openFilesMax: number): number =>
   Math.floor(0.6 * reservedFiles(openFilesMax)) - 32;
 
-/** So many clients can always connect, so that an operator can mend the broker. */
+/** So many clients can always connect. */
 const seatsMin = (openFilesMax: number): number => within(16, openFilesMax / 16, 256);
 
 export interface CapacityOptions {
   /** Default: none are known, so nothing is refused. */
   readonly limits: ProcessLimits | undefined;
   readonly replicaCount: () => number;
+  /** The accepted connections: of clients, of nodes, and HTTP streams. */
   readonly connectionCount: () => number;
+  /** The connections that this broker has opened to other nodes and to mirrors' sources. Default: none. */
+  readonly dialedCount?: () => number;
   /** The memory outside the heap that grows with what is stored. Default: none. */
   readonly indexBytes?: () => number;
 }
@@ -97,7 +100,25 @@ export class Capacity {
     return Math.min(this.#seatsByFiles, this.#connectionsWhenFull + seatsMin(this.openFilesMax));
   }
 
-  /** The most connections of all kinds. The memory does not bound them, because other nodes must get in. */
+  /**
+   * Returns why no further client may connect, with the limit and the remedy; undefined if one may.
+   * @param nodeCount the connections of other nodes, which cannot take the clients' last seats
+   */
+  seatProblem(count: number, nodeCount: () => number): string | undefined {
+    const { openFilesMax } = this;
+    if (count < this.connectionsMax || count - nodeCount() < seatsMin(openFilesMax)) {
+      return undefined;
+    }
+    return (
+      (count < this.#seatsByFiles ? this.memoryProblem("held") : undefined) ??
+      `the broker's limit of ${openFilesMax} open files is reached with ${this.#options.replicaCount()} partitions and ${count} connections: raise that limit, or add brokers`
+    );
+  }
+
+  /**
+   * The most accepted sockets, also idle ones. Those beyond the clients' seats are for nodes, operators and
+   * probes. The memory does not bound them, because other nodes must get in.
+   */
   get socketsMax(): number {
     return this.#seatsByFiles + within(32, reservedFiles(this.openFilesMax) / 6, 1_024);
   }
@@ -111,7 +132,8 @@ export class Capacity {
     const [live, limit] = [heap.liveBytes, heap.limitBytes].map((bytes) =>
       Math.round(bytes / 2 ** 20),
     );
-    return `the broker's memory is nearly full, with ${live} of the ${limit} MiB of its heap: give it more memory, add brokers, or delete unused topics, queues and groups, or delayed records`;
+    const bound = heap.bound === undefined ? "" : ` (set by ${heap.bound})`;
+    return `the broker's memory is nearly full, with ${live} of the ${limit} MiB of its heap${bound}: give it more memory, add brokers, or delete unused topics, queues and groups, or delayed records`;
   }
 
   /** The heap may take half of a container, so memory outside it counts half. */
@@ -126,11 +148,19 @@ export class Capacity {
   }
 
   get #seatsByFiles(): number {
-    return Math.max(seatsMin(this.openFilesMax), this.#sharedFiles - this.#options.replicaCount());
+    const taken = this.#options.replicaCount() + this.#dialedCount;
+    return Math.max(seatsMin(this.openFilesMax), this.#sharedFiles - taken);
   }
 
   get #seatsKept(): number {
-    return Math.max(seatsMin(this.openFilesMax), this.#options.connectionCount());
+    return Math.max(
+      seatsMin(this.openFilesMax),
+      this.#options.connectionCount() + this.#dialedCount,
+    );
+  }
+
+  get #dialedCount(): number {
+    return this.#options.dialedCount?.() ?? 0;
   }
 
   /** Replicas that came after the last collection are not in its reading, so they count against the room. */

@@ -141,6 +141,7 @@ function createCapacity(options: MonitoredOptions, extensions: Extensions): Capa
     // One log is the metadata's.
     replicaCount: () => logs.logCount - 1,
     connectionCount: () => listener.connectionCount,
+    dialedCount: () => runtime.network.dialedCount?.() ?? 0,
     indexBytes: () => extensions.schedule?.indexBytes() ?? 0,
   });
   controller.reportRoom?.(() => capacity.room);

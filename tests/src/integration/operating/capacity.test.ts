@@ -1,5 +1,6 @@
 // Real brokers with few open files or a small heap refuse what does not fit, and start again.
 
+import { Agent, get as httpGet } from "node:http";
 import { silentLogger } from "@millrace/runtime";
 import { Millrace } from "millrace";
 import { describe, expect, it, onTestFinished } from "vitest";
@@ -69,6 +70,28 @@ describe.runIf(process.platform === "linux")("a limit of open files", () => {
         visitors.push(await RawClient.greeted(broker.port)),
       );
       expect(refusal.error.message).toContain("503");
+      const get = (path, agent) =>
+        new Promise((resolve, reject) => {
+          const options = { host: "127.0.0.1", port: broker.port, path, agent };
+          httpGet(options, (it) => it.resume().on("end", () => resolve(it.statusCode))).on(
+            "error",
+            reject,
+          );
+        });
+      const pools = Array.from({ length: 200 }, () => new Agent({ keepAlive: true }));
+      onTestFinished(() => pools.forEach((pool) => void pool.destroy()));
+      for (const pool of pools) {
+        expect(await get("/livez", pool)).toBe(200);
+      }
+      const stream = await fetch(
+        `http://127.0.0.1:${broker.port}/v1/topics/t-0?partition=0&live=sse`,
+      );
+      expect([stream.status, await stream.text()]).toEqual([
+        503,
+        expect.stringContaining("256 open files"),
+      ]);
+      expect(await healthOf(broker)).toContain("of its open files");
+      await sendToAll(client, "t-1", 20);
       const metrics = await fetch(`http://127.0.0.1:${broker.port}/metrics`);
       expect(await metrics.text()).toContain("process_max_fds 256");
       for (const visitor of visitors) {

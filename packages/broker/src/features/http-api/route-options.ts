@@ -41,7 +41,10 @@ export function admitted<Read extends { readonly live: string | undefined }>(
   read: Read,
 ): Read {
   if (read.live === "long-poll" && http.countAsConnection?.() === false) {
-    throw new MillraceError("BROKER_OVERLOADED", "the broker has connections.max connections");
+    throw new MillraceError(
+      "BROKER_OVERLOADED",
+      "the broker has reached its connections.max, or its limit of open files or memory; its log says which",
+    );
   }
   return read;
 }

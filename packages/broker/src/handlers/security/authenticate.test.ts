@@ -77,6 +77,24 @@ describe("a node, when all seats of clients are taken", () => {
       { clusterSecret: SECRET },
     ));
 
+  it("leaves an operator some slots, which clients do not get", () =>
+    World.run(
+      async ({ world }) => {
+        await world.client();
+        const connect = () =>
+          WireClient.connect(world.clientRuntime.network, `${BROKER_URL}/?operator`);
+        for (let count = 0; count < 8; count++) {
+          await expect(world.client()).rejects.toThrow("connections.max is 2");
+          const operator = await connect();
+          await operator.hello();
+          expect((await operator.request("describeCluster", {})).error).toBe("NONE");
+        }
+        await expect(connect()).rejects.toThrow("too many connections");
+      },
+      full,
+      { clusterSecret: SECRET },
+    ));
+
   it("is served nothing before that, and not waited for for long", () =>
     World.run(
       async ({ world }) => {

@@ -119,7 +119,7 @@ async function consume(
     }
   };
   try {
-    await withClient(context, options, async (client, waiting) => {
+    await withClient(context, { ...options, movesRecords: true }, async (client, waiting) => {
       if (group !== undefined && command.getOptionValueSource("from") === "cli") {
         await noteIgnoredStart(context, client, { group, topics });
       }

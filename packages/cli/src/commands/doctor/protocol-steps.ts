@@ -90,9 +90,9 @@ export async function checkUpgrade(
     );
   }
   throw new Unhealthy(
-    `the WebSocket upgrade is refused with ${status}: ${body.trim().slice(0, 120)}`,
+    `the WebSocket upgrade is refused with ${status}: ${body.trim().slice(0, 200)}`,
     status === 503
-      ? "The broker has too many connections or is stopping; try again later."
+      ? "The broker is full, starting or stopping. `millrace cluster health` gets into a full one."
       : "Check proxies in between: they must pass WebSockets on.",
   );
 }

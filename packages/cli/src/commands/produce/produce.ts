@@ -235,7 +235,7 @@ async function produce(
   const file = isFile ? await open(options.file ?? "") : undefined;
   try {
     const source = chooseSource(context, topic, { options, file });
-    await withClient(context, options, (client, waiting) =>
+    await withClient(context, { ...options, movesRecords: true }, (client, waiting) =>
       produceFrom(context, client, { topic, options, source, waiting }),
     );
   } finally {

@@ -20,11 +20,11 @@ import { toHttpRequest } from "./http-answers.js";
 import { lingerOnClose } from "./lingering-close.js";
 
 export interface HttpExchangesOptions extends Pick<ListenOptions, "limits" | "onHttpRequest"> {
-  /** Returns whether the socket may count as a connection, and reports it otherwise. */
-  hasRoom(socket: Socket): boolean;
+  /** Returns and reports why the socket may not count as a connection, if it may not. */
+  roomProblem(socket: Socket): string | undefined;
   isAccepting(): boolean;
   /** Frees the socket's slot among the pending handshakes. Returns the function that takes one again. */
-  suspendHandshake(socket: Socket): () => void;
+  suspendHandshake(socket: Socket): (isIdle: boolean) => void;
   report(socket: Socket, reason: string): void;
 }
 
@@ -77,11 +77,13 @@ export class HttpExchanges {
     // A client that leaves in the middle of its request needs no response.
     request.on("error", () => {});
     // A socket that is in use is the last to be displaced.
-    this.#options.suspendHandshake(socket)();
+    this.#options.suspendHandshake(socket)(false);
     this.#due.add(response);
-    let resumeHandshake: (() => void) | undefined;
+    let resumeHandshake: ((isIdle: boolean) => void) | undefined;
+    let problem: string | undefined;
     const countAsConnection = (): boolean => {
-      if (resumeHandshake === undefined && this.#options.hasRoom(socket)) {
+      problem = resumeHandshake ? undefined : this.#options.roomProblem(socket);
+      if (resumeHandshake === undefined && problem === undefined) {
         resumeHandshake = this.#options.suspendHandshake(socket);
         this.#connectionCount++;
         this.#due.delete(response);
@@ -101,7 +103,7 @@ export class HttpExchanges {
       } else if (countAsConnection()) {
         await this.#writeStream(response, answer, abort.signal);
       } else {
-        writeWhole(response, tooManyStreams);
+        writeWhole(response, tooManyStreams(String(problem)));
       }
       if (answer.stream !== undefined) {
         abort.abort();
@@ -122,8 +124,10 @@ export class HttpExchanges {
       this.#due.delete(response);
       if (resumeHandshake !== undefined) {
         this.#connectionCount--;
-        resumeHandshake();
       }
+      (resumeHandshake ?? this.#options.suspendHandshake(socket))(
+        !this.#pipelines.get(socket)?.size,
+      );
     }
   }
 

@@ -1,6 +1,6 @@
 // Node's network: WebSockets by ws, on node:http.
 
-import type { ListeningNetwork } from "../../network.js";
+import type { ConnectionEvents, ListeningNetwork } from "../../network.js";
 import { BufferPool } from "../../pools/buffer-pool.js";
 import { nodeContexts } from "../node-contexts.js";
 import { assertUsable } from "../tls/tls-dial.js";
@@ -17,9 +17,24 @@ export function createNodeNetwork(trust?: TlsTrust): ListeningNetwork {
   }
   const messages = new BufferPool({ maxFreeBytes: FREE_MESSAGE_BYTES_MAX });
   const dial = createDial(messages, trust);
+  let dialedCount = 0;
+  const counting = (events: ConnectionEvents): ConnectionEvents => {
+    dialedCount++;
+    return {
+      onMessage: events.onMessage.bind(events),
+      ...(events.onPartial && { onPartial: events.onPartial.bind(events) }),
+      ...(events.onDrain && { onDrain: events.onDrain.bind(events) }),
+      onClose(reason) {
+        dialedCount--;
+        events.onClose(reason);
+      },
+    };
+  };
   return {
+    dialedCount: () => dialedCount,
     // A socket outlives the request that has opened it, so it must not keep that request's context.
-    dial: (...args) => nodeContexts.detached(() => dial(...args)),
+    dial: (url, options, attach) =>
+      nodeContexts.detached(() => dial(url, options, (connection) => counting(attach(connection)))),
     // A client never loads the server's side.
     listen: async (options) => (await import("./listen.js")).listen(options, messages),
   };

@@ -1,6 +1,6 @@
 // Sockets that are no connections yet: they have said nothing, are in the middle of a handshake, or
-// ask by plain HTTP. They have their own slots, besides those of connections. When the slots are
-// full, the oldest handshake is closed, so silent sockets cannot block new clients.
+// ask by plain HTTP. When they are too many, those that idle between two requests are closed first,
+// and then the oldest of the others. So neither kind can block new clients.
 
 import type { Socket } from "node:net";
 
@@ -10,45 +10,68 @@ export const PENDING_HANDSHAKES_MAX = 1_000;
 const peerOf = ({ remoteAddress, remotePort }: Socket): string => `${remoteAddress} ${remotePort}`;
 
 export class PendingHandshakes {
-  /** In the order in which they came. */
-  readonly #sockets = new Map<string, Socket>();
+  /** Both in the order of their last activity. */
+  readonly #busy = new Map<string, Socket>();
+  readonly #idle = new Map<string, Socket>();
+  readonly #room: () => number;
+
+  /** @param room returns how many such sockets the process can afford now */
+  constructor(room: () => number) {
+    this.#room = room;
+  }
+
+  get size(): number {
+    return this.#busy.size + this.#idle.size;
+  }
 
   add(socket: Socket): void {
     const peer = peerOf(socket);
-    this.#seat(peer, socket);
+    this.#busy.set(peer, socket);
     socket.once("close", () => this.#forget(peer, socket));
+    this.trim();
   }
 
   /** It is a connection from now on. */
   settle(socket: Socket): void {
-    this.#sockets.delete(peerOf(socket));
+    this.#take(peerOf(socket));
   }
 
   /** Frees the socket's slot. Returns the function that gives it a slot again, as the newest. */
-  suspend(socket: Socket): () => void {
+  suspend(socket: Socket): (isIdle: boolean) => void {
     const peer = peerOf(socket);
-    const known = this.#sockets.get(peer);
-    this.#sockets.delete(peer);
-    return () => {
+    const known = this.#take(peer);
+    return (isIdle) => {
       if (known?.destroyed === false) {
-        this.#seat(peer, known);
+        (isIdle ? this.#idle : this.#busy).set(peer, known);
       }
     };
   }
 
-  #seat(peer: string, socket: Socket): void {
-    const [oldest] = this.#sockets;
-    if (this.#sockets.size >= PENDING_HANDSHAKES_MAX && oldest !== undefined) {
-      this.#sockets.delete(oldest[0]);
-      oldest[1].destroy();
+  /** Closes the sockets that exceed the room. */
+  trim(): void {
+    const max = Math.min(PENDING_HANDSHAKES_MAX, this.#room());
+    for (const sockets of [this.#idle, this.#busy]) {
+      for (const [peer, socket] of sockets) {
+        if (this.size <= max) {
+          return;
+        }
+        sockets.delete(peer);
+        socket.destroy();
+      }
     }
-    this.#sockets.set(peer, socket);
+  }
+
+  #take(peer: string): Socket | undefined {
+    const known = this.#busy.get(peer) ?? this.#idle.get(peer);
+    this.#busy.delete(peer);
+    this.#idle.delete(peer);
+    return known;
   }
 
   #forget(peer: string, socket: Socket): void {
     // The peer may have come again from the same port.
-    if (this.#sockets.get(peer) === socket) {
-      this.#sockets.delete(peer);
+    if (this.#busy.get(peer) === socket || this.#idle.get(peer) === socket) {
+      this.#take(peer);
     }
   }
 }

@@ -71,7 +71,10 @@ export class SimHttpExchange {
     if (method === "HEAD") {
       return { ...whole, body: "" };
     }
-    return this.#context.listener.isAccepting ? tooManyStreams : whole;
+    const { isAccepting, options } = this.#context.listener;
+    return isAccepting
+      ? tooManyStreams(options.streamProblem?.() ?? "too many connections")
+      : whole;
   }
 
   #pulled(source: AsyncIterator<Chunk>): AsyncIterableIterator<Chunk> {

@@ -43,6 +43,10 @@ export class SimListener implements Listener {
     this.#onStop = context.onStop;
   }
 
+  get streamCount(): number {
+    return this.#streams.size;
+  }
+
   get connectionCount(): number {
     return this.#connections.size + this.#streams.size;
   }
@@ -87,7 +91,8 @@ export class SimListener implements Listener {
 
   /** Counts a streamed response as a connection until it aborts. Returns false without room. */
   admitStream(stream: AbortControllerLike): boolean {
-    if (!this.#isAccepting || this.connectionCount >= this.options.limits.maxConnections) {
+    const isFull = this.connectionCount >= this.options.limits.maxConnections;
+    if (!this.#isAccepting || isFull || this.options.streamProblem?.() !== undefined) {
       return false;
     }
     this.#streams.add(stream);
