@@ -16,13 +16,20 @@ const plainHeaders = (request: IncomingMessage): Record<string, string> => {
   return headers;
 };
 
-export const toHttpRequest = (request: IncomingMessage): HttpRequest => ({
-  method: request.method ?? "GET",
-  path: request.url ?? "/",
-  headers: plainHeaders(request),
-  remoteAddress: request.socket.remoteAddress ?? "unknown",
-  isEncrypted: request.socket instanceof TLSSocket,
-});
+/** RFC 9112, section 3.2.2: a target may be a whole URL, whose host then replaces the `Host` header. */
+const ABSOLUTE_TARGET = /^https?:\/\/([^/?]*)\/?(.*)$/i;
+
+export function toHttpRequest(request: IncomingMessage): HttpRequest {
+  const [, host, rest] = ABSOLUTE_TARGET.exec(request.url ?? "") ?? [];
+  const headers = plainHeaders(request);
+  return {
+    method: request.method ?? "GET",
+    path: host === undefined ? (request.url ?? "/") : `/${rest}`,
+    headers: host === undefined ? headers : { ...headers, host },
+    remoteAddress: request.socket.remoteAddress ?? "unknown",
+    isEncrypted: request.socket instanceof TLSSocket,
+  };
+}
 
 /** Answers on a raw socket with a status and a reason, and closes it. */
 export function refuse(socket: Duplex, status: number, reason: string): void {

@@ -134,6 +134,16 @@ describe("a listener and a hostile client", () => {
     },
   );
 
+  it("takes the path and the host from a target that is a whole URL", async () => {
+    const onHttpRequest = ({ headers, path }) => ({
+      status: 200,
+      body: `${headers.host} ${path}.`,
+    });
+    const { listener } = await listen({}, { onHttpRequest });
+    const client = rawClient(listener, "GET http://b:1/livez?x=1 HTTP/1.1\r\nHost: a\r\n\r\n");
+    await expect.poll(client.text).toContain("b:1 /livez?x=1.");
+  });
+
   it("ends the pipelined streams of a client that leaves", async () => {
     const { listener } = await listen(
       {},
