@@ -10,6 +10,9 @@ import { printTable } from "../../terminal/results.js";
 import type { Column } from "../../terminal/table.js";
 import { withAdmin } from "../../with-admin.js";
 
+const ELECTION_LOOKS = 50;
+const ELECTION_LOOK_MS = 200;
+
 interface QuorumOptions extends ClientOptions {
   readonly voters?: readonly number[];
 }
@@ -36,14 +39,20 @@ export function printQuorum(
 
 async function showQuorum(context: CommandContext, options: QuorumOptions): Promise<void> {
   const { terminal, signal } = context;
-  await withAdmin(context, options, async ({ quorum }) => {
+  await withAdmin(context, options, async ({ quorum }, client) => {
     if (options.voters !== undefined) {
       await quorum.alterVoters(options.voters, { signal });
     }
     if (options.voters?.length === 1) {
       terminal.note("One voter becomes three again as soon as three brokers can vote.");
     }
-    const description = await quorum.describe({ signal });
+    let description = await quorum.describe({ signal });
+    // A controller that is no voter any more resigns, and the new voters elect another.
+    const waits = options.voters === undefined ? 0 : ELECTION_LOOKS;
+    for (let looks = 0; description.controllerId < 0 && looks < waits; looks++) {
+      await client.runtime.clock.sleep(ELECTION_LOOK_MS, signal);
+      description = await quorum.describe({ signal });
+    }
     if (options.json) {
       terminal.out(jsonText(description));
       return;
