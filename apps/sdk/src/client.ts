@@ -25,6 +25,7 @@ import {
   type OptionTable,
   objectOf,
   optional,
+  type Rule,
   readArgument,
   readOptions,
   rule,
@@ -73,10 +74,10 @@ export interface MillraceOptions extends Omit<ClusterClientOptions, "runtime"> {
    */
   readonly runtime?: ClientRuntime | undefined;
   /**
-   * TLS settings for `wss://` addresses. Default: Node's certificate authorities. Browsers refuse
-   * this option.
+   * TLS settings for `wss://` addresses. Default: Node's certificate authorities. A function is
+   * called for each new connection, so it can return a renewed certificate. Browsers refuse this option.
    */
-  readonly tls?: TlsOptions | undefined;
+  readonly tls?: TlsOptions | (() => TlsOptions | Promise<TlsOptions>) | undefined;
   /**
    * `openTelemetry()` of `millrace/opentelemetry`: spans for what is sent and processed. Default:
    * none.
@@ -111,11 +112,25 @@ const tlsOptions = {
   key: optional(privateKey),
 } satisfies OptionTable<TlsOptions>;
 
+const fixedTls: Rule<TlsOptions> = (given, name, warn) => {
+  const tls = objectOf<TlsOptions>(tlsOptions)(given, name, warn);
+  if ((tls.cert === undefined) !== (tls.key === undefined)) {
+    const message = "tls: a certificate of the client's own takes both, cert and key";
+    throw new MillraceError("INVALID_CONFIG_VALUE", message);
+  }
+  return tls;
+};
+
+const tlsRule: Rule<NonNullable<MillraceOptions["tls"]>> = (given, name, warn) =>
+  typeof given === "function"
+    ? async () => fixedTls(await given(), name, warn)
+    : fixedTls(given, name, warn);
+
 const millraceOptions = {
   ...clusterClientOptions,
   logger: optional(loggerRule),
   runtime: optional(clusterClientOptions.runtime),
-  tls: optional(objectOf<TlsOptions>(tlsOptions)),
+  tls: optional(tlsRule),
   tracing: optional(tracingRule),
 } satisfies OptionTable<MillraceOptions>;
 
@@ -131,9 +146,9 @@ export const omitsBootstrap = (options: unknown): options is object =>
 /** Keys of a topic whose types say nothing of them. */
 type AnyKey = Uint8Array | null;
 
-export type RuntimeFactory = (options: { readonly tls?: TlsOptions | undefined }) => ClientRuntime;
+export type RuntimeFactory = (options: Pick<MillraceOptions, "tls">) => ClientRuntime;
 
-function runtimeWith(create: RuntimeFactory, tls: TlsOptions | undefined): ClientRuntime {
+function runtimeWith(create: RuntimeFactory, tls: MillraceOptions["tls"]): ClientRuntime {
   try {
     return create({ tls });
   } catch (error) {
@@ -185,12 +200,6 @@ export abstract class Client implements AsyncDisposable {
       throw new MillraceError(
         "INVALID_CONFIG_VALUE",
         "tls: a custom runtime opens its own connections: pass the option to createNodeRuntime({ tls })",
-      );
-    }
-    if ((tls?.cert === undefined) !== (tls?.key === undefined)) {
-      throw new MillraceError(
-        "INVALID_CONFIG_VALUE",
-        "tls: a certificate of the client's own takes both, cert and key",
       );
     }
     const platform = runtime ?? runtimeWith(createRuntime, tls);

@@ -11,7 +11,7 @@ import {
   printable,
   silentLogger,
 } from "@millrace/runtime";
-import { createNodeRuntime } from "@millrace/runtime/node";
+import { assertUsable, createNodeRuntime } from "@millrace/runtime/node";
 import { usageError } from "./cli-error.js";
 import type { CommandContext } from "./context.js";
 
@@ -66,9 +66,13 @@ export function clientAccess({
   terminal,
 }: Pick<CommandContext, "defaults" | "terminal">): ClientAccess {
   try {
+    const { currentTls, tls } = defaults;
+    if (tls !== undefined) {
+      assertUsable(tls);
+    }
     const runtime =
       defaults.runtime ??
-      createNodeRuntime({ logger: recordWarnings(terminal), tls: defaults.tls });
+      createNodeRuntime({ logger: recordWarnings(terminal), tls: currentTls ?? tls });
     return { runtime, auth: defaults.auth };
   } catch (error) {
     throw usageError(

@@ -21,6 +21,8 @@ export interface CommandDefaults {
   readonly json?: boolean | undefined;
   /** The certificates to trust when a broker speaks TLS. */
   readonly tls?: TlsTrust | undefined;
+  /** Returns `tls` as its files have it now. */
+  readonly currentTls?: (() => TlsTrust) | undefined;
   /** The user to log in as. */
   readonly auth?: Auth | undefined;
   /** @internal The runtime of a simulation, in place of Node's. */

@@ -16,5 +16,5 @@ export {
   type CertificateOptions,
   createCertificate,
 } from "./tls/certificates.js";
-export { connectTls } from "./tls/tls-socket.js";
+export { assertUsable, connectTls } from "./tls/tls-socket.js";
 export type { TlsDialOptions, TlsTrust } from "./tls/tls-trust.js";

@@ -10,13 +10,13 @@ import { nodeCompute } from "./node-compute.js";
 import { nodeContexts } from "./node-contexts.js";
 import { nodeDiagnostics } from "./node-diagnostics.js";
 import { createNodeRandom } from "./node-random.js";
-import type { TlsTrust } from "./tls/tls-trust.js";
+import type { TlsSource } from "./tls/tls-trust.js";
 
 export interface NodeRuntimeOptions {
   /** Default: warnings and worse, as text on standard error. */
   readonly logger?: Logger;
   /** The certificates that `wss:` connections trust. Default: the authorities that Node knows. */
-  readonly tls?: TlsTrust | undefined;
+  readonly tls?: TlsSource | undefined;
 }
 
 /** A logger on standard error, which leaves standard output to what was asked for. */

@@ -171,6 +171,30 @@ describe("a certificate", () => {
     );
   });
 
+  it("can be renewed while its client runs", async () => {
+    const server = await serve();
+    const endsAtMs = Date.now() + 4_000;
+    const first = tlsOf(client("worker", { nowMs: endsAtMs - DAY_MS, days: 1 }));
+    const renewed = tlsOf(client("worker"));
+    // A renewal writes one file after the other, and either can be missing for a moment.
+    const renewal = [
+      () => Promise.reject(new Error("ENOENT")),
+      () => ({ ...first, key: renewed.key }),
+    ];
+    const tls = () => (Date.now() < endsAtMs - 1_000 ? first : (renewal.shift()?.() ?? renewed));
+    const own = clientOf(server, { tls });
+    const seen = new Set<string>();
+    const consumer = own.consumer({ group: "billing", topics: ["orders"] });
+    const running = consumer.run((record) => void seen.add(record.text()));
+    const producer = own.producer();
+    let count = 0;
+    for (let afterRenewal = 0; afterRenewal < 5; afterRenewal += Number(renewal.length === 0)) {
+      await Promise.race([running, producer.send({ topic: "orders", value: String(count++) })]);
+      await new Promise((resolve) => setTimeout(resolve, 50));
+    }
+    await Promise.race([running, expect.poll(() => seen.size, { timeout: 30_000 }).toBe(count)]);
+  }, 60_000);
+
   it("lets nobody in any more that its authority has taken back", async () => {
     const { authority: clientCa, revocations, shown } = testdata("revoked-certificate");
     const server = await serve({

@@ -104,11 +104,7 @@ export function commandDefaults(
   return {
     bootstrap: isProfileFirst ? fromProfile : (fromEnvironment ?? fromProfile),
     json: chosen?.profile.output === "json",
-    tls: tlsDefaults({
-      option: (name) => earlyOption(argv, name),
-      env,
-      profile: chosen?.profile,
-    }),
+    ...tlsDefaults({ option: (name) => earlyOption(argv, name), env, profile: chosen?.profile }),
     auth: authDefaults({
       env,
       profile: hasCertificate ? undefined : chosen?.profile,

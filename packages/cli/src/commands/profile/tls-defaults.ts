@@ -1,9 +1,11 @@
 // The command line's TLS trust and client certificate: from the options, else the environment, else
 // the profile.
 
+import { statSync } from "node:fs";
 import type { TlsTrust } from "@millrace/runtime/node";
 import { readTextFileSync } from "@millrace/server/internal";
 import { CliError } from "../../cli-error.js";
+import type { CommandDefaults } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";
 import type { Profile } from "./profile-file.js";
 
@@ -21,13 +23,25 @@ export interface TlsSources {
 }
 
 /**
- * Undefined: the authorities that Node knows, and no certificate.
+ * Without `tls`: the authorities that Node knows, and no certificate.
  * @throws CliError when a file cannot be read, or is none
  */
-export function tlsDefaults(sources: TlsSources): TlsTrust | undefined {
+export function tlsDefaults(sources: TlsSources): Pick<CommandDefaults, "currentTls" | "tls"> {
   const trust = trustIn(sources);
-  const own = certificateIn(sources);
-  return trust === undefined && own === undefined ? undefined : { ...trust, ...own };
+  const files = certificateFiles(sources);
+  if (files === undefined) {
+    return { tls: trust };
+  }
+  const read = (): TlsTrust => ({
+    ...trust,
+    cert: readPem(files.cert, "CERTIFICATE", "the certificate to log in with"),
+    key: readPem(files.key, "PRIVATE KEY", "that certificate's key"),
+  });
+  const tls = read();
+  // A pipe can be read only once, and a script may remove its temporary files.
+  const isFile = (path: string): boolean =>
+    statSync(path, { throwIfNoEntry: false })?.isFile() === true;
+  return { tls, currentTls: () => (isFile(files.cert) && isFile(files.key) ? read() : tls) };
 }
 
 function trustIn({ env, option, profile }: TlsSources): TlsTrust | undefined {
@@ -47,19 +61,18 @@ function trustIn({ env, option, profile }: TlsSources): TlsTrust | undefined {
   };
 }
 
-function certificateIn({ env, option, profile }: TlsSources): TlsTrust | undefined {
+function certificateFiles({
+  env,
+  option,
+  profile,
+}: TlsSources): Record<"cert" | "key", string> | undefined {
   const sources = [
     { cert: option("--cert"), key: option("--cert-key") },
     { cert: env["MILLRACE_CERT"] || undefined, key: env["MILLRACE_CERT_KEY"] || undefined },
     { cert: profile?.cert, key: profile?.certKey },
   ];
   const { cert, key = cert } = sources.find((source) => source.cert !== undefined) ?? {};
-  return cert === undefined || key === undefined
-    ? undefined
-    : {
-        cert: readPem(cert, "CERTIFICATE", "the certificate to log in with"),
-        key: readPem(key, "PRIVATE KEY", "that certificate's key"),
-      };
+  return cert === undefined || key === undefined ? undefined : { cert, key };
 }
 
 function readPem(path: string, kind: string, what: string): string {

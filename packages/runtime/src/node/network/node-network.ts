@@ -4,15 +4,15 @@ import type { ConnectionEvents, ListeningNetwork } from "../../network.js";
 import { BufferPool } from "../../pools/buffer-pool.js";
 import { nodeContexts } from "../node-contexts.js";
 import { assertUsable } from "../tls/tls-dial.js";
-import type { TlsTrust } from "../tls/tls-trust.js";
+import type { TlsSource } from "../tls/tls-trust.js";
 import { createDial } from "./dial.js";
 
 /** Memory of lent messages that is kept for the next ones, in both directions. */
 const FREE_MESSAGE_BYTES_MAX = 8 * 1024 * 1024;
 
 /** @throws Error when `trust` holds what is no certificate, or no key for it */
-export function createNodeNetwork(trust?: TlsTrust): ListeningNetwork {
-  if (trust !== undefined) {
+export function createNodeNetwork(trust?: TlsSource): ListeningNetwork {
+  if (typeof trust === "object") {
     assertUsable(trust);
   }
   const messages = new BufferPool({ maxFreeBytes: FREE_MESSAGE_BYTES_MAX });

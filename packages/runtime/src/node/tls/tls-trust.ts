@@ -4,6 +4,9 @@ import type { TlsTrust } from "../../network.js";
 
 export type { TlsTrust };
 
+/** A function is called for each new connection. */
+export type TlsSource = TlsTrust | (() => TlsTrust | Promise<TlsTrust>);
+
 export interface TlsDialOptions {
   readonly host: string;
   readonly port: number;
