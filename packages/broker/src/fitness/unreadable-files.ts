@@ -13,6 +13,7 @@ const RETRY_MS = 4_000;
 interface Suspect extends ReadRange {
   /** The error of the latest repeated read; undefined before the first. */
   error?: FileError;
+  readonly sinceMs: number;
 }
 
 export interface UnreadableFilesOptions {
@@ -20,7 +21,7 @@ export interface UnreadableFilesOptions {
   readonly fileSystem: FileSystem;
   readonly stalls: StallMonitor;
   /** Receives a file that stays unreadable, although the rest of the disk works. Must not reject. */
-  readonly onDamaged: (error: FileError, position: number) => Promise<void>;
+  readonly onDamaged: (error: FileError, position: number, lastedMs: number) => Promise<void>;
 }
 
 export class UnreadableFiles {
@@ -44,7 +45,7 @@ export class UnreadableFiles {
   add(path: string, range: ReadRange): boolean {
     const isNew = !this.#suspects.has(path);
     if (isNew && this.#suspects.size < FILES_MAX) {
-      this.#suspects.set(path, { ...range });
+      this.#suspects.set(path, { ...range, sinceMs: this.#options.clock.monotonicMs() });
     }
     return isNew;
   }
@@ -65,7 +66,7 @@ export class UnreadableFiles {
       const error: unknown = await this.#read(path, suspect).catch((thrown: unknown) => thrown);
       if (error instanceof FileError && error.code === "IO_ERROR") {
         if (suspect.error !== undefined && isDiskTrusted && this.diskFailure === undefined) {
-          await onDamaged(error, suspect.position);
+          await onDamaged(error, suspect.position, clock.monotonicMs() - suspect.sinceMs);
         }
         suspect.error = error;
         stalls.retrying(work, error);

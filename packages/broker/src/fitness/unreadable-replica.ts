@@ -12,18 +12,26 @@ export interface ReplicaOwner {
   readonly logs: Pick<LogManager, "getLog">;
 }
 
-/** Does nothing unless enough other replicas are in sync, because the error may still pass. Never rejects. */
+/** A replica that is out of sync cannot catch up from this one, so waiting for it may never end. */
+const PATIENCE_MS = 30_000;
+
+/**
+ * Does nothing unless enough other replicas are in sync, because the error may still pass. Once it
+ * has lasted, one is enough. Never rejects.
+ */
 export async function giveUpReplica(
   { controller, logs }: ReplicaOwner,
   error: FileError,
   position: number,
+  lastedMs: number,
 ): Promise<void> {
   const { image, nodeId } = controller;
   const name = parsePartitionDirectory(splitPath(splitPath(error.path).parent).name);
   const log = name && logs.getLog(name.topic, name.partition);
   const state = log && image.topicsById.get(log.topicId)?.partitions[log.partition];
   const others = state?.isr.filter((replica) => replica !== nodeId) ?? [];
-  if (state !== undefined && others.length >= minInsyncReplicas(image, state)) {
+  const needed = state && lastedMs < PATIENCE_MS ? minInsyncReplicas(image, state) : 1;
+  if (others.length >= needed) {
     await log?.quarantineUnreadable(error, position);
   }
 }

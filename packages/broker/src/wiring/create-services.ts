@@ -68,7 +68,7 @@ export async function register(options: MonitoredOptions): Promise<Registered> {
     logs,
     unreadable: new UnreadableFiles({
       ...runtime,
-      onDamaged: (error, position) => giveUpReplica(options, error, position),
+      onDamaged: (...damage) => giveUpReplica(options, ...damage),
     }),
   });
   options.diskWatch?.reportTo(trial);

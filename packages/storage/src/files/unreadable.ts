@@ -8,6 +8,10 @@ const BLOCK_BYTES = 4096;
 /** Not zero, because zeros look like a write that was interrupted. */
 const FILLER = 0xa5;
 
+/** Ends the reason of a quarantine. A start recognizes it, and tries the file again. */
+export const UNREADABLE_PROBLEM =
+  "the disk cannot read it. An in-sync replica refills this one. Without one, check the disk and restart the broker, or give up the unreadable records with `millrace log repair`";
+
 /** `IO_ERROR` also covers a wrong path, and a network volume that is away. */
 export function isUnreadable(error: unknown): error is FileError {
   return (
@@ -20,7 +24,7 @@ export function isUnreadable(error: unknown): error is FileError {
 /** Repeats a read that fails, and returns the result of `instead` if the error lasts. */
 export async function unlessUnreadable<T>(
   read: () => Promise<T> | T,
-  instead: (error: FileError) => T,
+  instead: (error: FileError) => Promise<T> | T,
 ): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     try {
@@ -30,7 +34,7 @@ export async function unlessUnreadable<T>(
         throw error;
       }
       if (attempt === ATTEMPTS) {
-        return instead(error);
+        return await instead(error);
       }
     }
   }

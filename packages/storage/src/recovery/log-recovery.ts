@@ -85,6 +85,8 @@ export interface RecoverLogOptions {
   readonly isMissing?: boolean;
   /** Why the log is quarantined, if a segment is unreadable. Reads then fill in the blocks. */
   readonly unreadable?: string;
+  /** Reads the quarantine's marker, and may end the quarantine. Default: only reads it. */
+  readonly readMarker?: () => Promise<string | undefined>;
   /** The directory was left in order: its names are on the disk. */
   readonly areNamesDurable: boolean;
 }
@@ -198,14 +200,16 @@ export async function recoverLog(options: RecoverLogOptions): Promise<RecoveredL
  * Most logs lack one or both: not to ask for them is a good part of a start with thousands of logs.
  */
 async function readNotes(
-  { directory, environment, unreadable }: RecoverLogOptions,
+  { directory, environment, readMarker, unreadable }: RecoverLogOptions,
   names: readonly string[],
 ): Promise<Notes & { readonly storedEpochs: LeaderEpochs | undefined }> {
   const { fileSystem } = environment.runtime;
   const has = (name: string): boolean => names.includes(name);
   return {
     storedEpochs: has(EPOCH_CHECKPOINT_FILE) ? await loadEpochs(fileSystem, directory) : undefined,
-    marked: has(QUARANTINE_FILE) ? await readQuarantine(fileSystem, directory) : unreadable,
+    marked: has(QUARANTINE_FILE)
+      ? await (readMarker?.() ?? readQuarantine(fileSystem, directory))
+      : unreadable,
     storedFlush: has(FLUSH_OS_FILE) ? "os" : "sync",
   };
 }

@@ -59,7 +59,7 @@ it.each([0, 5_000, 15_000])(
       disk.makeUnreadable(ACTIVE, position);
       for (let starts = 0; starts < 2; starts++) {
         const { log, manager } = await start();
-        expect(log.damage).toContain(`${ACTIVE}: the disk cannot read`);
+        expect(log.damage).toMatch(new RegExp(`^${ACTIVE}: .*cannot read.*log repair`));
         expect(manager.getLog("events", 1).state).toBe("online");
         await manager.close();
       }
@@ -87,6 +87,17 @@ it("serves the records around an unreadable block, which a repair gives up", () 
     });
     const repaired = (await start()).log;
     expect([repaired.state, (await valuesOf(repaired)).size]).toEqual(["online", COUNT - 4]);
+  }));
+
+it("quarantines a log whose last batch is unreadable after a clean stop, before it can lead", () =>
+  withStopped("close", async ({ disk, start }) => {
+    disk.makeUnreadable(ACTIVE, 15_000);
+    const { log, manager } = await start();
+    await manager.verifyLastBatches();
+    expect(log.state).toBe("quarantined");
+    await manager.close();
+    disk.makeUnreadable(ACTIVE, undefined);
+    expect((await start()).log.state).toBe("online");
   }));
 
 it("keeps a single broker's unreadable journal, and names it", () =>

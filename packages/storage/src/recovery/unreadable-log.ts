@@ -6,12 +6,10 @@ import { type FileSystem, splitPath } from "@millrace/runtime";
 import { CHUNK_BYTES, exists } from "../files/files.js";
 import { readQuarantine, removeQuarantine, storeQuarantine } from "../files/quarantine-marker.js";
 import { parseSegmentFileName } from "../files/segment-name.js";
-import { isUnreadable, Salvage } from "../files/unreadable.js";
+import { isUnreadable, Salvage, UNREADABLE_PROBLEM } from "../files/unreadable.js";
 import { removeDerived } from "./derived-state.js";
 import { storeFinding } from "./findings.js";
 import { type RecoveredLog, type RecoverLogOptions, recoverLog } from "./log-recovery.js";
-
-const UNREADABLE = / the disk cannot read the block at byte \d+\./;
 
 /** Reads all of a file, and returns its first unreadable block. */
 async function findUnreadable(fileSystem: FileSystem, path: string): Promise<Salvage["found"]> {
@@ -40,24 +38,22 @@ export async function unreadableDamage(fileSystem: FileSystem, error: unknown): 
   if (found === undefined) {
     throw error;
   }
-  return `${found.path}: the disk cannot read the block at byte ${found.position}. An in-sync replica refills this one. Without one, check the disk and restart the broker, or give up the unreadable records with \`millrace log repair\``;
+  return `${found.path}: the block at byte ${found.position} is damaged: ${UNREADABLE_PROBLEM}`;
 }
 
-/** Ends a quarantine for a segment that is readable again. Returns the reason of one that lasts. */
+/** Ends a quarantine for a segment that is readable again. Returns the reason of any other. */
 async function checkQuarantine({
   directory,
   environment,
 }: RecoverLogOptions): Promise<string | undefined> {
   const { compute, fileSystem } = environment.runtime;
-  const marked = (await readQuarantine(fileSystem, directory)) ?? "";
-  const at = marked.search(UNREADABLE);
-  const { name } = splitPath(marked.slice(0, at - 1));
-  const segment = at < 0 ? undefined : parseSegmentFileName(name);
+  const marked = await readQuarantine(fileSystem, directory);
+  const isForReads = marked?.endsWith(UNREADABLE_PROBLEM) === true;
+  const name = (isForReads && /\d{20}\.log/.exec(marked)?.[0]) || "";
+  const segment = parseSegmentFileName(name);
   const path = `${directory}/${name}`;
-  if (segment === undefined || !(await exists(fileSystem, path))) {
-    return undefined;
-  }
-  if ((await findUnreadable(fileSystem, path)) !== undefined) {
+  const isPresent = segment !== undefined && (await exists(fileSystem, path));
+  if (!isPresent || (await findUnreadable(fileSystem, path)) !== undefined) {
     return marked;
   }
   await removeDerived({ compute, directory, fileSystem }, segment.baseOffset);
@@ -88,10 +84,9 @@ async function recoverAround(
 /** As `recoverLog`, whose steps can be repeated. */
 export async function recoverAnyLog(options: RecoverLogOptions): Promise<RecoveredLog> {
   const { fileSystem } = options.environment.runtime;
-  const known = await checkQuarantine(options);
-  return known === undefined
-    ? await recoverLog(options).catch(async (error: unknown) =>
-        recoverAround(options, await unreadableDamage(fileSystem, error)),
-      )
-    : await recoverAround(options, known);
+  try {
+    return await recoverLog({ ...options, readMarker: () => checkQuarantine(options) });
+  } catch (error) {
+    return await recoverAround(options, await unreadableDamage(fileSystem, error));
+  }
 }
