@@ -38,6 +38,7 @@ export async function inspectSchemas(
   await sendEncoded(page, look);
   await showDeadLetter(page, client, base);
   await refuseMistypedJson(page, client, base);
+  await sendDecimal(page, client, base);
 }
 
 async function sendValue(page: Page, value: string): Promise<void> {
@@ -76,6 +77,20 @@ async function showDeadLetter(page: Page, client: Millrace, base: string): Promi
   await page.getByRole("button", { name: "Remove 1" }).click();
   await page.getByRole("button", { name: "Remove", exact: true }).click();
   await page.getByText("Nothing is waiting here").waitFor();
+}
+
+export async function sendDecimal(page: Page, client: Millrace, base: string): Promise<void> {
+  const type = { type: "bytes", logicalType: "decimal", precision: 10, scale: 2 };
+  const schema = JSON.stringify({ type: "record", name: "Fee", fields: [{ name: "total", type }] });
+  await client.admin().createTopic("fees");
+  await client.schemas.register("fees-value", { schemaType: "AVRO", schema });
+  await page.goto(`${base}/#/topics/fees`);
+  await page.getByRole("button", { name: "Send…" }).first().click();
+  await page.getByRole("dialog").getByText("version 1 of fees-value").waitFor();
+  await sendValue(page, '{"total":"1200"}');
+  await page.getByText("at offset 0").waitFor();
+  await page.reload();
+  await page.getByRole("button", { name: '{"total":"1200.00"}' }).waitFor();
 }
 
 async function refuseMistypedJson(page: Page, client: Millrace, base: string): Promise<void> {

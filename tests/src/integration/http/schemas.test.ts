@@ -50,6 +50,13 @@ describe("a POST with encoding=schema", () => {
     expect((await firstOf(topic, { value })).value).toEqual({ id: 9_007_199_254_740_993n });
   });
 
+  it("takes an Avro decimal as its digits", async () => {
+    const money = { type: "bytes", logicalType: "decimal", precision: 10, scale: 2 };
+    const topic = await topicWith("AVRO", money);
+    expect((await call(broker, `${topic}?encoding=schema`, { body: '"1200"' })).status).toBe(200);
+    expect([...(await firstOf(topic, { value: avro(money) })).value]).toEqual([0x01, 0xd4, 0xc0]);
+  });
+
   it("encodes keys that have a subject, and keeps a tombstone", async () => {
     const topic = await topicWith("AVRO", order);
     await broker
