@@ -158,3 +158,6 @@ function retiredName(name: PartitionName, ending: string): string {
 
 const cutFor = (name: string, ending: string): string =>
   name.slice(0, DIRECTORY_NAME_LENGTH_MAX - ending.length);
+
+/** Returns whether the file is a run of the name index. */
+export const isRunFileName = (name: string): boolean => /^\d{20}-\d{20}\.names$/.test(name);

@@ -4,12 +4,12 @@
 import type { RecordBatch } from "@millrace/protocol";
 import { keyedRecordNames, recordNames } from "@millrace/protocol";
 import { firstIndexWhere } from "@millrace/runtime";
+import { isRunFileName } from "../files/segment-name.js";
 import { BatchEntries, FIELDS, HASH, NameHash, OFFSET } from "../names/entries.js";
 import { NameRun, type RunContext } from "../names/name-run.js";
 import type { NameScheme } from "../names/name-types.js";
 import { PageCache } from "../names/page-cache.js";
 import { RunDamage, readRunHeader } from "../names/run-file.js";
-import { isRunFileName } from "../names/run-format.js";
 import type { InspectRuntime } from "./log-at-rest.js";
 
 const CACHE_BYTES = 1024 * 1024;

@@ -3,7 +3,7 @@
 // removals can go wrong in a crash, and a release that ignores the files does no harm.
 
 import { removeIfPresent } from "../files/files.js";
-import { TEMPORARY_SUFFIX } from "../files/segment-name.js";
+import { isRunFileName, TEMPORARY_SUFFIX } from "../files/segment-name.js";
 import type { Log } from "../log/log.js";
 import { batchCrcAt, demandRoom, hasBatch } from "./derived-files.js";
 import type { SortedEntries } from "./entries.js";
@@ -11,13 +11,7 @@ import { type IndexContext, randomWord } from "./index-context.js";
 import { NameRun } from "./name-run.js";
 import type { NameSource } from "./name-types.js";
 import { readRunHeader } from "./run-file.js";
-import {
-  ENTRY_BYTES,
-  isRunFileName,
-  PAGE_BYTES,
-  type RunHeader,
-  runFileName,
-} from "./run-format.js";
+import { ENTRY_BYTES, PAGE_BYTES, type RunHeader, runFileName } from "./run-format.js";
 import { type RunPlan, RunWriter } from "./run-writer.js";
 
 export interface NewRun extends Pick<RunPlan, "count" | "from" | "maxSecond" | "minSecond" | "to"> {

@@ -54,8 +54,6 @@ export interface RunHeader extends OffsetRange, Fingerprint {
 export const runFileName = ({ from, to }: OffsetRange): string =>
   segmentFileName(from, `-${segmentFileName(to, ".names")}`);
 
-export const isRunFileName = (name: string): boolean => /^\d{20}-\d{20}\.names$/.test(name);
-
 export const viewOf = (bytes: Uint8Array): DataView =>
   new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 

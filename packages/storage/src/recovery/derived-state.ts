@@ -1,7 +1,6 @@
 // Removes what was derived from a log while some of its records could not be read.
 
-import { SCHEDULE_INDEX_SUFFIX } from "../files/segment-name.js";
-import { isRunFileName } from "../names/run-format.js";
+import { isRunFileName, SCHEDULE_INDEX_SUFFIX } from "../files/segment-name.js";
 import type { SegmentLocation } from "../segment/segment-indexes.js";
 import { removeSnapshotsBeyond } from "../state/producer-snapshots.js";
 

@@ -79,7 +79,7 @@ async function showDeadLetter(page: Page, client: Millrace, base: string): Promi
   await page.getByText("Nothing is waiting here").waitFor();
 }
 
-export async function sendDecimal(page: Page, client: Millrace, base: string): Promise<void> {
+async function sendDecimal(page: Page, client: Millrace, base: string): Promise<void> {
   const type = { type: "bytes", logicalType: "decimal", precision: 10, scale: 2 };
   const schema = JSON.stringify({ type: "record", name: "Fee", fields: [{ name: "total", type }] });
   await client.admin().createTopic("fees");
