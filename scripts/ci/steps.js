@@ -47,6 +47,7 @@ export const seedCounts = {
   streams: 8,
   operator: 10,
   services: 300,
+  holds: 12,
   twins: 4,
   positions: 160,
 };

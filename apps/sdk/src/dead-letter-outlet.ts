@@ -16,7 +16,6 @@ import {
   reasonOf,
 } from "@millrace/protocol";
 import { claimQueueTopic } from "./claim-queue-topic.js";
-import { letterRetention } from "./dead-letter-retention.js";
 
 const LIMIT = "max.message.bytes";
 /** A dead letter is larger than its record by the headers that tell its story. */
@@ -105,9 +104,8 @@ async function createTopic(
   const admin = client.admin();
   // Compaction by a default of the cluster would delete open letters that share a key.
   const config = { "cleanup.policy": "delete", [LIMIT]: bytes };
-  const retention = await letterRetention(admin, sources, { timeoutMs: ATTEMPT_MS });
   try {
-    const created = await admin.createTopic(topic, { config: { ...config, ...retention } });
+    const created = await admin.createTopic(topic, { config });
     const [source = ""] = sources;
     if (sources.length === 1 && topic === `${source}-dead`) {
       await claimQueueTopic(cluster, source, created);

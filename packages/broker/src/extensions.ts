@@ -2,7 +2,7 @@
 // implementation when it starts. A member is undefined on a broker without that feature.
 
 import type { TopicImage } from "@millrace/controller";
-import type { MillraceError, Offset, RequestOf, TopicId } from "@millrace/protocol";
+import type { MillraceError, Offset, PartitionHold, RequestOf, TopicId } from "@millrace/protocol";
 import type { CutScheduler } from "./cuts/unfinished-work.js";
 import type { Partition } from "./partitions/partition.js";
 import type { PartitionExtensions } from "./partitions/partition-set.js";
@@ -20,24 +20,52 @@ export type BatchAdmission = (
 
 type QueuePosition = NonNullable<RequestOf<"queueState">["position"]>;
 
-/** The oldest unfinished job of the queues that keep theirs in a partition. */
-export interface KeptJob {
-  readonly queue: string;
-  readonly offset: Offset;
+/** What the object store keeps for a partition's holders. */
+export interface StoreHold {
+  readonly heldBytes: number;
+  /** The end of the chunks that are too old for a group to keep. */
+  readonly overdueOffset: Offset;
 }
 
-/** The queues with `keepUnfinished`, as retention sees them. No method rejects. */
-export interface KeptJobs {
-  /** Resolves to the offset from which no record may be deleted for its age; undefined for none. */
-  keptOffset(partition: Partition): Promise<Offset | undefined>;
-  /** Asks the coordinators about a led partition. Resolves to undefined if no queue keeps its jobs. */
-  oldest(partition: Partition): Promise<KeptJob | undefined>;
-  /** Notes the bytes that the object store keeps only for the job of the last `keptOffset`. */
-  noteHeldInStore(partition: Partition, bytes: number): void;
-  /** Resolves to the job that has held retention back at its last pass, if any. */
-  holder(
-    partition: Partition,
-  ): Promise<(KeptJob & { jobId: string | null; heldBytes: number }) | undefined>;
+/** The positions that keep retention from deleting records (ADR 64). No method rejects. */
+export interface Holds {
+  /** The age at which a record is too old for a group to keep. */
+  readonly unreadMsMax: number;
+  /** Whether a pass of retention should run before its time, to watch the disks. */
+  readonly isPassDue: boolean;
+  /**
+   * Resolves to the offsets from which no record may be deleted for its age. A partition that can have
+   * no holders is left out.
+   * @param partitions with "disk", all of this broker that are not tiered
+   */
+  keptOffsets(
+    partitions: readonly Partition[],
+    where: "disk" | "tier",
+  ): Promise<ReadonlyMap<Partition, Offset>>;
+  noteInStore(partition: Partition, hold: StoreHold): void;
+  /** Resolves to the position that has held retention back at its last pass. */
+  holdOf(partition: Partition, showsJob: boolean): Promise<PartitionHold | undefined>;
+  /** Resolves to the oldest unfinished job of the led partitions in which queues keep theirs. */
+  keptJobs(
+    partitions: readonly Partition[],
+  ): Promise<ReadonlyMap<Partition, { readonly groupId: string; readonly offset: Offset }>>;
+}
+
+/** Retention has stopped waiting for a group. */
+export interface GroupLoss {
+  readonly groupId: string;
+  /** null: the group has lost its offsets in all topics. */
+  readonly topicId: TopicId | null;
+  readonly message: string;
+}
+
+/** The holds of the groups that this node coordinates. */
+export interface GroupHolds {
+  losses(): GroupLoss[];
+  /** Also tells of offsets that have expired. @throws MillraceError `NOT_COORDINATOR` */
+  lossesOf(groupId: string): GroupLoss[];
+  /** Ends all that a deleted group holds. Never rejects. */
+  forget(groupId: string): Promise<void>;
 }
 
 export interface Extensions extends PartitionExtensions {
@@ -52,7 +80,8 @@ export interface Extensions extends PartitionExtensions {
     position: Position,
     endOffset: Offset,
   ) => Position;
-  readonly keptJobs?: KeptJobs;
+  readonly holds?: Holds;
+  readonly groupHolds?: GroupHolds;
   /** Resolves to the reason why a topic of one partition gets no second one, if any. */
   readonly partitionObstacle?: (topic: TopicImage) => Promise<MillraceError | undefined>;
   /** Resolves to the refusal of more partitions, if they could reorder a key for a group. */

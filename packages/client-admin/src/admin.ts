@@ -338,6 +338,22 @@ export class Admin implements AsyncDisposable {
     await groups.deleteGroup(this.#open, id, this.#read(options, takes.deleteGroupOptions));
   }
 
+  /**
+   * Deletes a group's offsets in one topic, so that retention no longer waits for the group there.
+   * @throws MillraceError `NON_EMPTY_GROUP` while a member reads the topic; `GROUP_ID_NOT_FOUND`, ...
+   */
+  async deleteGroupOffsets(
+    groupId: string,
+    topic: string,
+    options: CallOptions = {},
+  ): Promise<void> {
+    const request = {
+      groupId: readArgument(groupId, "groupId", takes.groupId),
+      topic: readArgument(topic, "topic", takes.topicName),
+    };
+    await groups.deleteGroupOffsets(this.#open, request, this.#read(options, takes.callOptions));
+  }
+
   /** Returns a group's committed offsets, sorted by topic and partition. */
   async listGroupOffsets(
     groupId: string,

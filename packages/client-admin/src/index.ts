@@ -150,6 +150,7 @@ export {
   missingTopicsText,
 } from "./internal/group-health.js";
 export { hasLogin } from "./internal/has-login.js";
+export { holdText } from "./internal/held-logs.js";
 export {
   type LateCount,
   type LateRecords,

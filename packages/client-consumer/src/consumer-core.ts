@@ -397,6 +397,7 @@ export class ConsumerCore {
         drop: (states) => this.subscription.drop(states),
         run: () => this.#lastRun ?? this.#run?.run,
         activity: (state) => this.#fetcher.activity(state),
+        hearsGaps: () => this.events.isHeard("gap"),
         onTopicDeleted: (error) => this.events.tell("topicDeleted", error),
         onFatal: (error) => this.#fail(error),
       })

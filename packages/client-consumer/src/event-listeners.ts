@@ -26,6 +26,10 @@ interface HealthEvents {
   readonly recovered: { readonly stalledMs: number };
 }
 
+/** Marks a listener of Millrace's own, which does not show that the user's program expects the event. */
+export const ownListener = <Event>(listener: (event: Event) => unknown): typeof listener =>
+  Object.assign((event: Event) => listener(event), { isOwn: true });
+
 /** The listeners of one event. Each runs in the async context in which it was added. */
 export class Listeners<Event> {
   readonly #runtime: ClientRuntime;
@@ -39,6 +43,10 @@ export class Listeners<Event> {
 
   get size(): number {
     return this.#added.size;
+  }
+
+  get hasUsers(): boolean {
+    return [...this.#added.keys()].some((listener) => !("isOwn" in listener));
   }
 
   /** Returns the unsubscribe function. */
@@ -132,6 +140,11 @@ export class EventListeners<Events extends HealthEvents = ConsumerEvents> {
       this.tell("recovered", health);
     }
     this.#lookLater();
+  }
+
+  /** Whether the user's program listens to the event. */
+  isHeard(name: keyof Events): boolean {
+    return this.#listeners.get(name)?.hasUsers === true;
   }
 
   tellGap(this: EventListeners, gap: Gap): void {

@@ -67,6 +67,7 @@ export type {
   ExtendedTopic,
 } from "./commands/topics/create-partitions.js";
 export type { ChosenReplicas, CreatedTopic, NewTopic } from "./commands/topics/create-topics.js";
+export type { HoldEnd, RefusalChange } from "./commands/topics/holds.js";
 export { isIndexedTopic } from "./commands/topics/indexed-topics.js";
 export { KEY_INDEX_KEY, keyCheckProblems, keyChecks } from "./commands/topics/key-index.js";
 export { DEDUPLICATION_KEY, partitionsAddedAtMs } from "./commands/topics/record-ids.js";
@@ -187,6 +188,14 @@ export {
 } from "./partitions/fitness.js";
 export { isStrandedOn } from "./partitions/former-disks.js";
 export { brokerNames } from "./partitions/health-text.js";
+export {
+  type EndedHold,
+  endedHolds,
+  expiredGroups,
+  type HoldRefusal,
+  holdRefusalOf,
+  holdRefusals,
+} from "./partitions/holds.js";
 export { type Loss, losses, lossKey, namedLosses } from "./partitions/losses.js";
 export { goalOf } from "./partitions/partition-state.js";
 export { hasReported } from "./partitions/reported-logs.js";

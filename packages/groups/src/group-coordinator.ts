@@ -41,6 +41,7 @@ import { STEP_RECORDS_MAX } from "./offsets/deletion.js";
 import { ExpiryRunner, type FindLogStarts } from "./offsets/expiry-runner.js";
 import { reportsOf } from "./offsets/fetch.js";
 import { kindOf } from "./offsets/position-epoch.js";
+import { positionsOf, type TopicPositions } from "./offsets/positions.js";
 import { type GroupOverview, overview } from "./operations/describe.js";
 import type { TopicPartitions } from "./partitions.js";
 import type { ClientInfo, GroupState } from "./state/group-state.js";
@@ -69,6 +70,8 @@ export interface GroupCoordinatorOptions {
   readonly isAlone?: () => boolean;
   /** Lets idle groups keep offsets whose records still exist. Default: offsets expire by age. */
   readonly findLogStarts?: FindLogStarts;
+  /** Gets the groups that have lost their offsets for lack of memory. */
+  readonly onExpired?: (groupIds: readonly string[]) => Promise<unknown>;
   readonly topics: GroupTopics;
   readonly clock: Clock;
   readonly random: Random;
@@ -95,12 +98,12 @@ export class GroupCoordinator {
   readonly #connections = new Set<number>();
 
   constructor(options: GroupCoordinatorOptions) {
-    const { clock, findLogStarts, logger, shard, topics } = options;
+    const { clock, findLogStarts, logger, onExpired, shard, topics } = options;
     this.#options = options;
     this.#groups = shard.host(createGroupMachine(options));
     const groups = this.#groups;
     this.#runner = new AssignmentRunner({ groups, clock, logger, topics: () => topics.all() });
-    this.#expiry = new ExpiryRunner({ groups, clock, logger, findLogStarts });
+    this.#expiry = new ExpiryRunner({ groups, clock, logger, findLogStarts, onExpired });
   }
 
   /** The estimated memory of its groups. */
@@ -347,6 +350,30 @@ export class GroupCoordinator {
   /** All groups at a glance. Uncommitted changes are among them. */
   overview(): Iterable<GroupOverview> {
     return overview(this.#groups.state);
+  }
+
+  /**
+   * Yields the offsets of all groups, or of one, in the wanted topics. Uncommitted changes are among
+   * them, until `whenCommitted` has resolved.
+   */
+  *positions(
+    isWanted: (topicId: TopicId) => boolean,
+    groupId?: string,
+  ): Generator<TopicPositions, void, void> {
+    const { groups } = this.#groups.state;
+    const topicOf = (topicId: TopicId): GroupTopic | undefined =>
+      isWanted(topicId) ? this.#options.topics.get(topicId) : undefined;
+    for (const id of groupId === undefined ? groups.keys() : [groupId]) {
+      const group = groups.get(id);
+      if (group !== undefined) {
+        yield* positionsOf(id, group, topicOf);
+      }
+    }
+  }
+
+  /** Resolves when all changes so far are committed. Rejects while the shard loads. */
+  whenCommitted(): Promise<void> {
+    return this.#submit({ kind: "barrier" });
   }
 
   /** @internal Returns what the group's members have said in their last heartbeats. */

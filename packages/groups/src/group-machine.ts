@@ -76,6 +76,7 @@ const deciders: Deciders = {
   createQueue,
   resetQueue,
   restoreOffsets,
+  barrier: () => ({ answer: undefined }),
   list,
   describe,
   delete: deleteGroup,

@@ -21,6 +21,7 @@ export { groupPartition } from "./group-partition.js";
 export { type GroupsConfig, groupsConfigDefaults } from "./groups-config.js";
 export { CROWDED_SHARE } from "./offsets/expiry.js";
 export { positionEpochOf } from "./offsets/position-epoch.js";
+export type { TopicPositions } from "./offsets/positions.js";
 export type { GroupOverview } from "./operations/describe.js";
 export { changedPages } from "./queues/queue-pages.js";
 export { mirroredDefaults } from "./queues/queue-state.js";

@@ -5,6 +5,7 @@ import * as balance from "./messages/cluster/balance.js";
 import * as cluster from "./messages/cluster/cluster.js";
 import * as configs from "./messages/cluster/configs.js";
 import * as fitness from "./messages/cluster/fitness.js";
+import * as holds from "./messages/cluster/holds.js";
 import * as replicas from "./messages/cluster/replicas.js";
 import * as stats from "./messages/cluster/stats.js";
 import * as topics from "./messages/cluster/topics.js";
@@ -113,6 +114,11 @@ const clientApis = {
   createLink: forClients(1190, tokens.createLinkRequest, tokens.createLinkResponse),
   revokeToken: forClients(40, tokens.revokeTokenRequest, tokens.revokeTokenResponse),
   describeTokens: forClients(41, tokens.describeTokensRequest, tokens.describeTokensResponse),
+  deleteGroupOffsets: forClients(
+    47,
+    groups.deleteGroupOffsetsRequest,
+    groups.deleteGroupOffsetsResponse,
+  ),
   deleteGroups: forClients(42, groups.deleteGroupsRequest, groups.deleteGroupsResponse),
   electLeaders: forClients(43, replicas.electLeadersRequest, replicas.electLeadersResponse),
   alterConfigs: forClients(44, configs.alterConfigsRequest, configs.alterConfigsResponse),
@@ -382,6 +388,7 @@ const nodeApis = () =>
     ),
     compareLogs: forNodes(1075, replicas.compareLogsRequest, replicas.compareLogsResponse),
     describeDisk: forNodes(1134, balance.describeDiskRequest, balance.describeDiskResponse),
+    describeHolds: forNodes(1076, holds.describeHoldsRequest, holds.describeHoldsResponse),
     describeCleaning: forNodes(
       1074,
       replicas.describeCleaningRequest,

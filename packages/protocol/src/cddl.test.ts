@@ -19,6 +19,7 @@ import * as balance from "./messages/cluster/balance.js";
 import * as cluster from "./messages/cluster/cluster.js";
 import * as configs from "./messages/cluster/configs.js";
 import * as fitness from "./messages/cluster/fitness.js";
+import * as holds from "./messages/cluster/holds.js";
 import * as replicas from "./messages/cluster/replicas.js";
 import * as stats from "./messages/cluster/stats.js";
 import * as topics from "./messages/cluster/topics.js";
@@ -126,6 +127,7 @@ function modules(): MessageModule[] {
     "security/acls": acls,
     "security/quotas": quotas,
     "cluster/fitness": fitness,
+    "cluster/holds": holds,
     nodes,
     "records/transactions": transactions,
     "groups/group-records": groupRecords,

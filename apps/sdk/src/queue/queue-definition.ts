@@ -69,8 +69,8 @@ export interface QueueOptions<In, Out, ResultIn = unknown, ResultOut = ResultIn>
    */
   readonly retentionMs?: Duration | undefined;
   /**
-   * Whether an unfinished job outlasts `retentionMs`, together with all later records of its partition. The
-   * queue's first use turns it on, and with false a starting worker turns it off. Default: the queue stays as it is.
+   * Whether an unfinished job outlasts `retentionMs`, together with all later records of its partition. With
+   * false, a starting worker lets retention delete such jobs. Default: the queue stays as it is, and a new one keeps them.
    */
   readonly keepUnfinished?: boolean | undefined;
   /** The retries before a job becomes a dead letter. Default: 5 attempts. */

@@ -70,6 +70,11 @@ export class GroupCoordinators {
     return this.#host.all().map(({ groups }) => groups);
   }
 
+  /** Like `all`, each with its partition of `__consumer_offsets`. */
+  byShard(): [number, GroupCoordinator][] {
+    return this.#host.byPartition().map(([partition, { groups }]) => [partition, groups]);
+  }
+
   /** Like `all`, for transactions. */
   allTransactions(): readonly TransactionCoordinator[] {
     return this.#host.all().map(({ transactions }) => transactions);
@@ -136,6 +141,7 @@ export class GroupCoordinators {
       isAlone: () => controller.image.brokers.size === 1,
       findLogStarts: async (partitions) =>
         expiresByAge(this.#options) ? undefined : await logStartsOf(this.#options, partitions),
+      onExpired: (groupIds) => controller.submit("noteExpiredGroups", { groupIds }),
       topics: this.#topics,
       clock,
       random,

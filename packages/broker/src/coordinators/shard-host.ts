@@ -34,6 +34,7 @@ const topicConfig = {
 };
 
 interface Led<Machines> extends LeaderWork {
+  readonly partition: number;
   readonly log: PartitionLog;
   readonly shard: Shard;
   readonly machines: Machines;
@@ -88,6 +89,12 @@ export class ShardHost<Machines extends HostedMachines, Request, Response> {
   all(): readonly Machines[] {
     this.#use();
     return this.opened();
+  }
+
+  /** Like `all`, each with the number of its partition. */
+  byPartition(): [number, Machines][] {
+    this.#use();
+    return this.#led.all().map(({ machines, partition }) => [partition, machines]);
   }
 
   /**
@@ -242,12 +249,12 @@ export class ShardHost<Machines extends HostedMachines, Request, Response> {
       stopAll(parts.machines);
       log.lose();
     };
-    return { ...parts, stop, loaded: this.#load(partition, parts) };
+    return { ...parts, partition: partition.partition, stop, loaded: this.#load(partition, parts) };
   }
 
   async #load(
     partition: Partition,
-    { log, machines, shard }: Omit<Led<Machines>, "loaded" | "stop">,
+    { log, machines, shard }: Omit<Led<Machines>, "loaded" | "partition" | "stop">,
   ): Promise<void> {
     try {
       const reading = log.whenFlushed().then(() => shard.load());

@@ -7,6 +7,7 @@ import type { CoreApiName } from "../handlers/native-operations.js";
 import type { CoreKafkaApiName } from "../kafka/kafka-operations.js";
 import { balancing } from "./balancing/feature.js";
 import type { Feature } from "./feature.js";
+import { holds } from "./holds/feature.js";
 import { httpApi } from "./http-api/feature.js";
 import { keys } from "./keys/feature.js";
 import { mirrors } from "./mirrors/feature.js";
@@ -21,6 +22,7 @@ const byName = {
   registry,
   scheduling,
   queues,
+  holds,
   keys,
   httpApi,
   mirrors,

@@ -9,6 +9,7 @@ export const states = {
   registry: registryState,
   scheduling: schedulingState,
   queues: queuesState,
+  holds: { because: "they follow from the groups' positions, and their ends are in the metadata" },
   keys: { because: "a version follows from its record, and each replica builds its own index" },
   httpApi: { because: "its cursors stay with the clients, and a topic's history checks them" },
   mirrors: { because: "a mirror belongs to one cluster, so a restore drops it" },

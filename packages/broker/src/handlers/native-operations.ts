@@ -22,6 +22,7 @@ import * as probes from "./cluster/probes.js";
 import * as quorum from "./cluster/quorum.js";
 import * as replicas from "./cluster/replicas.js";
 import * as stalls from "./cluster/stalls.js";
+import * as groupOffsets from "./groups/group-offsets.js";
 import * as groups from "./groups/groups.js";
 import * as checkPositions from "./records/check-positions.js";
 import * as deleteRecords from "./records/delete-records.js";
@@ -59,6 +60,7 @@ const modules = [
   fetch,
   followers,
   forwardProduce,
+  groupOffsets,
   groups,
   hello,
   initProducerId,

@@ -7,6 +7,7 @@ import {
   clusterTopicDefaults,
   copiedPartition,
   groupConfigs,
+  holdRefusalOf,
   isTopicDefaultRecord,
   type MetadataRecord,
   type PartitionImage,
@@ -48,7 +49,7 @@ import { BrokerNames } from "./names/broker-names.js";
 import { Partition } from "./partition.js";
 import { ProducerOwners } from "./producers/producer-owners.js";
 import { BrokerIds, type IdsRuntime } from "./record-ids/broker-ids.js";
-import { ReplicaCleaning } from "./replica-cleaning.js";
+import { type HeldTombstones, ReplicaCleaning } from "./replica-cleaning.js";
 import { Traffic } from "./traffic.js";
 import { UndeliveredRecords } from "./undelivered-records.js";
 import type { Tiering } from "./whole-log.js";
@@ -56,6 +57,7 @@ import type { Tiering } from "./whole-log.js";
 /** The calls from partitions into features. */
 export interface PartitionExtensions {
   readonly subjects?: SubjectLookup;
+  readonly tombstoneHolds?: HeldTombstones;
   readonly remoteLogs?: () => Tiering["remote"];
 }
 
@@ -137,7 +139,12 @@ export class PartitionSet {
         return extensions?.remoteLogs?.();
       },
     };
-    this.cleaning = new ReplicaCleaning({ controller, logs: options.logs, partitions: this });
+    this.cleaning = new ReplicaCleaning({
+      controller,
+      extensions,
+      logs: options.logs,
+      partitions: this,
+    });
     this.names = new BrokerNames(runtime, controller, options.logs.names);
     this.names.indexes.cacheFiltersOf(options.recordIdsMax);
     this.recordIds = new BrokerIds(runtime, controller, {
@@ -153,6 +160,7 @@ export class PartitionSet {
       schemas: extensions ?? {},
       recordIds: this.recordIds,
       names: this.names,
+      holdRefusal: (topicId) => holdRefusalOf(controller.image, topicId),
       readOnlyReason: (topicId) => readOnlyReason(controller.image, topicId),
     };
     this.#removals = new LogRemovals(options.logs, { ...options.runtime, logger: this.#logger });

@@ -18,7 +18,16 @@ interface Asked {
   readonly question: Question;
 }
 
+/** The tombstones that groups have not read (ADR 64). */
+export interface HeldTombstones {
+  /** Asks the coordinators about the led partitions. Never rejects. */
+  survey(nowMs: number): Promise<void>;
+  /** Returns the offset from which the partition's tombstones stay; infinity if none must. */
+  heldFrom(partition: Partition): number;
+}
+
 export interface ReplicaCleaningOptions {
+  readonly extensions?: { readonly tombstoneHolds?: HeldTombstones } | undefined;
   readonly controller: ClusterMetadata;
   readonly logs: Pick<LogManager, "cleaner">;
   readonly partitions: Iterable<Partition> & {
@@ -48,13 +57,15 @@ export class ReplicaCleaning {
     const { controller, logs, partitions } = this.#options;
     const cleanedTo = new Map<Log, number>();
     const byNode = new Map<NodeId, Asked[]>();
-    for (const { log } of partitions) {
+    await this.#options.extensions?.tombstoneHolds?.survey(nowMs);
+    for (const replica of partitions) {
+      const { log } = replica;
       const state = isCompacted(log.config) ? this.#stateOf(log) : undefined;
       if (state !== undefined) {
         const { isr, partition, partitionEpoch, replicas, topicId } = state;
         const overdueOffset = logs.cleaner.overdueOffset(log, nowMs);
         const question = { topicId, partition, partitionEpoch, overdueOffset };
-        cleanedTo.set(log, isr.length < replicas.length ? UNKNOWN : Number.POSITIVE_INFINITY);
+        cleanedTo.set(log, isr.length < replicas.length ? UNKNOWN : this.#heldFrom(replica));
         for (const nodeId of isr.filter((other) => other !== controller.nodeId)) {
           const asked = byNode.get(nodeId) ?? [];
           asked.push({ log, question });
@@ -101,13 +112,18 @@ export class ReplicaCleaning {
   }
 
   #answer({ overdueOffset, partition, partitionEpoch, topicId }: Question): number {
-    const log = this.#options.partitions.hosted(topicId, partition)?.log;
+    const replica = this.#options.partitions.hosted(topicId, partition);
     // With another epoch, this broker may have served a replica that the sender does not know.
-    if (log === undefined || this.#stateOf(log)?.partitionEpoch !== partitionEpoch) {
+    if (replica === undefined || this.#stateOf(replica.log)?.partitionEpoch !== partitionEpoch) {
       return UNKNOWN;
     }
+    const { log } = replica;
     this.#request(log, overdueOffset);
-    return Math.max(log.cleanedTo, log.logStartOffset);
+    return Math.max(Math.min(log.cleanedTo, this.#heldFrom(replica)), log.logStartOffset);
+  }
+
+  #heldFrom(replica: Partition): number {
+    return this.#options.extensions?.tombstoneHolds?.heldFrom(replica) ?? Number.POSITIVE_INFINITY;
   }
 
   #request(log: Log, offset: number): void {

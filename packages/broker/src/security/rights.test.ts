@@ -106,6 +106,7 @@ type NodeApi =
   | "followSchedule"
   | "compareLogs"
   | "describeCleaning"
+  | "describeHolds"
   | "describeLocalStart"
   | "coordinateTxn"
   | "queuePermits"
@@ -351,6 +352,7 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
   deleteSchedule: () => ({ id: "none" }),
   consumerGroupDescribe: () => ({ groupIds: [GROUP] }),
   deleteGroups: () => ({ groupIds: [GROUP] }),
+  deleteGroupOffsets: () => ({ groupId: GROUP, topic: TOPIC }),
   createTopics: () => ({
     topics: [{ name: TOPIC, partitions: 1, replicationFactor: 1, config: {} }],
     validateOnly: true,
@@ -803,7 +805,7 @@ describe("the rights of the native protocol", () => {
         const { error } = await admin.exchange(name, 9, [frame]);
         expect(error, name).toBe("CLUSTER_AUTHORIZATION_FAILED");
       }
-      expect(forNodes).toHaveLength(33);
+      expect(forNodes).toHaveLength(34);
     }));
 });
 

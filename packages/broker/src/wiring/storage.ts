@@ -18,12 +18,9 @@ export function storagePart(broker: PartContext): Part {
   const applyRetention = (): Promise<void> =>
     retentionTurns.run(async () => {
       await cuts.whenBackedUp();
-      const kept = new Map<Log, number | undefined>();
-      await Promise.all(
-        Array.from(partitions, async (partition) => {
-          kept.set(partition.log, await broker.extensions.keptJobs?.keptOffset(partition));
-        }),
-      );
+      const asked = [...partitions].filter(({ log }) => log.uploadedOffset === undefined);
+      const held = await broker.extensions.holds?.keptOffsets(asked, "disk");
+      const kept = new Map(asked.map((partition) => [partition.log, held?.get(partition)]));
       // A partition that has arrived meanwhile waits for the next pass.
       const keptOffsetOf = (log: Log): number | undefined => (kept.has(log) ? kept.get(log) : 0);
       const offsets = offsetsByLog(broker, ({ lastStableOffset }) => lastStableOffset);
@@ -40,11 +37,13 @@ export function storagePart(broker: PartContext): Part {
         run: applyRetention,
       },
       {
-        name: "retention on a full disk",
+        name: "retention on a tight disk",
         intervalMs: FULL_DISK_RETENTION_MS,
         async run() {
           if (logs.isDiskFull) {
             await applyRetention().finally(() => logs.removeDeletedFiles());
+          } else if (broker.extensions.holds?.isPassDue) {
+            await applyRetention();
           }
         },
       },

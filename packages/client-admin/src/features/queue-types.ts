@@ -21,7 +21,7 @@ export interface QueueSettings {
   readonly maxRunningPerKey?: number;
   /** Jobs start in the order of their priorities. It is absent otherwise. */
   readonly prioritized?: boolean;
-  /** `retention.ms` deletes no unfinished job. It is absent otherwise. */
+  /** Whether `retention.ms` spares unfinished jobs. If it is absent, the topic with the queue's name spares them. */
   readonly keepUnfinished?: boolean;
 }
 

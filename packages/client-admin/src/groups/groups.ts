@@ -158,6 +158,16 @@ export async function deleteGroup(
   });
 }
 
+export async function deleteGroupOffsets(
+  context: AdminContext,
+  request: { readonly groupId: string; readonly topic: string },
+  options: CallOptions,
+): Promise<void> {
+  await atCoordinator(context, { groupId: request.groupId, options }, async (nodeId, attempt) => {
+    await context.client.request({ nodeId }, "deleteGroupOffsets", request, attempt);
+  });
+}
+
 export function listGroupOffsets(
   context: AdminContext,
   groupId: string,

@@ -138,7 +138,9 @@ export class DeadLetterCounter {
     const oldest = [...(await this.#sources.recordTimes(openRanges, signal)).values()];
     const ageMs = oldest.reduce<number>((most, each) => Math.max(most, nowMs - (each ?? nowMs)), 0);
     const ages = new Map(ageMs > 0 ? [[topic, ageMs]] : []);
-    return (await pastHalfOfRetention(this.#sources, ages, signal)).length > 0;
+    return (
+      (await pastHalfOfRetention(this.#sources, ages, { reader: "letters", signal })).length > 0
+    );
   }
 
   /** Returns the ranges of the partitions that are not empty. */

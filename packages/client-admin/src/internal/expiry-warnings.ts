@@ -1,8 +1,9 @@
-// Finds what the cluster will delete soon although it is still needed: unfinished jobs, open dead
+// Finds what a chosen limit will delete soon although it is still needed: unfinished jobs, open dead
 // letters, unread tombstones, and the offsets of idle groups. Each is reported once half of its time
 // has passed.
 
 import type { AbortSignalLike } from "@millrace/runtime";
+import type { ConfigEntry } from "../topics/configs.js";
 import { readableConfigs } from "./readable-config.js";
 import type { WorkSources } from "./work-sources.js";
 
@@ -13,18 +14,20 @@ const OFFSETS_RETENTION_DEFAULT_MS = 7 * 24 * 3_600_000;
 /** The age of each topic's oldest record that is still needed, in milliseconds. */
 type Ages = ReadonlyMap<string, number>;
 
-/** Returns the topics whose age is more than half of their `retention.ms`. */
+/** Returns the topics whose age is more than half of a `retention.ms` that does not wait for the reader. */
 export function pastHalfOfRetention(
   sources: WorkSources,
   ages: Ages,
-  signal: AbortSignalLike,
+  { reader, signal }: { readonly reader: keyof typeof waitsFor; readonly signal: AbortSignalLike },
 ): Promise<string[]> {
   const limitOf: Limit["limitOf"] = ([retention]) =>
-    Number(retention) > 0 ? Number(retention) : undefined;
+    Number(retention?.value) > 0 && !waitsFor[reader](retention?.source)
+      ? Number(retention?.value)
+      : undefined;
   return pastHalf(sources, ages, { keys: ["retention.ms"], limitOf, signal });
 }
 
-/** Returns the compacted topics whose age is more than half of their `delete.retention.ms`. */
+/** Returns the compacted topics whose age is more than half of a chosen `delete.retention.ms`. */
 export function pastHalfOfDeleteRetention(
   sources: WorkSources,
   ages: Ages,
@@ -32,14 +35,23 @@ export function pastHalfOfDeleteRetention(
 ): Promise<string[]> {
   const keys = ["cleanup.policy", "delete.retention.ms"];
   const limitOf: Limit["limitOf"] = ([policy, retention]) =>
-    policy?.includes("compact") ? Number(retention) : undefined;
+    policy?.value?.includes("compact") && !waitsFor.group(retention?.source)
+      ? Number(retention?.value)
+      : undefined;
   return pastHalf(sources, ages, { keys, limitOf, signal });
 }
 
+/** Whether a limit from this source waits for a reader. */
+const waitsFor = {
+  group: (source?: string): boolean => source === "default",
+  letters: (source?: string): boolean => source !== "topic",
+  "expiring queue": (): boolean => false,
+};
+
 interface Limit {
   readonly keys: readonly string[];
-  /** Gets a topic's values of the keys. Returns the limit in milliseconds, or undefined for none. */
-  readonly limitOf: (values: readonly (string | null | undefined)[]) => number | undefined;
+  /** Gets a topic's entries of the keys. Returns the limit in milliseconds, or undefined for none. */
+  readonly limitOf: (entries: readonly (ConfigEntry | undefined)[]) => number | undefined;
   readonly signal: AbortSignalLike;
 }
 
@@ -56,7 +68,7 @@ async function pastHalf(
   const configs = await readableConfigs(admin, topics, { keys, signal });
   return topics.flatMap(({ topic }, index) => {
     const entries = configs[index] ?? [];
-    const limitMs = limitOf(keys.map((name) => entries.find(({ key }) => key === name)?.value));
+    const limitMs = limitOf(keys.map((name) => entries.find(({ key }) => key === name)));
     return limitMs !== undefined && (ages.get(topic) ?? 0) > limitMs / 2 ? [topic] : [];
   });
 }

@@ -99,18 +99,20 @@ async function expiriesOf(
   rows: readonly PartitionLag[],
   signal: AbortSignalLike,
 ): Promise<Pick<GroupHealth, "expiringTombstones" | "expiringTopics">> {
-  // Retention deletes unfinished jobs too, also those of a queue that is paused, limited or busy.
-  const jobs = rows.filter(({ queue }) => queue !== undefined);
+  const jobAges = agesOf(rows.filter(({ queue }) => queue !== undefined));
+  const { keepUnfinished } =
+    (jobAges.size > 0 &&
+      (await sources.admin.queues.settings(groupId, { signal }).catch(() => undefined))) ||
+    {};
+  // By default, a queue keeps the jobs in its own topic, and holds other topics as a group does.
+  const unkept = [...jobAges].filter(([topic]) => !(keepUnfinished ?? topic === groupId));
+  const reader = keepUnfinished === false ? "expiring queue" : "group";
+  const expiringTopics = await pastHalfOfRetention(sources, new Map(unkept), { reader, signal });
   // A group at the first offset has read no value that a tombstone could delete.
   const begun = rows.filter(({ committedOffset, queue }) => !queue && (committedOffset ?? 0) > 0);
-  const expiringTopics = await pastHalfOfRetention(sources, agesOf(jobs), signal);
   const expiringTombstones = await pastHalfOfDeleteRetention(sources, agesOf(begun), signal);
-  const losesJobs =
-    expiringTopics.length > 0 &&
-    (await sources.admin.queues.settings(groupId, { signal }).catch(() => undefined))
-      ?.keepUnfinished !== true;
   return {
-    ...(losesJobs && { expiringTopics }),
+    ...(expiringTopics.length > 0 && { expiringTopics }),
     ...(expiringTombstones.length > 0 && { expiringTombstones }),
   };
 }

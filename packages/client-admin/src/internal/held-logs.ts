@@ -1,33 +1,85 @@
-// Names the unfinished jobs that hold retention back in queues with `keepUnfinished`.
+// Names the positions that hold retention back, and the groups for which it has stopped waiting.
 
-import { pasteable } from "@millrace/protocol";
+import { type HoldKind, type PartitionHold, pasteable } from "@millrace/protocol";
 import { counted, groupBy } from "@millrace/runtime";
 import type { ClusterTraffic } from "../cluster-watch.js";
 import { sumOf } from "./removal-losses.js";
 import type { WorkProblem } from "./work-problems.js";
 import { nameOf } from "./work-sources.js";
 
-/** Returns one problem for each queue, which names the job that holds most. */
+/** Health has a line for this many groups whose hold has ended. */
+const ENDED_LINES_MAX = 10;
+
+type HeldLog = PartitionHold & { readonly topic: string; readonly partition: number };
+
+function holderText({ holder, jobId, kind }: PartitionHold): string {
+  const job = jobId === null ? "an unfinished job" : `the unfinished job ${JSON.stringify(jobId)}`;
+  const group = holder === "" ? "a group" : `the group ${holder}`;
+  const texts: Record<HoldKind, string> = {
+    jobs: holder === "" ? job : `${job} of the queue ${holder}`,
+    letters: "an open dead letter",
+    "reading-group": group,
+    "unsubscribed-group": group,
+    "idle-group": group,
+    unanswered: "groups whose coordinator does not answer",
+  };
+  return texts[kind];
+}
+
+/** Returns a phrase such as "held from offset 120 by the group export: 3 GiB, until 2027-02-18". */
+export function holdText(hold: PartitionHold, sizeText: (bytes: number) => string): string {
+  const { heldBytes, offset, untilMs } = hold;
+  const end = untilMs === null ? "it is finished" : new Date(untilMs).toISOString().slice(0, 10);
+  return `held from offset ${offset} by ${holderText(hold)}: ${sizeText(heldBytes)} beyond retention.ms, until ${end}`;
+}
+
+function remedyOf({ holder, jobId, kind, offset, partition, topic }: HeldLog): string {
+  const name = holder || "NAME";
+  const look =
+    jobId === null
+      ? pasteable`millrace queues jobs ${name}`
+      : pasteable`millrace queues job ${name} ${jobId}`;
+  const trim = pasteable`millrace topics trim ${topic} --partition ${partition} --before ${offset + 1}`;
+  const forget = pasteable`millrace groups delete ${name} --topic ${topic}`;
+  const remedies: Record<HoldKind, string> = {
+    jobs: `Let the job finish, or remove it. If it was removed before its turn, start a worker, or run \`${trim}\`. See why it waits: ${look}`,
+    letters: `Retry the letters (${pasteable`millrace dead replay ${topic}`}), or remove them (${pasteable`millrace dead drop ${topic}`}).`,
+    "reading-group": `Let the group catch up. See why it is behind: ${pasteable`millrace groups describe ${name}`}`,
+    "unsubscribed-group": `No member reads that topic. If none will: ${forget}`,
+    "idle-group": `Run the group's consumers. If it no longer needs that topic: ${forget}`,
+    unanswered: "Retention goes on when all brokers run, and have this release.",
+  };
+  return remedies[kind];
+}
+
+const bytesText = (bytes: number): string => counted(bytes, "byte");
+
+/** Returns one problem for each holder of a topic, which names the partition with the most bytes. */
 export function heldLogProblems({ nodes }: ClusterTraffic): WorkProblem[] {
   const all = nodes.flatMap((node) => node?.heldLogs ?? []);
   const largestFirst = all.toSorted((one, other) => other.heldBytes - one.heldBytes);
-  return [...groupBy(largestFirst, ({ queue }) => queue)].flatMap(([name, [held, ...others]]) => {
+  const byHolder = groupBy(largestFirst, ({ holder, topic }) => `${topic} ${holder}`);
+  return [...byHolder.values()].flatMap(([held, ...others]) => {
     if (held === undefined) {
       return [];
     }
-    const { heldBytes, jobId, offset } = held;
-    const job = jobId === null ? "The job" : `The job ${JSON.stringify(jobId)}`;
-    const otherBytes = counted(sumOf(others.map((it) => it.heldBytes)), "byte");
+    const otherBytes = bytesText(sumOf(others.map((it) => it.heldBytes)));
     const more =
       others.length === 0
         ? ""
-        : ` Jobs in ${counted(others.length, "other partition")} hold ${otherBytes}.`;
-    const command =
-      jobId === null
-        ? pasteable`millrace queues jobs ${name}`
-        : pasteable`millrace queues job ${name} ${jobId}`;
-    const trim = pasteable`millrace topics trim ${held.topic} --partition ${held.partition} --before ${offset + 1}`;
-    const message = `Queue ${name} keeps its unfinished jobs. ${job} at offset ${offset} of ${nameOf(held)} holds ${counted(heldBytes, "byte")} beyond retention.ms.${more} Let it finish, or remove it. If it was removed before its turn, start a worker, or run \`${trim}\`. See why it waits: ${command}`;
-    return { kind: "held-log", name, message };
+        : ` So are ${otherBytes} in ${counted(others.length, "other partition")}.`;
+    const message = `The log of ${nameOf(held)} is ${holdText(held, bytesText)}.${more} ${remedyOf(held)}`;
+    return { kind: "held-log", name: held.holder || held.topic, message };
   });
+}
+
+export function endedHoldProblems({ nodes }: ClusterTraffic): WorkProblem[] {
+  const all = nodes.flatMap((node) => node?.endedHolds ?? []);
+  const named = all.slice(0, ENDED_LINES_MAX);
+  const rest = new Set(all.slice(ENDED_LINES_MAX).map(({ groupId }) => groupId)).size;
+  const more = `Retention has deleted unread records of ${counted(rest, "other group")}. Delete the groups that are no longer needed; millrace groups list shows all.`;
+  return [
+    ...named.map(({ groupId, message }) => ({ name: groupId, message })),
+    ...(rest > 0 ? [{ name: null, message: more }] : []),
+  ].map((problem) => ({ kind: "ended-hold", ...problem }));
 }

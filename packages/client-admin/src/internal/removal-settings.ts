@@ -146,6 +146,11 @@ async function lossesBy(
     const inherited = await valuesOf(planner, undefined, ["log.retention.ms"], {});
     after.set("retention.ms", inherited.before.get("log.retention.ms") ?? "0");
   }
+  // A limit that no user has chosen waits for readers, so the topic may have far older records.
+  const isHeld = topic.partitions.some(({ hold }) => hold && hold.kind !== "jobs");
+  if (isHeld && changed.has("retention.ms")) {
+    before.set("retention.ms", "-1");
+  }
   const scattered = scatteredLoss(before, after);
   const ageMs = stricterLimit(before, after, "retention.ms");
   const bytes = stricterLimit(before, after, "retention.bytes");

@@ -19,6 +19,7 @@ export interface WorkProblem {
     | "left-out"
     | "exceeded-retention"
     | "held-log"
+    | "ended-hold"
     | "expiring-history"
     | "expiring-jobs"
     | "expiring-offsets"
@@ -100,7 +101,7 @@ function expiryMessage(groupId: string, { inMs, isByAge }: OffsetExpiry): string
   const when = isByAge
     ? `in ${ageText(inMs)}, by offsets.retention.minutes`
     : `when retention has deleted the records that they point to and the broker runs short of memory for groups${inMs > 0 ? `, in ${ageText(inMs)} at the earliest` : ""}`;
-  return `The offsets of the idle group ${groupId} expire ${when}. It then starts like a new group, and may repeat or skip records. Run its consumers before that, or delete the group.`;
+  return `The offsets of the idle group ${groupId} expire ${when}. ${isByAge ? "It then starts like a new group, and may repeat or skip records" : "Its next run then fails"}. Run its consumers before that, or delete the group.`;
 }
 
 function lettersMessage(count: DeadLetterCount, open: number): string {

@@ -18,6 +18,7 @@ const kinds: Record<ShownProblem["kind"], Pick<ShownProblem, "severity" | "title
   "failing-queue": { severity: "error", title: "Jobs keep failing" },
   "stalled-group": { severity: "error", title: "Work has stopped" },
   node: { severity: "warning", title: "A node needs attention" },
+  "ended-hold": { severity: "warning", title: "Unread records were deleted" },
   "expiring-jobs": { severity: "warning", title: "Jobs will be deleted" },
   "expiring-tombstones": { severity: "warning", title: "Deletions will be missed" },
   "expiring-history": { severity: "warning", title: "Histories will be cut" },
@@ -29,7 +30,7 @@ const kinds: Record<ShownProblem["kind"], Pick<ShownProblem, "severity" | "title
   unchecked: { severity: "warning", title: "Not checked" },
   "left-out": { severity: "notice", title: "Not all was checked" },
   "long-jobs": { severity: "notice", title: "Long jobs" },
-  "held-log": { severity: "notice", title: "A job holds its log" },
+  "held-log": { severity: "notice", title: "Expired records are still needed" },
   "waiting-jobs": { severity: "notice", title: "Jobs wait for a worker" },
   "exceeded-retention": { severity: "notice", title: "More than the retention" },
 };

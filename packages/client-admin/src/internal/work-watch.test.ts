@@ -39,7 +39,7 @@ function setUp(change = {}) {
               ok: true,
               name: resource?.topic,
               entries: [
-                { key: "retention.ms", value: String(state.retentionMs) },
+                { key: "retention.ms", value: String(state.retentionMs), source: "topic" },
                 ...Object.entries(state.cleanup).map(([key, value]) => ({ key, value })),
               ],
             },

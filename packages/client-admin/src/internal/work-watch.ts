@@ -12,7 +12,7 @@ import { userGroups } from "./cluster-figures.js";
 import { type DeadLetterCount, DeadLetterCounter } from "./dead-letter-counts.js";
 import { checkGroup, type GroupHealth, type GroupSummary } from "./group-health.js";
 import { Sightings } from "./guessed-waits.js";
-import { heldLogProblems } from "./held-logs.js";
+import { endedHoldProblems, heldLogProblems } from "./held-logs.js";
 import type { PartitionLag } from "./partition-lag.js";
 import { type LagOptions, measure } from "./partition-waits.js";
 import { recordTimesOf } from "./record-times.js";
@@ -80,6 +80,7 @@ export class WorkWatch {
           ...historyProblems(traffic.topics),
           ...retentionProblems(traffic),
           ...heldLogProblems(traffic),
+          ...endedHoldProblems(traffic),
           ...problemsOf(groups, deadLetters),
           ...hidden.flat(),
           ...leftOutProblems(groups),

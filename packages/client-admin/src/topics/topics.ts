@@ -4,6 +4,7 @@
 import type {
   NodeId,
   Offset,
+  PartitionHold,
   ProducerEpoch,
   ProducerId,
   RequestOf,
@@ -134,6 +135,8 @@ export interface PartitionDescription {
    * null: it has no records on disk, is not tiered, or its leader did not answer.
    */
   readonly evictionWaitsFor?: string | null;
+  /** The position that keeps expired records. Absent if none does, or if its leader did not answer. */
+  readonly hold?: PartitionHold | undefined;
 }
 
 /** A topic with its configuration and partitions. */

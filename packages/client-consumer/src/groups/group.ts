@@ -41,6 +41,8 @@ export interface GroupOptions
   readonly delivery: Pick<Delivery, "isBusy" | "settle" | "whenLeft" | "workIn"> & PolledLists;
   /** Nothing of these is read any more. */
   drop(states: readonly PartitionState[]): void;
+  /** Whether the user listens to `gap`. */
+  hearsGaps(): boolean;
   onFatal(error: MillraceError): void;
   readonly onTopicDeleted: (error: MillraceError) => void;
 }

@@ -14,7 +14,7 @@ import type { KeptPosition } from "../partitions/start-lookup.js";
 import { FoundProgress } from "../processing/run-progress.js";
 import type { CoordinatorLink } from "./coordinator-link.js";
 import { FirstStart } from "./first-start.js";
-import { GroupTopics } from "./group-topics.js";
+import { type GroupTopic, GroupTopics } from "./group-topics.js";
 import type { Member, OwnedPartition } from "./member.js";
 import type { Positions } from "./positions.js";
 import type { TakenPartitions } from "./taken-partitions.js";
@@ -29,6 +29,8 @@ export interface StartOffsetsOptions {
   readonly positions: Positions;
   readonly taken: TakenPartitions;
   readonly backoff: Backoff;
+  /** Whether the user listens to `gap`. */
+  hearsGaps(): boolean;
   isClosed(): boolean;
   onChanged(): void;
   onFatal(error: MillraceError): void;
@@ -64,9 +66,31 @@ export class StartOffsets {
     await this.#persist(async () => {
       const found = await this.#topics.look(topics, group);
       if (!this.#options.isClosed()) {
+        await this.#demandNoLoss(found);
         await this.#firstStart.prepare(found);
       }
     });
+  }
+
+  /**
+   * A run must not report success without the records for which retention has stopped waiting. Members
+   * that run already go on, because they would otherwise lose more.
+   * @throws MillraceError `OFFSET_OUT_OF_RANGE`
+   */
+  async #demandNoLoss(topics: readonly GroupTopic[]): Promise<void> {
+    const { config, link, member } = this.#options;
+    if (config.onOutOfRange !== undefined && config.onOutOfRange !== "fail") {
+      return;
+    }
+    const request = { groupId: member.groupId, partitions: [], withProgress: false };
+    const { endedHolds } = await link.request("offsetFetch", { ...request, withEndedHolds: true });
+    const loss = endedHolds?.find(
+      ({ topicId }) => topicId === null || topics.some((topic) => topic.topicId === topicId),
+    );
+    if (loss !== undefined && !this.#options.hearsGaps()) {
+      const message = `${loss.message}\nA program that may miss records listens to the event gap.`;
+      throw new MillraceError("OFFSET_OUT_OF_RANGE", message);
+    }
   }
 
   /** Looks up where the gained partitions start, and adds them to `taken`. Never rejects. */

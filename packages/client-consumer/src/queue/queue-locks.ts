@@ -13,7 +13,6 @@ import { MillraceError, type NodeId, queueActions } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
 import { groupBy, YoungMap, YoungSet } from "@millrace/runtime";
 import { asMillraceError } from "../partitions/partition-failure.js";
-import { LongWaits } from "./long-waits.js";
 import type { QueueLink } from "./queue-link.js";
 import type { Job, QueuePartition, Settle } from "./queue-record.js";
 
@@ -47,7 +46,6 @@ const wantsLock = (job: Job): boolean => !job.isLost || (job.isRemoved && job.ke
 
 export class QueueLocks {
   readonly #link: QueueLink;
-  readonly #longWaits: LongWaits;
   /** The jobs that have no outcome yet. */
   readonly #held = new Set<Job>();
   /** The number of jobs in each partition that are held, or whose outcome is not stored yet. */
@@ -68,7 +66,6 @@ export class QueueLocks {
 
   constructor(link: QueueLink) {
     this.#link = link;
-    this.#longWaits = new LongWaits(link);
   }
 
   get held(): ReadonlySet<Job> {
@@ -411,7 +408,6 @@ export class QueueLocks {
         for (const outcome of some.filter(({ job }) => error ?? lost.has(job.record.offset))) {
           errors.set(outcome, error ?? outcome.job.lossReason);
         }
-        this.#longWaits.check(some, body.retentionsMs?.[index]);
       }
       return errors;
     } catch (cause) {

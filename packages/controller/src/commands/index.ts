@@ -35,6 +35,12 @@ import { claimRetention, raiseRetention } from "./settings/raise-retention.js";
 import { createPartitions } from "./topics/create-partitions.js";
 import { createTopics } from "./topics/create-topics.js";
 import { deleteTopics } from "./topics/delete-topics.js";
+import {
+  alterHoldRefusals,
+  endHolds,
+  forgetExpiredGroup,
+  noteExpiredGroups,
+} from "./topics/holds.js";
 import { indexTopic } from "./topics/indexed-topics.js";
 import { endKeyCheck } from "./topics/key-index.js";
 import { enableRecordIds } from "./topics/record-ids.js";
@@ -76,6 +82,10 @@ export const commands = {
   alterQueue,
   claimRetention,
   raiseRetention,
+  endHolds,
+  alterHoldRefusals,
+  noteExpiredGroups,
+  forgetExpiredGroup,
   alterUsers,
   createToken,
   revokeToken,

@@ -13,6 +13,7 @@ import { schemaIds } from "../mirrors/schema-id-range.js";
 import { rebalanceRequest } from "../partitions/balancer-mode.js";
 import { tightDisks } from "../partitions/disk-room.js";
 import { removedBrokers, strandedReplicas } from "../partitions/former-disks.js";
+import { endedHolds, expiredGroups, holdRefusals } from "../partitions/holds.js";
 import { losses } from "../partitions/losses.js";
 import { pins } from "../partitions/pins.js";
 import { wantedReplicas } from "../partitions/wanted-replicas.js";
@@ -35,7 +36,10 @@ const tables: readonly DeclaredTable[] = [
   backupRoundsTable,
   clusterSettings,
   definedRetentions,
+  endedHolds,
+  expiredGroups,
   groupConfigs,
+  holdRefusals,
   indexedTopics,
   keyChecks,
   keyCheckProblems,

@@ -15,6 +15,7 @@ import { configurationProblems } from "./configuration-problems.js";
 import { isFault, takesRecords } from "./fitness.js";
 import { strandedOn } from "./former-disks.js";
 import { allPartitions, brokerNames, examples, type Found } from "./health-text.js";
+import { holdProblems } from "./holds.js";
 import { lossProblems } from "./losses.js";
 import { goalOf, isMoving } from "./partition-state.js";
 import { replicasMax } from "./placement.js";
@@ -70,6 +71,7 @@ export function clusterProblems(
     ...leaderless(image, partitions, takesCommands),
     ...belowMinimum(image, partitions, takesCommands),
     ...disksFull(image, partitions, fullNodeId),
+    ...holdProblems(image),
     ...brokersDown(image, partitions, takesCommands).map(warning("broker-down")),
     ...lossProblems(image),
     ...refusals.map(warning("node-refused")),

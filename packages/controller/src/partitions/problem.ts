@@ -29,6 +29,7 @@ export const problemCodes = [
   "unclean-election",
   "below-minimum",
   "disk-full",
+  "hold-fills-disk",
   "broker-down",
   "node-refused",
   "wrong-clock",

@@ -28,3 +28,7 @@ function subscribedTopics(metadata: Uint8Array): string[] | undefined {
  */
 export const namesOtherTopics = (one: Uint8Array, other: Uint8Array): boolean =>
   subscribedTopics(one)?.join(" ") !== subscribedTopics(other)?.join(" ");
+
+/** Metadata that is no subscription may stand for any topic. A topic's name is ASCII. */
+export const maySubscribeTo = (metadata: Uint8Array, topic: string): boolean =>
+  subscribedTopics(metadata)?.includes(Array.from(topic, (it) => it.charCodeAt(0)).join()) ?? true;

@@ -23,6 +23,7 @@ interface ExpiryRunnerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly findLogStarts: FindLogStarts | undefined;
+  readonly onExpired: ((groupIds: readonly string[]) => Promise<unknown>) | undefined;
 }
 
 const causes = {
@@ -57,7 +58,7 @@ export class ExpiryRunner {
   }
 
   async #check(): Promise<void> {
-    const { clock, findLogStarts, groups, logger } = this.#options;
+    const { clock, findLogStarts, groups, logger, onExpired } = this.#options;
     const logStarts =
       findLogStarts && (await findLogStarts(idlePartitions(groups.state, clock.nowMs())));
     for (let isDone = false; !isDone && !this.#isStopped; ) {
@@ -68,10 +69,11 @@ export class ExpiryRunner {
       } as const;
       const answer = (await groups.submit(command)) as AnswerOf<"expireOffsets">;
       for (const { cause, groupId: group, offsetCount } of answer.expired) {
-        logger.warn(
-          { group, offsetCount },
-          `a group's offsets expired, because ${causes[cause]}; if it runs again, it starts like a new group`,
-        );
+        logger.warn({ group, offsetCount }, `a group's offsets expired, because ${causes[cause]}`);
+      }
+      const unchosen = answer.expired.filter(({ cause }) => cause !== "age");
+      if (unchosen.length > 0) {
+        await onExpired?.(unchosen.map(({ groupId }) => groupId));
       }
       isDone = answer.isDone;
     }

@@ -1,6 +1,6 @@
 // An application: its topology, and the process that runs it.
 
-import { EventListeners, isTopicGone } from "@millrace/client-consumer";
+import { EventListeners, type Gap, isTopicGone, ownListener } from "@millrace/client-consumer";
 import {
   AbortSource,
   abortSignal,
@@ -289,6 +289,7 @@ export class Streams implements AsyncDisposable {
         signal.aborted || sdk.isClosed ? undefined : Promise.reject(error),
       );
       if (deployment !== undefined && !signal.aborted) {
+        const tellGap = (gap: Gap): void => this.#events?.tell("gap", gap);
         this.#worker = new Worker({
           ...parts,
           sdk,
@@ -297,7 +298,7 @@ export class Streams implements AsyncDisposable {
           warnings,
           isPaused: () => this.#isPaused,
           onFailed: (failure) => this.#events?.tell("failed", failure),
-          onGap: (gap) => this.#events?.tell("gap", gap),
+          onGap: this.#events?.isHeard("gap") ? tellGap : ownListener(tellGap),
         });
         await this.#worker.run(signal);
       }

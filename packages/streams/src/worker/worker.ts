@@ -2,7 +2,12 @@
 // continue while a commit is in flight, until they have spent their budget.
 
 import type { Consumer, Gap } from "@millrace/client-consumer";
-import { onMissedTombstones, onPassedOffsets, TimeSlicer } from "@millrace/client-consumer";
+import {
+  onMissedTombstones,
+  onPassedOffsets,
+  ownListener,
+  TimeSlicer,
+} from "@millrace/client-consumer";
 import { AbortSource, type ClusterClient, onAbort, underSignal } from "@millrace/client-core";
 import { isMillraceError, type TopicPartition } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
@@ -99,7 +104,10 @@ export class Worker {
       onLost: (partitions) => this.#close(this.#unassign(partitions)),
     });
     this.#consumer.on("gap", onGap);
-    this.#consumer.on("gap", (gap) => this.#onGap(gap));
+    this.#consumer.on(
+      "gap",
+      ownListener((gap) => this.#onGap(gap)),
+    );
     this.#consumer.on("topicDeleted", ({ details }) => {
       const change = `topic ${String(details["topic"])} was deleted`;
       this.#failUnlessStopping(changeRefusal(config.name, [change]));

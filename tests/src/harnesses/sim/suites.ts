@@ -7,6 +7,7 @@ import { disksSuite } from "./disks/disks-suite.js";
 import { everythingSuite, shortEverythingSuite } from "./everything/everything-suite.js";
 import { groupsSuite } from "./groups/groups-suite.js";
 import { handlersSuite } from "./handlers/handlers-suite.js";
+import { holdsSuite } from "./holds/holds-suite.js";
 import { jobAnswersSuite } from "./job-answers/job-answers-suite.js";
 import { jobsSuite } from "./jobs/jobs-suite.js";
 import { livenessSuite } from "./liveness/liveness-suite.js";
@@ -43,6 +44,7 @@ export const suites: readonly Suite[] = [
   streamsSuite,
   operatorSuite,
   servicesSuite,
+  holdsSuite,
   everythingSuite,
   shortEverythingSuite,
   twinsSuite,

@@ -80,22 +80,6 @@ describe("a dead letter", () => {
     return client;
   }
 
-  it.each([
-    [{ "retention.ms": "90d" }, 90 * DAY_MS, "topic"],
-    [{ "retention.ms": "-1" }, -1, "topic"],
-    [{ "retention.ms": "1h" }, 7 * DAY_MS, "default"],
-    [{}, 7 * DAY_MS, "default"],
-  ])("stays at least as long as a job of a topic with %j", async (config, ms, source) => {
-    await using broker = await createTestBroker();
-    const { entries } = await (await fail(broker, config))
-      .admin()
-      .describeConfig({ topic: "hooks-dead" });
-    expect(entries.find(({ key }) => key === "retention.ms")).toMatchObject({
-      value: String(ms),
-      source,
-    });
-  });
-
   it("is announced in health before retention deletes it, and counted afterwards", async () => {
     await using broker = await createTestBroker();
     const client = await fail(broker, {});

@@ -1,4 +1,4 @@
-// Retention and the unfinished jobs of a queue with `keepUnfinished`.
+// Retention and the unfinished jobs of a queue.
 
 import { loadMirrors } from "@millrace/broker";
 import { brokerFactsOf, ClusterWatch, planRemoval, WorkWatch } from "@millrace/client-admin";
@@ -12,7 +12,7 @@ import { evicted, hostOf, stateOf, tiered } from "../tiering/fixtures.js";
 await loadMirrors();
 
 const RETENTION_MS = 10_000;
-const trials = defineQueue("trials", { keepUnfinished: true });
+const trials = defineQueue("trials");
 const broker = { "log.retention.check.interval.ms": "1000", "remote.storage.chunk.bytes": "4096" };
 const padding = "x".repeat(600);
 
@@ -93,7 +93,7 @@ it("keeps a job in the object store, and still frees the disk", () =>
       expect(await startOf(world.prod)).toBeGreaterThan(0);
       await heldLogs(world.prod);
       const [held] = await heldLogs(world.prod);
-      expect(held).toMatchObject({ queue: "trials", jobId: "held", offset: 10 });
+      expect(held).toMatchObject({ holder: "trials", jobId: "held", offset: 10 });
       expect(held.heldBytes).toBeGreaterThan(4_000);
       await expectToRun(queue, sleep);
       expect(await startOf(world.prod)).toBe(21);
@@ -229,7 +229,7 @@ it("is named by health, and counted by the plan of a lowered retention", () =>
       const problems = await problemsOf(scene.world.prod);
       expect(problems.map(({ kind }) => kind)).not.toContain("expiring-jobs");
       expect(problems.find(({ kind }) => kind === "held-log").message).toMatch(
-        /The job "held" at offset 10 of trials-0 holds [\d,]+ bytes/,
+        /trials-0 is held from offset 10 by the unfinished job "held" of the queue trials: [\d,]+ bytes/,
       );
     },
     { broker },
@@ -247,7 +247,7 @@ it("names a job that was removed before its turn, until a worker has passed it",
       await sleep(70_000);
       const problems = await problemsOf(world.prod);
       expect(problems.find(({ kind }) => kind === "held-log").message).toMatch(
-        /The job "held" at offset 1 .* removed before its turn, start a worker/,
+        /offset 1 by the unfinished job "held" .* removed before its turn, start a worker/,
       );
       const ran = [];
       void queue.work(({ id }) => ran.push(id));
@@ -275,24 +275,40 @@ it.each(["keepUnfinished", "prioritized"])(
     }),
 );
 
-it.each([
-  [false, 6_000, 1],
-  [false, 3_000, 0],
-  [true, 6_000, 0],
-])(
-  "with keepUnfinished: %s, a wait of %i ms at half the retention warns %i times",
-  (keepUnfinished, delayMs, count) =>
-    simulated(async ({ client, sleep, warnings }) => {
-      const queue = client.queue(
-        defineQueue("trials", { retentionMs: RETENTION_MS, keepUnfinished }),
-      );
-      await Promise.all([queue.add(1), queue.add(2)]);
-      await sleep(RETENTION_MS / 2);
-      void queue.work((job) => job.postpone({ delayMs }));
-      await sleep(1_000);
-      expect(warnings.filter((text) => text.includes("retention.ms"))).toHaveLength(count);
-    }),
-);
+it("lets the jobs of keepUnfinished: false expire, until that queue is deleted", () =>
+  simulated(
+    async ({ client, connect, sleep, world }) => {
+      const { admin } = world.prod;
+      const options = { retentionMs: RETENTION_MS, keepUnfinished: false };
+      const queue = client.queue(defineQueue("trials", options));
+      await queue.ready();
+      await queue.add(1);
+      await sleep(2 * RETENTION_MS);
+      expect([await startOf(world.prod), await admin.queues.settings("trials")]).toMatchObject([
+        1,
+        { keepUnfinished: false },
+      ]);
+      await admin.deleteTopic("trials");
+      await admin.deleteGroup("trials");
+      await connect()
+        .queue(defineQueue("trials", { retentionMs: RETENTION_MS }))
+        .add(2);
+      await sleep(2 * RETENTION_MS);
+      expect(await startOf(world.prod)).toBe(0);
+    },
+    { broker },
+  ));
+
+it("holds nothing in a topic that a deleted queue has left behind", () =>
+  simulated(
+    async ({ client, sleep, world }) => {
+      await client.queue(defineQueue("trials", { retentionMs: RETENTION_MS })).add(1);
+      await world.prod.admin.deleteGroup("trials", { keepTopic: true });
+      await sleep(2 * RETENTION_MS);
+      expect(await startOf(world.prod)).toBe(1);
+    },
+    { broker },
+  ));
 
 it("lets retention go on after a trim of the held job, without a worker", () =>
   simulated(

@@ -8,6 +8,7 @@ import {
   mirrorsOf,
   queueObjects,
   SCHEMAS_TOPIC,
+  topicConfig,
 } from "@millrace/controller";
 import { MillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
 import type { LeaderVerdicts } from "../../fitness/leader-check.js";
@@ -88,8 +89,9 @@ const groupConfigs = (image: MetadataImage, access: Access): Description["groupC
 const queuesOf = (image: MetadataImage, access: Access): Description["queues"] =>
   [...queueObjects.all(image)]
     .filter(([groupId]) => access.shows("group", groupId))
-    .map(([groupId, { subscriptions }]) => ({
+    .map(([groupId, { expiresUnfinished, subscriptions }]) => ({
       groupId,
+      expiresUnfinished,
       subscriptions: subscriptions.filter(
         (name) => /[*?]/.test(name) || access.shows("topic", name),
       ),
@@ -117,6 +119,7 @@ function describeTopic(
     history: historyOf({ clusterId: broker.clusterId, image }, topicId),
     partitionCount: topic.partitions.length,
     config: { ...copiedConfig(broker, name), ...ownWindow(broker, name) },
+    inheritsRetention: !topicConfig(image, name).has(RETENTION_KEY),
     isMirror: !isOriginal(entry),
     blockedBy: phase === "blocked" ? (mirror?.remoteClusterId ?? null) : null,
     promotion: isPromoted

@@ -1,8 +1,9 @@
 // The part of queues that other features may import.
 
+export type { HeldJobs, QueueShares } from "./answers/leader/held-jobs.js";
 export { createdTopicsOf, recordQueue } from "./settings/queue-object.js";
 export type { QueueDefaults } from "./settings/queue-settings.js";
-export { keepingQueues } from "./settings/queues-of-topic.js";
+export { keepingQueues, type QueuesOfTopic } from "./settings/queues-of-topic.js";
 export { pageBytesOf, shortenBacklogs } from "./storage/shorten-backlogs.js";
 export {
   countFinished,

@@ -58,6 +58,10 @@ export const describeStats: NativeOperation<"describeStats", Services> = {
     const exceededRetention: { topic: string; key: string }[] = [];
     const allLed = visible.flatMap((topic) => broker.partitions.ledOf(topic));
     const heldLogs = await heldLogsOf(broker, allLed, call.access);
+    const losses = (request.groups && broker.extensions.groupHolds?.losses()) || [];
+    const endedHolds = shown(losses, call.access)
+      .filter(({ topicId }) => topicId === null || !call.access.topicProblem(topicId, "describe"))
+      .map(({ groupId, message }) => ({ groupId, message }));
     for (const topic of visible) {
       const led = broker.partitions.ledOf(topic);
       exceededRetention.push(...exceededLimits(broker, led));
@@ -88,6 +92,7 @@ export const describeStats: NativeOperation<"describeStats", Services> = {
         ...(undelivered.length > 0 && { undelivered }),
         ...(exceededRetention.length > 0 && { exceededRetention }),
         ...(heldLogs.length > 0 && { heldLogs }),
+        ...(endedHolds.length > 0 && { endedHolds }),
       },
       items,
     };

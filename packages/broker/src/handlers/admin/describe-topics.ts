@@ -17,7 +17,7 @@ import { topicConfigValues } from "../../partitions/topic-config-values.js";
 import { topicResource } from "../../requests/authorization.js";
 import type { Access } from "../../security/access.js";
 import type { NativeOperation } from "../base/handler.js";
-import { outlookOf } from "./topic-retention.js";
+import { outlookOf, shownHold } from "./topic-retention.js";
 
 type Services = Needs<
   "config" | "controller" | "extensions" | "freshMetadata" | "nodeId" | "partitions" | "runtime"
@@ -46,7 +46,7 @@ export const describeTopics: NativeOperation<"describeTopics", Services> = {
         typeof topic === "string"
           ? unknown(topic)
           : {
-              ...found(broker, topic, call.access),
+              ...(await found(broker, topic, call.access)),
               ...(request.retention && (await outlookOf(broker, topic, request.retention))),
             };
       items.push(encodeCbor(described, topicDescription));
@@ -56,7 +56,7 @@ export const describeTopics: NativeOperation<"describeTopics", Services> = {
   },
 };
 
-function found(broker: Services, topic: TopicImage, access: Access): Described {
+async function found(broker: Services, topic: TopicImage, access: Access): Promise<Described> {
   const showsConfig = access.problemOf("describeConfigs", "topic", topic.name) === undefined;
   const config = showsConfig ? topicConfigValues(broker, topic.name) : [];
   return {
@@ -68,7 +68,9 @@ function found(broker: Services, topic: TopicImage, access: Access): Described {
     readOnlyReason: readOnlyReason(broker.controller.image, topic.topicId),
     replicationFactor: topic.partitions[0] === undefined ? 0 : goalOf(topic.partitions[0]).length,
     config: config.map(({ key, value, source }) => ({ key, value, source })),
-    partitions: topic.partitions.map((image) => describePartition(broker, image)),
+    partitions: await Promise.all(
+      topic.partitions.map((it) => describePartition(broker, it, access)),
+    ),
     backup: backupOf(broker, topic),
   };
 }
@@ -80,10 +82,11 @@ function backupOf({ controller: { image } }: Services, topic: TopicImage): Descr
   return copies.length === 0 ? undefined : { sizeBytes, timeMs };
 }
 
-function describePartition(
+async function describePartition(
   broker: Services,
   image: PartitionImage,
-): Described["partitions"][number] {
+  access: Access,
+): Promise<Described["partitions"][number]> {
   const lookup = broker.partitions.find(image.topicId, image.partition);
   const here = lookup.ok ? lookup.partition : undefined;
   const log = here?.log;
@@ -106,6 +109,7 @@ function describePartition(
     openTransaction: openTransactionOf(log),
     evictionWaitsFor: here === undefined ? null : evictionWaitOf(here),
     state: log?.state ?? (isElsewhere ? "online" : "offline"),
+    hold: here && (await shownHold(broker, here, access)),
   };
 }
 

@@ -2,10 +2,9 @@
 
 import type { TopicImage } from "@millrace/controller";
 import { segmentsFollowRetention } from "@millrace/controller";
-import type { RequestOf, ResponseOf } from "@millrace/protocol";
+import type { PartitionHold, RequestOf, ResponseOf } from "@millrace/protocol";
 import { retentionRolls } from "@millrace/storage";
 import type { Needs } from "../../broker-services.js";
-import type { KeptJob } from "../../extensions.js";
 import type { Partition } from "../../partitions/partition.js";
 import type { Access } from "../../security/access.js";
 
@@ -25,11 +24,12 @@ export async function outlookOf(
   topic: TopicImage,
   limits: Limits,
 ): Promise<Outlook> {
-  const asked = broker.partitions.ledOf(topic).map(async (led) => {
-    const job = await broker.extensions.keptJobs?.oldest(led);
-    return job === undefined ? [] : { ...job, partition: led.partition };
-  });
-  const kept = (await Promise.all(asked)).flat();
+  const jobs = (await broker.extensions.holds?.keptJobs(broker.partitions.ledOf(topic))) ?? [];
+  const kept = Array.from(jobs, ([{ partition }, { groupId, offset }]) => ({
+    partition,
+    queue: groupId,
+    offset,
+  }));
   const byPartition = new Map(kept.map((job) => [job.partition, job]));
   return {
     forecast: forecastOf(broker, topic, limits, byPartition),
@@ -42,7 +42,7 @@ function forecastOf(
   { nodeId, partitions, runtime }: Services,
   topic: TopicImage,
   limits: Limits,
-  kept: ReadonlyMap<number, KeptJob>,
+  kept: ReadonlyMap<number, { readonly offset: number }>,
 ): Outlook["forecast"] {
   const nowMs = runtime.clock.nowMs();
   return topic.partitions.flatMap(({ leader, partition }) => {
@@ -93,20 +93,28 @@ export function exceededLimits(
     : [];
 }
 
-/** Resolves to the partitions in which an unfinished job holds retention back. */
-export async function heldLogsOf(
+/** Resolves to a partition's hold, without the names that the caller may not know. */
+export async function shownHold(
   { extensions }: Services,
+  partition: Partition,
+  access: Access,
+): Promise<PartitionHold | undefined> {
+  const showsJob = access.may("read", "topic", partition.topic);
+  const hold = await extensions.holds?.holdOf(partition, showsJob);
+  return hold?.holder && !access.shows("group", hold.holder)
+    ? { ...hold, holder: "", jobId: null }
+    : hold;
+}
+
+/** Resolves to the partitions in which a stored position holds retention back. */
+export async function heldLogsOf(
+  broker: Services,
   led: readonly Partition[],
   access: Access,
 ): Promise<NonNullable<ResponseOf<"describeStats">["heldLogs"]>> {
   const asked = led.map(async (each) => {
-    const { partition, topic } = each;
-    const holder = await extensions.keptJobs?.holder(each);
-    if (holder === undefined || !access.shows("group", holder.queue)) {
-      return [];
-    }
-    const jobId = access.may("read", "topic", topic) ? holder.jobId : null;
-    return { ...holder, jobId, topic, partition };
+    const hold = await shownHold(broker, each, access);
+    return hold === undefined ? [] : { ...hold, topic: each.topic, partition: each.partition };
   });
   return (await Promise.all(asked)).flat();
 }

@@ -142,7 +142,7 @@ const nothing = (partitionIndex: number) => ({
 });
 
 async function committed(
-  broker: Services,
+  broker: Services & Needs<"extensions">,
   {
     groupId,
     requireStable,
@@ -199,7 +199,7 @@ async function committed(
 
 const LISTS_GROUPS_FROM = 8;
 
-export const offsetFetch: KafkaOperation<"offsetFetch", Services> = {
+export const offsetFetch: KafkaOperation<"offsetFetch", Services & Needs<"extensions">> = {
   authorize: { group: "describe", topic: "describe" },
   audit: "none",
   quota: "exempt",

@@ -5,12 +5,20 @@ import { textBytes } from "@millrace/client-core";
 import {
   MillraceError,
   RECORD_BATCH_HEADER_BYTES,
+  REPLAY_FIRST_HEADER,
+  REPLAY_ORIGIN_HEADER,
+  REPLAY_TARGET_HEADER,
   RecordBatchBuilder,
   type RecordHeader,
   type RecordLimits,
 } from "@millrace/protocol";
 import { isCompacted, type LogConfig } from "@millrace/storage";
+import { sameBytes } from "../../util/same-bytes.js";
 import { checksSchemas, SchemaCheck, type SubjectLookup } from "./schema-check.js";
+
+const replayHeaders = [REPLAY_TARGET_HEADER, REPLAY_ORIGIN_HEADER, REPLAY_FIRST_HEADER].map(
+  (name) => textBytes(name),
+);
 
 export interface AdmittedRecord {
   readonly key: Uint8Array | null;
@@ -23,8 +31,11 @@ export class Admission {
   readonly #topic: string;
   readonly #config: LogConfig;
   readonly #schemas: SchemaCheck | undefined;
+  readonly #refusal: string | undefined;
 
-  constructor(topic: string, config: LogConfig) {
+  /** @param refusal why the topic takes only replays of dead letters, which finish work */
+  constructor(topic: string, config: LogConfig, refusal?: string) {
+    this.#refusal = refusal;
     this.#topic = topic;
     this.#config = config;
     this.#schemas = checksSchemas(config) ? new SchemaCheck(topic, config) : undefined;
@@ -54,6 +65,20 @@ export class Admission {
     return this.#schemas !== undefined;
   }
 
+  get #visit(): RecordLimits["visit"] {
+    const refusal = this.#refusal;
+    return refusal === undefined
+      ? this.#schemas?.visit
+      : (record) => {
+          if (
+            ![...record.headers].some(({ key }) => replayHeaders.some((it) => sameBytes(it, key)))
+          ) {
+            throw new MillraceError("POLICY_VIOLATION", refusal);
+          }
+          this.#schemas?.visit(record);
+        };
+  }
+
   /** Returns the rules as the validation of an encoded batch takes them. */
   batchLimits(nowMs: number): RecordLimits & { readonly maxMessageBytes: number } {
     const config = this.#config;
@@ -61,7 +86,7 @@ export class Admission {
     return {
       maxMessageBytes: config.maxMessageBytes,
       requireKeys: this.requiresKey,
-      visit: this.#schemas?.visit,
+      visit: this.#visit,
       logAppendTimeMs: isStamped ? nowMs : undefined,
       minTimestampMs: isStamped
         ? undefined
@@ -88,7 +113,7 @@ export class Admission {
       const message = `the record has ${bytes} bytes, and max.message.bytes or segment.bytes of topic ${this.#topic} allows ${maxBatchBytes}`;
       throw new MillraceError("MESSAGE_TOO_LARGE", message);
     }
-    this.#schemas?.visit({
+    this.#visit?.({
       index,
       key,
       value,

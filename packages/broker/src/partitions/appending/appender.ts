@@ -71,6 +71,8 @@ export interface AppendServices {
   readonly schemas: { readonly subjects?: SubjectLookup };
   readonly recordIds: BrokerIds;
   readonly names: BrokerNames;
+  /** Returns why a hold that fills a disk keeps new records out of the topic. */
+  readonly holdRefusal: (topicId: string) => string | undefined;
   /** Returns why a mirror keeps producers out of the topic. */
   readonly readOnlyReason: (topicId: string) => string | undefined;
 }
@@ -158,8 +160,8 @@ export class Appender {
   /** Does the checks that take time: decompression, and asking the schema registry. */
   async #validateContents(request: AppendRequest): Promise<Appended> {
     const { acks, batch, sender } = request;
-    const { config, topic } = this.#target.log;
-    const admission = new Admission(topic, config);
+    const { config } = this.#target.log;
+    const admission = this.#admission(request);
     if (!isCompressed(batch) && !admission.needsConfirmation) {
       return this.#validate(request);
     }
@@ -199,8 +201,7 @@ export class Appender {
       return obstacle;
     }
     try {
-      const { config, topic } = this.#target.log;
-      const limits = validated?.limits ?? this.#limits(request, new Admission(topic, config));
+      const limits = validated?.limits ?? this.#limits(request, this.#admission(request));
       const header = validated?.header ?? validateProducedBatch(request.batch, 0, limits);
       if (header.sizeBytes !== request.batch.length) {
         return refuse("INVALID_RECORD", "a request carries exactly one batch per partition");
@@ -285,6 +286,13 @@ export class Appender {
     }
     const lack = acks === -1 ? target.replicaProblem : undefined;
     return lack === undefined ? undefined : refuse("NOT_ENOUGH_REPLICAS", lack);
+  }
+
+  /** A broker writes only what was accepted before, such as a delayed record. */
+  #admission({ writer }: AppendRequest): Admission {
+    const { config, topic, topicId } = this.#target.log;
+    const refusal = writer === NODE_PRINCIPAL ? undefined : this.#services.holdRefusal(topicId);
+    return new Admission(topic, config, refusal);
   }
 
   #limits(request: AppendRequest, admission: Admission): Limits {

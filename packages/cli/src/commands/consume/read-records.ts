@@ -1,6 +1,11 @@
 // Reads topics for `millrace consume`, up to where it is to stop, and reports what it waits for.
 
-import { Consumer, type ConsumerBatch, type ConsumerRecord } from "@millrace/client-consumer";
+import {
+  Consumer,
+  type ConsumerBatch,
+  type ConsumerRecord,
+  ownListener,
+} from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
 import { replacedTopicText } from "@millrace/client-core";
 import { isMillraceError } from "@millrace/protocol";
@@ -158,7 +163,10 @@ export async function readRecords(
     onReplay: options.replays ? "deliver" : "skip",
     group,
   });
-  consumer.on("gap", ({ message }) => terminal.note(terminal.noteColors.yellow(message)));
+  consumer.on(
+    "gap",
+    ownListener(({ message }) => terminal.note(terminal.noteColors.yellow(message))),
+  );
   waiting.watch(() => obstacleOf(consumer));
   // Looking up where to begin waits for the leaders, without end.
   const leave = (): void => void consumer.close();

@@ -15,6 +15,7 @@ import { dependentsOf } from "../queues/topic-dependents.js";
 interface DeleteOptions extends ClientOptions {
   readonly yes?: boolean;
   readonly keepTopic?: boolean;
+  readonly topic?: string;
 }
 
 const RUNS_AGAIN = "a later worker runs all jobs that its topic still has, the finished ones again";
@@ -35,13 +36,31 @@ async function protectQueue(admin: Admin, name: string, signal: AbortSignal): Pr
   });
 }
 
+async function deleteOffsets(
+  context: CommandContext,
+  name: string,
+  options: DeleteOptions & { readonly topic: string },
+): Promise<void> {
+  const { signal, terminal } = context;
+  const { topic } = options;
+  const question = `Forget how far the group ${name} is in ${topic}, and let retention delete what it has not read?`;
+  if (await isConfirmed(context, options, question, "deleted")) {
+    await withAdmin(context, options, (admin) => admin.deleteGroupOffsets(name, topic, { signal }));
+    const done = `Deleted the offsets of group ${name} in ${topic}.`;
+    terminal.out(options.json ? jsonText({ groupId: name, topic }) : done);
+  }
+}
+
 async function deleteGroup(
   context: CommandContext,
   name: string,
   options: DeleteOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
-  const { keepTopic } = options;
+  const { keepTopic, topic } = options;
+  if (topic !== undefined) {
+    return await deleteOffsets(context, name, { ...options, topic });
+  }
   const question = `Delete the group ${name}, and forget how far it is?`;
   const isDeleted = await withAdmin(context, options, async (admin, client) => {
     // The deletion reports a group that is missing or forbidden.
@@ -70,8 +89,12 @@ async function deleteGroup(
 export const groupsDeleteCommand: Definition = (command) =>
   command
     .argument("<name>", "a consumer group")
+    .option("--topic <name>", "delete only its offsets in this topic, which no member may read")
     .option("--keep-topic", "delete a queue's group, although its topic and jobs stay")
     .option("-y, --yes", "do not ask")
     .clientOptions()
-    .examples(["millrace groups delete billing --yes"])
+    .examples([
+      "millrace groups delete billing --yes",
+      "millrace groups delete billing --topic refunds",
+    ])
     .runs(deleteGroup);

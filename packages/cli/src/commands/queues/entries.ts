@@ -30,7 +30,7 @@ export const queuesEntries: readonly CatalogueEntry[] = [
   },
   {
     path: ["queues", "keep-unfinished"],
-    summary: "keep retention.ms from deleting unfinished jobs",
+    summary: "choose whether retention.ms spares unfinished jobs",
     load: async () => (await import("./queues-settings.js")).queuesKeepUnfinishedCommand,
   },
   {

@@ -38,7 +38,10 @@ function limitsOf(row: Row): string {
     rateLimit: row.rateLimit && formatRateLimit(row.rateLimit),
     ...runningLimitTexts(row),
     prioritized: row.prioritized && "by priority",
-    keepUnfinished: row.keepUnfinished && "keeps unfinished",
+    keepUnfinished:
+      row.keepUnfinished === false
+        ? "unfinished jobs expire"
+        : row.keepUnfinished && "keeps unfinished",
   };
   return Object.values(texts).filter(Boolean).join(", ") || "-";
 }

@@ -131,7 +131,7 @@ async function keepUnfinished(
 export const queuesKeepUnfinishedCommand: Definition = (command) =>
   command
     .with(addQueue)
-    .option("--off", "let retention.ms delete unfinished jobs again")
+    .option("--off", "let retention.ms delete unfinished jobs too")
     .examples([
       "millrace queues keep-unfinished reports",
       "millrace queues keep-unfinished reports --off",

@@ -1,7 +1,7 @@
 // `millrace topics describe [NAME...]`: a line per topic and a line per partition, under the
 // headings people grep.
 
-import type { PartitionDescription, TopicDescription } from "@millrace/client-admin";
+import { holdText, type PartitionDescription, type TopicDescription } from "@millrace/client-admin";
 import { flushPolicyText, parseLogConfig, topicConfigProblem } from "@millrace/storage";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
@@ -163,6 +163,11 @@ function printTopic(
   });
   for (const line of pendingEvictions(topic)) {
     terminal.out(`  ${line}`);
+  }
+  for (const { hold, partition } of topic.partitions) {
+    if (hold) {
+      terminal.out(`  Partition ${partition}: ${escapeControls(holdText(hold, formatBytes))}.`);
+    }
   }
   for (const line of waitingReaders(topic)) {
     terminal.out(`  ${colors.yellow(line)}`);

@@ -4,9 +4,11 @@
 
 import {
   array,
+  boolean,
   GROUP_ID_LENGTH_MAX,
   type Infer,
   map,
+  optional,
   type TopicId,
   text,
 } from "@millrace/protocol";
@@ -24,6 +26,10 @@ const queueSchema = map({
   subscriptions: array(text()),
   /** Only these topics may be deleted with the queue. A later topic of the same name has another id. */
   createdTopicIds: array(text()),
+  /** The queue has `keepUnfinished: false`. That ends with its group. */
+  expiresUnfinished: optional(boolean, false),
+  /** The group was deleted, so the jobs in the topic of its name wait for no worker. */
+  isDeleted: optional(boolean, false),
 });
 
 export type QueueObject = Infer<typeof queueSchema>;
@@ -42,11 +48,9 @@ export const definedTopicOf = (image: MetadataImage, groupId: string): TopicId |
     ? image.topicsByName.get(groupId)?.topicId
     : undefined;
 
-/** Adds to a queue's object. Deleted topics leave it, and an empty object is deleted. */
+/** Adds to a queue's object; `isDeleted` ends its subscriptions. Deleted topics leave it, and an empty object is deleted. */
 export interface QueueChange extends Partial<QueueObject> {
   readonly groupId: string;
-  /** The group is gone, so its subscriptions end. */
-  readonly isDeleted?: boolean;
 }
 
 /** Returns the object after the change: null if it is deleted, and undefined if it stays as it is. */
@@ -55,14 +59,18 @@ export function changedQueue(
   change: QueueChange,
 ): QueueObject | null | undefined {
   const before = queueObjects.get(image, change.groupId) ?? null;
-  const joined = (field: keyof QueueObject): string[] => [
+  const joined = (field: "createdTopicIds" | "subscriptions"): string[] => [
     ...new Set([...(before?.[field] ?? []), ...(change[field] ?? [])]),
   ];
   const all = change.isDeleted === true ? [] : joined("subscriptions");
   const subscriptions = all.length > SUBSCRIPTIONS_MAX || all.includes("*") ? ["*"] : all;
   const createdTopicIds = joined("createdTopicIds").filter((id) => image.topicsById.has(id));
-  const after =
-    subscriptions.length + createdTopicIds.length === 0 ? null : { subscriptions, createdTopicIds };
+  const expiresUnfinished =
+    change.isDeleted !== true && (change.expiresUnfinished ?? before?.expiresUnfinished ?? false);
+  const isRenewed = (change.subscriptions ?? change.createdTopicIds ?? []).length > 0;
+  const isDeleted = change.isDeleted ?? (!isRenewed && before?.isDeleted === true);
+  const isEmpty = subscriptions.length + createdTopicIds.length === 0 && !expiresUnfinished;
+  const after = isEmpty ? null : { subscriptions, createdTopicIds, expiresUnfinished, isDeleted };
   return JSON.stringify(after) === JSON.stringify(before) ? undefined : after;
 }
 

@@ -6,6 +6,7 @@ import { pinnedPartitions, unpinRecords } from "../../partitions/pins.js";
 import { forgetWantedReplicas } from "../../partitions/wanted-replicas.js";
 import { type CommandOutcome, failure, type ItemResult, success } from "../command.js";
 import { forgetDefinedRetention } from "./defined-retention.js";
+import { forgetHolds } from "./holds.js";
 import { forgetIndexedTopic } from "./indexed-topics.js";
 import { forgetKeyCheck } from "./key-index.js";
 import { forgetPartitionsAdded } from "./record-ids.js";
@@ -40,6 +41,7 @@ export function deleteTopics(
     records.push(
       { kind: "removeTopic", body: { topicId } },
       ...forgetPartitionsAdded(image, topicId),
+      ...forgetHolds(image, topicId),
       ...forgetKeyCheck(image, topicId),
       ...forgetIndexedTopic(image, topicId),
       ...forgetDefinedRetention(image, topicId),

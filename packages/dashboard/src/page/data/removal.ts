@@ -1,3 +1,3 @@
 // Plans removals. It is loaded with the first dialog that can remove records.
 
-export { partitionWarning, planRemoval } from "@millrace/client-admin";
+export { holdText, partitionWarning, planRemoval } from "@millrace/client-admin";

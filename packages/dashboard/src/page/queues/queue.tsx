@@ -143,7 +143,10 @@ function Head(props: {
     props.queue;
   const facts: Record<Exclude<keyof QueueSettings, "paused">, unknown> = {
     prioritized: prioritized && "by priority",
-    keepUnfinished: props.queue.keepUnfinished && "keeps unfinished jobs",
+    keepUnfinished:
+      props.queue.keepUnfinished === false
+        ? "unfinished jobs expire"
+        : props.queue.keepUnfinished && "keeps unfinished jobs",
     rateLimit:
       rateLimit && `at most ${plural(rateLimit.max, "job")} in ${duration(rateLimit.perMs)}`,
     maxRunning: maxRunning && `at most ${count(maxRunning)} running`,

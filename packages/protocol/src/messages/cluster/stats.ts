@@ -15,6 +15,7 @@ import {
   withOptional,
 } from "../../schema.js";
 import { count, int32, safeInteger } from "../fields.js";
+import { holdFields } from "./holds.js";
 
 export const describeStatsRequest = map({
   /** The newest points of each series, at most this many; 0: none. */
@@ -91,20 +92,12 @@ const undeliveredRecords = tuple({ topic: text(249), reason: text(64), records: 
 /** `key` is `retention.ms` or `retention.bytes`. */
 const exceededLimit = tuple({ topic: text(249), key: text(64) });
 
-const heldLog = tuple({
-  topic: text(249),
-  partition: count,
-  queue: text(),
-  /** The offset of the queue's oldest unfinished job. */
-  offset: safeInteger,
-  /** null if the caller may not read the topic, or the job could not be read. */
-  jobId: nullable(text()),
-  /** The bytes that retention would delete without that job. */
-  heldBytes: safeInteger,
-});
+const heldLog = tuple({ topic: text(249), partition: count, ...holdFields });
+
+const endedHold = tuple({ groupId: text(), message: text() });
 
 export const describeStatsResponse = withOptional<
-  "estimatedTopics" | "undelivered" | "exceededRetention" | "heldLogs"
+  "estimatedTopics" | "undelivered" | "exceededRetention" | "heldLogs" | "endedHolds"
 >()(
   map({
     nodeId: int32,
@@ -131,8 +124,10 @@ export const describeStatsResponse = withOptional<
       array(exceededLimit),
       undefined,
     ),
-    /** With `topics`: the led partitions in which an unfinished job holds retention back. */
+    /** With `topics`: the led partitions in which a stored position holds retention back. */
     heldLogs: sparse<readonly Infer<typeof heldLog>[] | undefined>(array(heldLog), undefined),
+    /** With `groups`: those for which retention has stopped waiting, and which have not moved on. */
+    endedHolds: sparse<readonly Infer<typeof endedHold>[] | undefined>(array(endedHold), undefined),
     topics: array(topicStats),
   }),
 );

@@ -29,6 +29,7 @@ import {
   topicResult,
 } from "../fields.js";
 import { stamp } from "../records/history.js";
+import { type PartitionHold, partitionHold } from "./holds.js";
 
 export const metadataRequest = map({
   /** By name; null: all topics (if `topicIds` is empty, too). */
@@ -145,49 +146,53 @@ export const describeTopicsRequest = withOptional<"retention">()(
 /** Where a configuration value comes from. */
 export const configSource = text(64);
 
-export const partitionDescription = tuple({
-  partition: count,
-  leaderId: int32,
-  leaderEpoch: int32,
-  replicas: array(int32),
-  isr: array(int32),
-  /** The rest is known to the leader only; -1 where this broker is not it. */
-  logStartOffset: safeInteger,
-  highWatermark: safeInteger,
-  logEndOffset: safeInteger,
-  /** Everything below is fsynced on the leader. */
-  flushedOffset: safeInteger,
-  sizeBytes: safeInteger,
-  segmentCount: int32,
-  /** "online", or why not: "quarantined", "offline". */
-  state: text(64),
-  /**
-   * Out-of-sync replicas that have every committed record. One of them leads when no in-sync
-   * replica can (KIP-966).
-   */
-  eligibleLeaderReplicas: optional(array(int32), []),
-  /** Replicas that a reassignment is adding. */
-  addingReplicas: optional(array(int32), []),
-  /** Replicas that go when those are in sync. */
-  removingReplicas: optional(array(int32), []),
-  /** The oldest one that has not ended here: readers of committed records stand in front of it. null: none. */
-  openTransaction: optional(
-    nullable(
-      map({
-        producerId: integer(0),
-        producerEpoch: integer(0, 32_767),
-        firstOffset: integer(0),
-        sinceMs: safeInteger,
-      }),
+export const partitionDescription = withOptional<"hold">()(
+  tuple({
+    partition: count,
+    leaderId: int32,
+    leaderEpoch: int32,
+    replicas: array(int32),
+    isr: array(int32),
+    /** The rest is known to the leader only; -1 where this broker is not it. */
+    logStartOffset: safeInteger,
+    highWatermark: safeInteger,
+    logEndOffset: safeInteger,
+    /** Everything below is fsynced on the leader. */
+    flushedOffset: safeInteger,
+    sizeBytes: safeInteger,
+    segmentCount: int32,
+    /** "online", or why not: "quarantined", "offline". */
+    state: text(64),
+    /**
+     * Out-of-sync replicas that have every committed record. One of them leads when no in-sync
+     * replica can (KIP-966).
+     */
+    eligibleLeaderReplicas: optional(array(int32), []),
+    /** Replicas that a reassignment is adding. */
+    addingReplicas: optional(array(int32), []),
+    /** Replicas that go when those are in sync. */
+    removingReplicas: optional(array(int32), []),
+    /** The oldest one that has not ended here: readers of committed records stand in front of it. null: none. */
+    openTransaction: optional(
+      nullable(
+        map({
+          producerId: integer(0),
+          producerEpoch: integer(0, 32_767),
+          firstOffset: integer(0),
+          sinceMs: safeInteger,
+        }),
+      ),
+      null,
     ),
-    null,
-  ),
-  /**
-   * The reason that a tiered partition keeps its oldest segment: "retention", "segment-roll",
-   * "replication", "transaction", "upload" or "local-retention". null: it has none, or is not tiered.
-   */
-  evictionWaitsFor: optional(nullable(text(64)), null),
-});
+    /**
+     * The reason that a tiered partition keeps its oldest segment: "retention", "segment-roll",
+     * "replication", "transaction", "upload" or "local-retention". null: it has none, or is not tiered.
+     */
+    evictionWaitsFor: optional(nullable(text(64)), null),
+    /** The position that keeps expired records. Absent if none does. */
+    hold: sparse<PartitionHold | undefined>(partitionHold, undefined),
+  }),
+);
 
 const topicBackup = map({
   /** The size of the topic's copy in the object store. */

@@ -196,7 +196,7 @@ export const offsetProgress = withOptional<"firstPass" | "isList" | "leaderEpoch
   }),
 );
 
-const offsetProgressBytes = optional(nullable(bytes(65536)), null);
+export const offsetProgressBytes = optional(nullable(bytes(65536)), null);
 
 export const offsetCommitRequest = map({
   groupId,
@@ -226,7 +226,7 @@ export const offsetCommitResponse = map({
 });
 
 export const offsetFetchRequest = withOptional<
-  "knowsFailures" | "withStandstills" | "withoutLostRecords"
+  "knowsFailures" | "withEndedHolds" | "withStandstills" | "withoutLostRecords"
 >()(
   map({
     groupId,
@@ -239,6 +239,8 @@ export const offsetFetchRequest = withOptional<
     withProgress: optional(boolean, false),
     /** Only a broker of 0.10.0 reads it, and needs true. */
     knowsFailures: sparse<boolean | undefined>(boolean, undefined),
+    /** The response has `endedHolds`. */
+    withEndedHolds: sparse<boolean | undefined>(boolean, undefined),
     /** The response has `standstills`. */
     withStandstills: sparse<boolean | undefined>(boolean, undefined),
     /** Only a broker of 0.10.0 reads it. It then lowers an offset that counts lost records. */
@@ -302,6 +304,13 @@ const memberReport = withOptional<"stated">()(
   }),
 );
 
+const endedHold = tuple({
+  /** null: the group's offsets have expired in all topics. */
+  topicId: nullable(topicId),
+  /** What has happened, and how the group goes on. */
+  message: text(),
+});
+
 /** A position as it was committed, in the form that `checkPositions` takes. */
 const committedPosition = tuple({
   topicId,
@@ -315,9 +324,11 @@ const committedPosition = tuple({
 });
 
 export const offsetFetchResponse = withOptional<
-  "queueDefaults" | "standstills" | "reports" | "committed"
+  "endedHolds" | "queueDefaults" | "standstills" | "reports" | "committed"
 >()(
   map({
+    /** With `withEndedHolds`: the topics in which retention has stopped waiting for the group. */
+    endedHolds: sparse<readonly Infer<typeof endedHold>[] | undefined>(array(endedHold), undefined),
     /** Without the records that their logs have lost. A member checks the epoch of a member's commit itself. */
     partitions: array(
       withOptional<"pages">()(
@@ -425,3 +436,7 @@ export const deleteGroupsRequest = withOptional<"keepTopic">()(
 export const deleteGroupsResponse = map({
   groups: array(map({ groupId, errorCode: errorNumber, errorMessage })),
 });
+
+export const deleteGroupOffsetsRequest = map({ groupId, topic: topicName });
+
+export const deleteGroupOffsetsResponse = map({});

@@ -60,7 +60,12 @@ export const describeQueueSettingsRequest = map({
 });
 
 export const describeQueueSettingsResponse = withOptional<
-  "createdTopics" | "maxRunning" | "maxRunningPerKey" | "prioritized" | "keepUnfinished"
+  | "createdTopics"
+  | "maxRunning"
+  | "maxRunningPerKey"
+  | "prioritized"
+  | "keepUnfinished"
+  | "expiresUnfinished"
 >()(
   map({
     paused: boolean,
@@ -71,8 +76,10 @@ export const describeQueueSettingsResponse = withOptional<
     maxRunningPerKey: ifAny(count),
     /** Jobs start in the order of their priorities. */
     prioritized: ifAny(boolean),
-    /** `retention.ms` deletes no unfinished job. */
+    /** `retention.ms` deletes no unfinished job, in any of the queue's topics. */
     keepUnfinished: ifAny(boolean),
+    /** `retention.ms` deletes unfinished jobs, also in the topic of the queue's name. */
+    expiresUnfinished: ifAny(boolean),
     /** The existing topics that the queue has created. */
     createdTopics: ifAny(array(topicName)),
   }),
@@ -106,7 +113,9 @@ export const raiseRetentionResponse = map({
   outcome: oneOf("raised", "enough", "kept"),
 });
 
-export const limitQueueRequest = withOptional<"prioritized" | "keepUnfinished">()(
+export const limitQueueRequest = withOptional<
+  "prioritized" | "keepUnfinished" | "expiresUnfinished"
+>()(
   map({
     groupId,
     /** The most jobs that run at once. 0 removes the limit, and null changes nothing. */
@@ -115,8 +124,10 @@ export const limitQueueRequest = withOptional<"prioritized" | "keepUnfinished">(
     maxRunningPerKey: nullable(integer(0, RUNNING_LIMIT_MAX)),
     /** Whether jobs start in the order of their priorities. */
     prioritized: ifAny(boolean),
-    /** Whether `retention.ms` deletes no unfinished job. */
+    /** Whether `retention.ms` deletes no unfinished job. False only ends a former true. */
     keepUnfinished: ifAny(boolean),
+    /** Whether `retention.ms` deletes unfinished jobs, also in the topic of the queue's name. */
+    expiresUnfinished: ifAny(boolean),
   }),
 );
 

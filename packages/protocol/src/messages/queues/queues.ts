@@ -211,13 +211,8 @@ export const queueAcknowledgeRequest = withOptional<"maxWaitMs" | "keepsRemoved"
   }),
 );
 
-export const queueAcknowledgeResponse = withOptional<"lockMs" | "retentionsMs">()(
+export const queueAcknowledgeResponse = withOptional<"lockMs">()(
   map({
-    /** If a record has a delay: for each partition, the age at which it may delete unfinished jobs; -1 for none. */
-    retentionsMs: sparse<readonly number[] | undefined>(
-      array(integer(-1), PARTITIONS_MAX),
-      undefined,
-    ),
     /** A lock ends this long after it was renewed; 0 if the broker does not say. */
     lockMs: sparse(milliseconds, 0),
     partitions: array(

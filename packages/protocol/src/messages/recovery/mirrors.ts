@@ -171,6 +171,7 @@ const queueObject = map({
   groupId,
   subscriptions: array(topicName),
   createdTopics: array(topicName),
+  expiresUnfinished: optional(boolean, false),
 });
 
 export const describeMirrorSourceResponse = withOptional<"keptRetention" | "queues">()(
@@ -198,6 +199,8 @@ export const describeMirrorSourceResponse = withOptional<"keptRetention" | "queu
         partitionCount: count,
         /** The settings that a mirror copies. */
         config: textMap,
+        /** The topic has no `retention.ms` of its own. */
+        inheritsRetention: sparse<boolean | undefined>(boolean, undefined),
         /** The clusters that the topic came through, oldest first. */
         lineage: array(clusterId),
         /** The topic is a mirror of the last cluster in `lineage`. */

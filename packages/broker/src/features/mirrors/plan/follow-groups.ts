@@ -135,9 +135,9 @@ export class GroupFollower {
     await this.#settings.follow(pass, { configs, followed, unplaced });
     await inParallel(
       queues.filter(({ groupId }) => followed.has(groupId)),
-      ({ createdTopics, groupId, subscriptions }) => {
+      ({ createdTopics, ...queue }) => {
         const createdTopicIds = createdTopics.flatMap((name) => topicIds.get(name) ?? []);
-        return recordQueue(pass.broker, { groupId, subscriptions, createdTopicIds });
+        return recordQueue(pass.broker, { ...queue, createdTopicIds });
       },
     );
   }

@@ -69,6 +69,7 @@ export class KafkaSource implements Source {
         name,
         topicId,
         config: configs.get(name) ?? {},
+        inheritsRetention: false,
         lineage: [],
         isMirror: false,
         generation: 0,

@@ -3,6 +3,7 @@
 import type { TieredCopy } from "@millrace/controller";
 import type { Offset } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
+import type { Holds } from "../../../extensions.js";
 import type { Partition } from "../../../partitions/partition.js";
 import type { Archive } from "../archive/archive.js";
 import { chunksOf } from "../archive/chunk-list.js";
@@ -38,8 +39,8 @@ interface StoreRules {
   readonly nowMs: number;
   /** No record from here on is deleted for its age. */
   readonly keptOffset?: Offset | undefined;
-  /** Gets the size of the chunks that only `keptOffset` keeps. */
-  readonly onHeld?: (bytes: number) => void;
+  /** Learns of the chunks that only `keptOffset` keeps. */
+  readonly holds?: Pick<Holds, "noteInStore" | "unreadMsMax"> | undefined;
   readonly openArchive: () => Promise<Archive>;
 }
 
@@ -48,10 +49,11 @@ interface StoreRules {
  * size is that of the tier plus the segments behind it, so no record counts twice.
  */
 export async function expiredInStore(
-  { log, partition, topicId }: Partition,
+  replica: Partition,
   copy: TieredCopy,
-  { keptOffset = Number.POSITIVE_INFINITY, nowMs, onHeld, openArchive }: StoreRules,
+  { holds, keptOffset = Number.POSITIVE_INFINITY, nowMs, openArchive }: StoreRules,
 ): Promise<Offset> {
+  const { log, partition, topicId } = replica;
   const { tier } = copy;
   const { retentionBytes } = log.config;
   let totalBytes = log.segmentSizes
@@ -67,6 +69,8 @@ export async function expiredInStore(
     (retentionBytes >= 0 && totalBytes - sizeBytes >= retentionBytes);
   let end = 0;
   let heldBytes = 0;
+  let overdueOffset = 0;
+  let newestMs = 0;
   if (tier.oldest !== null && goes(tier.oldest)) {
     for await (const chunk of chunksOf(await openArchive(), { ...copy, topicId, partition })) {
       if (chunk.endOffset > tier.endOffset || !goes(chunk)) {
@@ -77,9 +81,13 @@ export async function expiredInStore(
       } else {
         heldBytes += chunk.sizeBytes;
       }
+      newestMs = Math.max(newestMs, chunk.newestMs);
+      if (holds !== undefined && nowMs - newestMs > holds.unreadMsMax) {
+        overdueOffset = chunk.endOffset;
+      }
       totalBytes -= chunk.sizeBytes;
     }
   }
-  onHeld?.(heldBytes);
+  holds?.noteInStore(replica, { heldBytes, overdueOffset });
   return end;
 }

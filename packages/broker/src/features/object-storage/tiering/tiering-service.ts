@@ -77,8 +77,8 @@ export class TieringService {
       ),
       this.#every(retentionMs, () =>
         this.#expire(STORE_RETENTION, (it, copy, keptOffset) => {
-          const onHeld = (bytes: number): void => extensions.keptJobs?.noteHeldInStore(it, bytes);
-          return expiredInStore(it, copy, { nowMs: nowMs(), keptOffset, onHeld, openArchive });
+          const { holds } = extensions;
+          return expiredInStore(it, copy, { nowMs: nowMs(), keptOffset, holds, openArchive });
         }),
       ),
     ]).then(() => {
@@ -195,16 +195,14 @@ export class TieringService {
     const { cuts, extensions } = this.#context.broker;
     await cuts.whenBackedUp();
     const led = this.#led.all().map(({ partition }) => partition);
-    const kept = await Promise.all(
-      led.map(async (it) => await extensions.keptJobs?.keptOffset(it)),
-    );
-    for (const [index, partition] of led.entries()) {
+    const kept = await extensions.holds?.keptOffsets(led, "tier");
+    for (const partition of led) {
       const { leaderEpoch, wholeLog } = partition;
       const { copy } = wholeLog;
       if (copy !== undefined && !this.#context.signal.aborted) {
         await this.#attempt(operation, partition, async () => {
           const offset = Math.max(
-            await expiredEnd(partition, copy, kept[index]),
+            await expiredEnd(partition, copy, kept?.get(partition)),
             wholeLog.startOffset,
           );
           if (partition.isLeading && partition.leaderEpoch === leaderEpoch) {

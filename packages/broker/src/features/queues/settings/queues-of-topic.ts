@@ -1,4 +1,5 @@
-// Finds the queues with `keepUnfinished` that a topic belongs to.
+// Finds the queues that keep their unfinished jobs in a topic: the one with its name, and those with
+// `keepUnfinished: true`.
 
 import type { MetadataImage } from "@millrace/controller";
 import { configuredGroups, groupConfig, queueObjects, queueSettings } from "@millrace/controller";
@@ -29,6 +30,17 @@ export function keepingQueues(image: MetadataImage): QueuesOfTopic {
     const matched = byPattern.flatMap(([pattern, groupId]) =>
       !isInternal && matchesTopicPattern(pattern, topic) ? groupId : [],
     );
-    return [...new Set([...(byTopic.get(topic) ?? []), ...matched])];
+    const own = keepsOwnTopic(image, topic) ? [topic] : [];
+    return [...new Set([...own, ...(byTopic.get(topic) ?? []), ...matched])];
   };
+}
+
+/** A sender that may not create the group has created only the topic. */
+function keepsOwnTopic(image: MetadataImage, name: string): boolean {
+  const queue = queueObjects.all(image).get(name);
+  if (queue === undefined || queue.expiresUnfinished || queue.isDeleted) {
+    return false;
+  }
+  const topicId = image.topicsByName.get(name)?.topicId ?? "";
+  return queue.subscriptions.includes(name) || queue.createdTopicIds.includes(topicId);
 }

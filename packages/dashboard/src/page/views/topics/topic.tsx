@@ -24,6 +24,7 @@ import { Tabs } from "../../ui/navigation.js";
 import { boundOf, useTopicStats } from "./record-count.js";
 
 const ConfigTable = later(async () => (await import("../config-table.js")).ConfigTable);
+const Holds = later(async () => (await import("./holds.js")).Holds);
 const KeyHistory = later(async () => (await import("../../records/key-history.js")).KeyHistoryView);
 const PartitionsTable = later(async () => (await import("./partitions-table.js")).PartitionsTable);
 const PlannedRemoval = later(async () => (await import("../removal.js")).PlannedRemoval);
@@ -75,6 +76,7 @@ export function TopicView({
         )}
       </div>
       {data.readOnlyReason === undefined ? null : <p class="quiet">The {data.readOnlyReason}</p>}
+      {data.partitions.some(({ hold }) => hold) ? <Holds partitions={data.partitions} /> : null}
       {traffic?.nodes.some((node) => node?.undelivered?.some((row) => row.topic === topic)) ? (
         <Undelivered topic={topic} nodes={traffic.nodes} />
       ) : null}

@@ -158,6 +158,7 @@ export function TopicsView(): JSX.Element {
 }
 
 const keeps = [
+  ["as the cluster does by default", {}],
   ["7 days", { "retention.ms": 604_800_000 }],
   ["1 day", { "retention.ms": 86_400_000 }],
   ["for ever", { "retention.ms": -1 }],

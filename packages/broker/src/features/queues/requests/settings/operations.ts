@@ -3,6 +3,7 @@
 import {
   brokersInService,
   type QueueSettingName,
+  queueObjects,
   queueSettings,
   rateLimitText,
 } from "@millrace/controller";
@@ -99,8 +100,13 @@ export const describeQueueSettings: NativeOperation<"describeQueueSettings", Que
     const createdTopics = createdTopicsOf(broker.controller.image, groupId).filter((name) =>
       access.shows("topic", name),
     );
+    const queue = queueObjects.get(broker.controller.image, groupId);
     return {
-      body: { ...values, createdTopics: createdTopics.length > 0 ? createdTopics : undefined },
+      body: {
+        ...values,
+        expiresUnfinished: queue?.expiresUnfinished || undefined,
+        createdTopics: createdTopics.length > 0 ? createdTopics : undefined,
+      },
     };
   },
 };

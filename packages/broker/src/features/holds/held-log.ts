@@ -1,0 +1,69 @@
+// A led partition with its holders, and what retention would delete without some of them.
+
+import type { NodeId, Offset } from "@millrace/protocol";
+import type { RetentionForecast } from "@millrace/storage";
+import type { Partition } from "../../partitions/partition.js";
+import type { HeldBytes } from "./disk-bounds.js";
+import { isFirm, UNREAD_MS_MAX } from "./rules.js";
+import type { Holder } from "./survey.js";
+
+/** The holders that stay when some have given way. */
+const staying = {
+  none: (): boolean => true,
+  idle: ({ kind }: Holder): boolean => kind !== "idle-group" && kind !== "unsubscribed-group",
+  all: isFirm,
+};
+
+export class HeldLog {
+  readonly partition: Partition;
+  /** The lowest first. */
+  readonly holders: readonly Holder[];
+  readonly #nowMs: number;
+  /** The end of the log when its holders were asked for. */
+  readonly #endOffset: Offset;
+
+  constructor(partition: Partition, holders: readonly Holder[], nowMs: number) {
+    this.partition = partition;
+    this.holders = holders;
+    this.#nowMs = nowMs;
+    this.#endOffset = partition.lastStableOffset;
+  }
+
+  /** The expired bytes on disk that the holders keep. */
+  get heldBytes(): number {
+    return this.#forecast().freedBytes - this.without("none").freedBytes;
+  }
+
+  /** The end of the segments that no group keeps any longer, because of their age. */
+  get overdueOffset(): Offset {
+    return this.#forecast(this.keptOffset("all"), UNREAD_MS_MAX).keptOffset;
+  }
+
+  /** Returns the offset from which records stay if these groups give way. */
+  keptOffset(groups: keyof typeof staying = "none"): Offset {
+    return this.holders.find(staying[groups])?.offset ?? this.#endOffset;
+  }
+
+  /** Returns what retention deletes if these groups give way. */
+  without(groups: keyof typeof staying): RetentionForecast {
+    return this.#forecast(this.keptOffset(groups));
+  }
+
+  bytesOn(replicas: readonly NodeId[]): HeldBytes {
+    const [none, idle, all] = [this.without("none"), this.without("idle"), this.without("all")];
+    return {
+      replicas,
+      freedBy: { idle: idle.freedBytes - none.freedBytes, all: all.freedBytes - none.freedBytes },
+      firmBytes: this.#forecast().freedBytes - all.freedBytes,
+    };
+  }
+
+  #forecast(keptOffset?: Offset, ageMs?: number): RetentionForecast {
+    const { lastStableOffset: highWatermark, log } = this.partition;
+    const { config, logStartOffset } = log;
+    const retentionMs = ageMs ?? config.retentionMs;
+    // What `retention.bytes` deletes is not held, and ends no hold.
+    const rules = { retentionMs, retentionBytes: -1, highWatermark, logStartOffset, keptOffset };
+    return log.forecastRetention({ ...rules, nowMs: this.#nowMs });
+  }
+}

@@ -1,0 +1,47 @@
+// Which holders a topic has, by its settings. A limit that a user has chosen goes before a hold.
+
+import { clusterTopicDefaults, topicConfig } from "@millrace/controller";
+import type { HoldKind } from "@millrace/protocol";
+import { keepingQueues, type QueuesOfTopic } from "../queues/shared.js";
+import type { HoldsBroker } from "./services.js";
+
+/** A group's hold ends when its oldest unread record is this old. That covers a monthly job. */
+export const UNREAD_MS_MAX = 45 * 24 * 3_600_000;
+
+export const isFirm = ({ kind }: { readonly kind: HoldKind }): boolean =>
+  kind === "jobs" || kind === "letters";
+
+/** The holders besides the queues that keep their jobs. */
+export interface Keeps {
+  readonly letters: boolean;
+  readonly groups: boolean;
+}
+
+export class HoldRules {
+  readonly close: () => void;
+  readonly #broker: HoldsBroker;
+  #queuesOf: QueuesOfTopic | undefined;
+
+  constructor(broker: HoldsBroker) {
+    this.#broker = broker;
+    this.close = broker.controller.subscribe(() => {
+      this.#queuesOf = undefined;
+    });
+  }
+
+  /** Returns the queues whose unfinished jobs stay in the topic, whatever its `retention.ms` is. */
+  queuesOf(topic: string): string[] {
+    this.#queuesOf ??= keepingQueues(this.#broker.controller.image);
+    return this.#queuesOf(topic);
+  }
+
+  /** Returns the holders for which the limit `key` waits. */
+  keeps(topic: string, key: "delete.retention.ms" | "retention.ms"): Keeps {
+    const { config, controller } = this.#broker;
+    const { image } = controller;
+    const letters =
+      image.topicsByName.get(topic)?.isInternal === false && !topicConfig(image, topic).has(key);
+    const isChosen = key in config.topicDefaults || key in clusterTopicDefaults(image, topic);
+    return { letters, groups: letters && !isChosen };
+  }
+}

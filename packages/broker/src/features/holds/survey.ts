@@ -1,0 +1,174 @@
+// A leader's question to the coordinators: who still needs the records of these partitions?
+
+import { CONSUMER_OFFSETS_TOPIC, endedHolds } from "@millrace/controller";
+import {
+  deadLetterMarksGroup,
+  finishedLetters,
+  type HoldKind,
+  type LetterSpan,
+  type Offset,
+  type ResponseOf,
+} from "@millrace/protocol";
+import { groupBy } from "@millrace/runtime";
+import { inParallel } from "../../partitions/in-parallel.js";
+import type { Partition } from "../../partitions/partition.js";
+import { beginsWithLetter, firstNeeded } from "./first-needed.js";
+import { type HoldRules, isFirm, type Keeps } from "./rules.js";
+import type { HoldsBroker } from "./services.js";
+
+/** The retention of all logs waits this long for a coordinator. */
+const COORDINATOR_TIMEOUT_MS = 2_000;
+
+export interface Holder {
+  readonly kind: HoldKind;
+  readonly groupId: string;
+  /** The first record that it needs. */
+  readonly offset: Offset;
+  /** The stored position, which may lie before that record. */
+  readonly storedOffset: Offset;
+}
+
+type Position = Omit<ResponseOf<"describeHolds">["holders"][number], "index">;
+
+interface Answers {
+  readonly positionsOf: (index: number) => readonly Position[];
+  /** The shards of `__consumer_offsets` that have not answered. */
+  readonly silent: ReadonlySet<number>;
+}
+
+const atStart = (kind: HoldKind, groupId = ""): Position => ({
+  kind,
+  groupId,
+  offset: 0,
+  leaderEpoch: -1,
+  progress: null,
+});
+
+export class HoldSurvey {
+  readonly #broker: HoldsBroker;
+  readonly #rules: HoldRules;
+  readonly #hasLetters = new WeakMap<Partition, boolean>();
+
+  constructor(broker: HoldsBroker, rules: HoldRules) {
+    this.#broker = broker;
+    this.#rules = rules;
+  }
+
+  /** Resolves to the holders of each led partition, the lowest first. It never rejects. */
+  async holders(
+    partitions: readonly Partition[],
+    keepsOf: (topic: string) => Keeps,
+  ): Promise<Map<Partition, Holder[]>> {
+    const found = new Map(partitions.map((partition): [Partition, Holder[]] => [partition, []]));
+    if (partitions.length === 0) {
+      return found;
+    }
+    const { positionsOf, silent } = await this.#ask(partitions);
+    await inParallel([...partitions.entries()], async ([index, partition]) => {
+      const keeps = keepsOf(partition.topic);
+      const stored = positionsOf(index).filter(
+        ({ kind }) => kind === "jobs" || (kind === "letters" ? keeps.letters : keeps.groups),
+      );
+      const implied = await this.#implied(partition, stored, keeps, silent);
+      const holders = await Promise.all(
+        [...stored, ...implied].map((it) => this.#fit(partition, it)),
+      );
+      found.set(
+        partition,
+        holders.sort((one, other) => one.offset - other.offset),
+      );
+    });
+    return found;
+  }
+
+  async #ask(partitions: readonly Partition[]): Promise<Answers> {
+    const { controller, nodes } = this.#broker;
+    const shards = controller.image.topicsByName.get(CONSUMER_OFFSETS_TOPIC)?.partitions ?? [];
+    const leaders = new Set(shards.map(({ leader }) => leader).filter((leader) => leader >= 0));
+    const request = {
+      partitions: partitions.map(({ partition, topicId }) => ({ topicId, partition })),
+    };
+    const options = { channel: "control", timeoutMs: COORDINATOR_TIMEOUT_MS } as const;
+    const responses = await Promise.allSettled(
+      Array.from(leaders, (nodeId) => nodes.request(nodeId, "describeHolds", request, options)),
+    );
+    const bodies = responses.flatMap((it) => (it.status === "fulfilled" ? [it.value.body] : []));
+    const answered = new Set(bodies.flatMap((body) => body.shards));
+    const positions = groupBy(
+      bodies.flatMap(({ holders }) => holders),
+      ({ index }) => index,
+    );
+    return {
+      positionsOf: (index) => positions.get(index) ?? [],
+      silent: new Set([...shards.keys()].filter((shard) => !answered.has(shard))),
+    };
+  }
+
+  /** Returns the holders without a known position, which need the whole log. */
+  async #implied(
+    partition: Partition,
+    stored: readonly Position[],
+    keeps: Keeps,
+    silent: Answers["silent"],
+  ): Promise<Position[]> {
+    const { topic, topicId } = partition;
+    const isSilent = (groupId: string): boolean =>
+      silent.has(this.#broker.groups.partitionOf(groupId));
+    const lacks = (id: string): boolean =>
+      isSilent(id) || !stored.some(({ groupId }) => groupId === id);
+    // A defined queue has its topic's name, and its jobs can precede its group.
+    const queues = this.#rules
+      .queuesOf(topic)
+      .filter((queue) => (queue === topic ? lacks(queue) : isSilent(queue)));
+    const marks = deadLetterMarksGroup({ name: topic, topicId });
+    const hasLetters = keeps.letters && lacks(marks) && (await this.#beginsWithLetter(partition));
+    const isUnknown =
+      hasLetters === undefined ||
+      (keeps.groups ? silent.size > 0 : keeps.letters && isSilent(marks));
+    return [
+      ...queues.map((queue) => atStart("jobs", queue)),
+      ...(hasLetters === true ? [atStart("letters")] : []),
+      ...(isUnknown ? [atStart("unanswered")] : []),
+    ];
+  }
+
+  /** Letters have no marks until the first one is finished. Resolves to undefined if a read fails. */
+  async #beginsWithLetter(partition: Partition): Promise<boolean | undefined> {
+    try {
+      const isLetter =
+        this.#hasLetters.get(partition) ??
+        (await beginsWithLetter(partition, this.#broker.runtime.compute));
+      if (isLetter !== undefined) {
+        this.#hasLetters.set(partition, isLetter);
+      }
+      return isLetter === true;
+    } catch {
+      return undefined;
+    }
+  }
+
+  async #fit(partition: Partition, position: Position): Promise<Holder> {
+    const { controller, runtime } = this.#broker;
+    const { groupId, kind, leaderEpoch, offset: storedOffset } = position;
+    const { wholeLog } = partition;
+    // If the log has lost its end, new records have taken the offsets of those that were read.
+    const epochEnd = leaderEpoch < 0 ? -1 : wholeLog.endOffsetForEpoch(leaderEpoch).endOffset;
+    const knownEnd = epochEnd < 0 ? wholeLog.logEndOffset : epochEnd;
+    const ended = isFirm(position)
+      ? undefined
+      : endedHolds.of(partition.topicId).get(controller.image, String(partition.partition));
+    const from = Math.max(Math.min(storedOffset, knownEnd), ended?.offset ?? 0);
+    const finished = position.progress === null ? [] : finishedOf(position, knownEnd);
+    const offset = await firstNeeded(partition, runtime.compute, from, finished);
+    return { kind, groupId: kind === "letters" ? "" : groupId, offset, storedOffset };
+  }
+}
+
+/** Any client can have committed the marks. Unreadable ones count as none. */
+function finishedOf(marks: Position, knownEnd: Offset): LetterSpan[] {
+  try {
+    return finishedLetters(marks).map(({ from, to }) => ({ from, to: Math.min(to, knownEnd) }));
+  } catch {
+    return [];
+  }
+}

@@ -1,0 +1,163 @@
+// The holds suite: months pass in a cluster with default retention, abandoned groups, stuck jobs, open
+// letters, absent coordinators and tight disks. No record that is still needed may be deleted, unless a
+// recorded bound has ended a group's hold. Once all work is done, every log must be empty.
+
+import type { ResponseOf } from "@millrace/protocol";
+import { silentLogger } from "@millrace/runtime";
+import { Simulation } from "@millrace/runtime/sim";
+import { Millrace } from "millrace";
+import { type Planted, submitting, withMethod } from "../cluster/planted-bugs.js";
+import { Shell } from "../operator/shell.js";
+import { Site } from "../site.js";
+import type { SeedOptions, SeedResult, Suite } from "../suite.js";
+import { fillDisks, passDays } from "./calendar.js";
+import { demand, GROUPS, Shop } from "./shop.js";
+
+const STEPS = 16;
+
+type Holds = ResponseOf<"describeHolds">;
+
+/** The leader makes something else of the coordinators' answers. */
+const hearing = (change: (answer: Promise<Holds>) => Promise<Holds>): Planted => ({
+  changeBroker(parts) {
+    const { nodes } = parts;
+    if (nodes === undefined) {
+      return parts;
+    }
+    const request = async (...call: Parameters<typeof nodes.request>): Promise<unknown> => {
+      const response = nodes.request(...call);
+      return call[1] === "describeHolds"
+        ? { body: await change(response.then(({ body }) => body as Holds)) }
+        : await response;
+    };
+    return { ...parts, nodes: withMethod(nodes, "request", request) };
+  },
+});
+
+const allShards = Array.from({ length: 16 }, (_, shard) => shard);
+
+const bugs = {
+  "takes-silence-for-no-holder": hearing(async (answer) => ({
+    shards: allShards,
+    holders: (await answer.catch(() => undefined))?.holders ?? [],
+  })),
+  "overlooks-a-waiting-job": hearing(async (answer) => {
+    const { holders, shards } = await answer;
+    const later = holders.map((it) => (it.kind === "jobs" ? { ...it, offset: it.offset + 3 } : it));
+    return { shards, holders: later };
+  }),
+  "ends-a-hold-unrecorded": { changeBroker: submitting("endHolds", () => ({ ends: [] })) },
+} satisfies Record<string, Planted>;
+
+type Bug = keyof typeof bugs;
+
+async function play(simulation: Simulation, site: Site, shop: Shop, desk: Shell): Promise<void> {
+  const { random } = simulation;
+  const pick = <T>(choices: readonly T[]): T => choices[random.below(choices.length)] as T;
+  const wait = async (days: number): Promise<void> => {
+    shop.day += days;
+    await passDays(simulation, site, days, ["app"]);
+  };
+  const runGroup = async (group: string): Promise<void> => {
+    const remedy = await shop.runGroup(group);
+    if (remedy !== undefined) {
+      const { isSuccess, text } = await desk.run(`${remedy} --yes`, targetOf(simulation, site));
+      demand(isSuccess, `${remedy} fails: ${text}`);
+      demand((await shop.runGroup(group)) === undefined, `${group} fails again after ${remedy}`);
+    }
+  };
+  const deeds: Record<string, () => Promise<void>> = {
+    orders: () => shop.sendOrders(1 + random.below(12), random.below(3) === 0),
+    "more orders": () => shop.sendOrders(12, false),
+    "a group runs": () => runGroup(pick(GROUPS)),
+    jobs: () =>
+      shop.addJobs([1, 2, 3].map(() => pick(["done", "done", "failed", "stuck"] as const))),
+    "a worker runs": () => shop.work(false),
+    "days pass": () => wait(pick([1, 4, 8])),
+    "weeks pass": () => wait(pick([15, 30, 50])),
+    async "brokers are away"() {
+      for (const host of site.host.hosts.filter(() => random.below(2) === 0)) {
+        host.crash({ powerLoss: true }, 5_000 + random.below(20_000));
+      }
+      await simulation.sleep(50_000);
+    },
+    async "disks fill"() {
+      shop.wasTight = true;
+      await fillDisks(site, pick([72, 82, 90]));
+      await simulation.sleep(10_000);
+      site.host.calm();
+      await simulation.sleep(70_000);
+    },
+  };
+  await shop.open();
+  for (const group of GROUPS.slice(random.below(GROUPS.length))) {
+    await runGroup(group);
+  }
+  for (let step = 0; step < STEPS; step++) {
+    const [name, deed] = pick(Object.entries(deeds));
+    shop.note(name);
+    await deed();
+    await shop.check();
+  }
+  await wait(1);
+  await shop.finishJobs();
+  for (const group of GROUPS) {
+    await runGroup(group);
+  }
+  await wait(8);
+  for (const topic of await site.admin.describeTopics()) {
+    const left = topic.ok && !topic.isInternal && topic.partitions.find((it) => it.sizeBytes !== 0);
+    demand(!left, `no reader needs ${topic.name}, but it has ${JSON.stringify(left)}`);
+  }
+}
+
+const targetOf = (simulation: Simulation, site: Site) => ({
+  runtime: { ...simulation.node("app").runtime(), logger: silentLogger },
+  bootstrap: site.address,
+});
+
+/** Opening it takes longer than a seed. */
+let shell: Shell | undefined;
+
+async function runSeed({ bug, log, seed }: SeedOptions<Bug>): Promise<SeedResult> {
+  shell ??= await Shell.open();
+  const desk = shell;
+  const simulation = new Simulation({ seed, maxVirtualMs: 7_200_000, ...(log && { log }) });
+  let shop: Shop | undefined;
+  const problem = await simulation
+    .run(async () => {
+      simulation.node("app");
+      const broker = { "log.retention.check.interval.ms": "1000" };
+      const planted = bug === undefined ? {} : bugs[bug];
+      const site = await Site.start(simulation, "prod", { nodes: 3, broker, planted });
+      await using client = new Millrace({
+        ...targetOf(simulation, site),
+        bootstrap: site.host.urls,
+      });
+      shop = new Shop(simulation, site, client);
+      await play(simulation, site, shop, desk);
+    })
+    .then(() => undefined, String);
+  const { day = 0, seen = new Map(), storedCount = 0 } = shop ?? {};
+  return {
+    seed,
+    problem,
+    counts: day > 16 && storedCount > 0,
+    virtualMs: simulation.nowMs,
+    eventCount: simulation.eventCount,
+    traceHash: simulation.traceHash,
+    faults: seen,
+    acknowledged: storedCount,
+    read: storedCount,
+  };
+}
+
+export const holdsSuite: Suite<Bug> = {
+  name: "holds",
+  unit: "records",
+  bugs: Object.keys(bugs) as Bug[],
+  plantedSeedsMax: 20,
+  requiredFaults: ["a group holds", "a hold ends by age", "a hold gives way", "a run fails"],
+  faultsSeenWithin: 40,
+  run: runSeed,
+};

@@ -1,0 +1,430 @@
+// Retention and what groups and dead letters still need. The jobs of queues are in keep-unfinished.test.ts.
+
+import { loadMirrors } from "@millrace/broker";
+import { planRemoval } from "@millrace/client-admin";
+import { defineQueue, Millrace } from "millrace";
+import { Streams } from "millrace/streams";
+import { describe, expect, it } from "vitest";
+import { DAY_MS, fillDisks, passDays } from "../../harnesses/sim/holds/calendar.js";
+import { Shell } from "../../harnesses/sim/operator/shell.js";
+import { Site } from "../../harnesses/sim/site.js";
+import { simulated } from "../sdk/sdk-world.js";
+import { evicted, stateOf, tiered, values } from "../tiering/fixtures.js";
+
+await loadMirrors();
+const shell = await Shell.open();
+
+const quick = { "log.retention.check.interval.ms": "1000", "log.cleaner.backoff.ms": "1000" };
+const LARGE = "x".repeat(100_000);
+
+function scenario(body, { broker = {}, ...options } = {}) {
+  return simulated(
+    (scene) => {
+      const { prod, simulation } = scene.world;
+      const target = { runtime: simulation.node("desk").runtime(), bootstrap: prod.address };
+      return body({
+        ...scene,
+        prod,
+        admin: prod.admin,
+        days: (count) => passDays(simulation, prod, count, ["app-0", "bucket", "desk"]),
+        cli: (command) => shell.run(command, target),
+        startOf: async (topic = "orders") => (await stateOf(scene.world, topic)).logStartOffset,
+      });
+    },
+    { ...options, broker: { ...quick, ...broker } },
+  );
+}
+
+/** Runs a group to the end, and resolves to what it has read. */
+async function exported(client, options = {}) {
+  await using consumer = client.consumer({ group: "export", topics: "orders", ...options });
+  const read = [];
+  await consumer.runBatches((records) => void read.push(...records.map((it) => it.text())), {
+    until: "end",
+  });
+  return read;
+}
+
+/** Leaves the group "export" at offset 0, in front of these records. */
+async function withUnread({ admin, client, prod }, unread, config = {}) {
+  await admin.createTopic("orders", { partitions: 1, config });
+  await exported(client);
+  await prod.write("orders", unread);
+}
+
+describe("a group", () => {
+  it("holds what it has not read, from its start in an empty partition", () =>
+    scenario(async (scene) => {
+      const { cli, client, days, startOf } = scene;
+      await withUnread(scene, ["a", "b"]);
+      await days(44);
+      const until = new Date(scene.prod.client.runtime.clock.nowMs() + DAY_MS)
+        .toISOString()
+        .slice(0, 10);
+      const held = new RegExp(`held from offset 0 by the group export: .* until ${until}`);
+      expect((await cli("topics describe orders")).text).toMatch(held);
+      expect((await cli("cluster health")).text).toMatch(held);
+      expect(await exported(client)).toEqual(["a", "b"]);
+      await scene.sleep(2_000);
+      expect(await startOf()).toBe(2);
+    }));
+
+  it.each([
+    ["the topic", { "retention.ms": "7d" }, {}],
+    ["a flag", {}, { "log.retention.ms": String(7 * DAY_MS) }],
+  ])("holds nothing against a retention that %s has chosen", (_, config, broker) =>
+    scenario(
+      async (scene) => {
+        await withUnread(scene, ["a"], config);
+        await scene.days(8);
+        expect([await scene.startOf(), await exported(scene.client)]).toEqual([1, []]);
+      },
+      { broker },
+    ),
+  );
+
+  it.each([{}, tiered])("fails once its hold has ended, and says how to go on (%j)", (config) =>
+    scenario(async (scene) => {
+      const { cli, client, days, prod, startOf } = scene;
+      await withUnread(scene, values(12), config);
+      await scene.sleep(30_000);
+      await days(40);
+      expect(await startOf()).toBe(0);
+      await days(6);
+      await prod.write("orders", ["new"]);
+      expect(await startOf()).toBe(12);
+      const error = await exported(client).catch((thrown) => thrown);
+      expect(error).toMatchObject({ code: "OFFSET_OUT_OF_RANGE" });
+      expect((await cli("cluster health --strict")).text).toContain("had waited for 45 days");
+      const [, remedy] = /millrace (groups reset-offsets .* earliest)/.exec(error.message);
+      expect(await cli(`${remedy} --yes`)).toMatchObject({ isSuccess: true });
+      expect(await exported(client)).toEqual(["new"]);
+      expect(await cli("cluster health --strict")).toMatchObject({ isSuccess: true });
+    }),
+  );
+
+  it("goes on after the end of its hold with onOutOfRange", () =>
+    scenario(async (scene) => {
+      await withUnread(scene, ["a"]);
+      await scene.days(46);
+      await scene.prod.write("orders", ["b"]);
+      expect(await exported(scene.client, { onOutOfRange: "earliest" })).toEqual(["b"]);
+    }));
+
+  it("fails in `consume`, and in a stream application without a listener", () =>
+    scenario(async (scene) => {
+      const { cli, client, days, prod, sleep } = scene;
+      const start = () => {
+        const app = new Streams({ client, name: "copier" });
+        app.stream("orders").to("copies");
+        return app;
+      };
+      await withUnread(scene, []);
+      await scene.admin.createTopic("copies");
+      const first = start();
+      void first.run();
+      await sleep(10_000);
+      await first.close();
+      await prod.write("orders", ["1"]);
+      await days(46);
+      const { isSuccess, text } = await cli("consume orders --group export --until-end");
+      expect([isSuccess, text]).toEqual([false, expect.stringContaining("had waited for 45 days")]);
+      await expect(start().run()).rejects.toThrow("had waited for 45 days");
+    }));
+
+  it("fails after its offsets have expired for lack of memory, until it is deleted", () => {
+    const changeBroker = ({ config, ...parts }) => ({
+      ...parts,
+      config: { ...config, groups: { ...config.groups, stateBytesMax: 60_000 } },
+    });
+    return scenario(
+      async (scene) => {
+        const { admin, client, days, sleep } = scene;
+        await withUnread(scene, ["a"]);
+        const offsets = [{ topic: "orders", partition: 0, offset: 0 }];
+        for (let number = 0; number < 40; number++) {
+          // The coordinator refuses the last ones.
+          await admin.alterGroupOffsets(`once-${number}`, offsets).catch(() => undefined);
+        }
+        const groups = async () => (await admin.listGroups()).map(({ groupId }) => groupId);
+        const before = await groups();
+        await days(8);
+        // Offsets expire only when the clock has been steady for an hour.
+        await sleep(81 * 60_000);
+        const left = await groups();
+        const group = before.find((groupId) => !left.includes(groupId));
+        await expect(exported(client, { group, from: "latest" })).rejects.toThrow("expired on");
+        await expect(admin.deleteGroup(group)).rejects.toThrow("no group");
+        expect(await exported(client, { group })).toEqual(["a"]);
+      },
+      { planted: { changeBroker } },
+    );
+  });
+
+  it("does not fail for another group's loss, although a marker follows its last record", () =>
+    scenario(async (scene) => {
+      const { admin, client, days } = scene;
+      await withUnread(scene, []);
+      await client.transaction((transaction) => transaction.send({ topic: "orders", value: "a" }));
+      await admin.alterGroupOffsets("kafka", [{ topic: "orders", partition: 0, offset: 1 }]);
+      await days(46);
+      expect([await scene.startOf(), await exported(client, { group: "kafka" })]).toEqual([2, []]);
+    }));
+
+  it("still holds what a trim has left", () =>
+    scenario(async (scene) => {
+      await withUnread(scene, ["a", "b"]);
+      await scene.admin.deleteRecords("orders", [{ partition: 0, beforeOffset: 1 }]);
+      await scene.days(8);
+      expect(await exported(scene.client)).toEqual(["b"]);
+    }));
+
+  it("holds a partition in which it has no offset", () =>
+    scenario(async (scene) => {
+      await withUnread(scene, []);
+      await scene.admin.createPartitions("orders", 2);
+      await scene.prod.write("orders", ["a"], 1);
+      await scene.days(8);
+      expect(await exported(scene.client)).toEqual(["a"]);
+    }));
+
+  it("lets go of a topic that no member reads, by the command that health prints", () =>
+    scenario(async (scene) => {
+      const { admin, cli, client, sleep, startOf } = scene;
+      await withUnread(scene, ["a"]);
+      await admin.createTopic("refunds");
+      await scene.days(8);
+      void client.consumer({ group: "export", topics: "refunds" }).run(() => undefined);
+      await sleep(5_000);
+      const { text } = await cli("cluster health");
+      const [, remedy] = /No member reads that topic.*: millrace (.*)/.exec(text);
+      expect(await cli("groups delete export --topic refunds --yes")).toMatchObject({
+        text: expect.stringContaining("members of export read refunds"),
+      });
+      expect(await cli(`${remedy} --yes`)).toMatchObject({ isSuccess: true });
+      await sleep(2_000);
+      expect(await startOf()).toBe(1);
+    }));
+
+  it("is asked about before a longer retention ends its hold", () =>
+    scenario(async (scene) => {
+      await withUnread(scene, ["a"]);
+      await scene.days(40);
+      const [resource, change] = [{ topic: "orders" }, { set: { "retention.ms": "30d" } }];
+      const plan = await planRemoval(scene.prod.client, { kind: "settings", resource, change });
+      expect(plan.losesRecords).toBe(true);
+    }));
+
+  it.each([1, 3])("gets the tombstones that it has not read, from %i replicas", (nodes) =>
+    scenario(
+      async (scene) => {
+        const { client, days, prod } = scene;
+        const config = { "cleanup.policy": "compact", "max.compaction.lag.ms": "1000" };
+        const keys = async () => (await prod.records("orders")).map(({ key }) => key);
+        await withUnread(scene, ["gone=1"], { ...config, "segment.ms": "1000" });
+        await exported(client);
+        await client.producer().send({ topic: "orders", key: "gone", value: null });
+        for (const count of [1, 2, 2, 2]) {
+          await days(count);
+          await prod.write("orders", ["other=1"]);
+          await scene.sleep(5_000);
+        }
+        expect(await keys()).toContain("gone");
+        await exported(client);
+        await days(2);
+        await days(2);
+        expect(await keys()).not.toContain("gone");
+      },
+      { nodes },
+    ),
+  );
+
+  it("keeps an unread tombstone for 45 days, and then fails", () =>
+    scenario(async (scene) => {
+      const { client, days, prod } = scene;
+      const config = { "cleanup.policy": "compact", "max.compaction.lag.ms": "1000" };
+      await withUnread(scene, ["gone=1"], { ...config, "segment.ms": "1000" });
+      await exported(client);
+      await client.producer().send({ topic: "orders", key: "gone", value: null });
+      for (const count of [1, 47, 2]) {
+        await days(count);
+        await prod.write("orders", ["other=1"]);
+        await scene.sleep(5_000);
+      }
+      expect((await prod.records("orders")).map(({ key }) => key)).not.toContain("gone");
+      await expect(exported(client)).rejects.toMatchObject({ code: "OFFSET_OUT_OF_RANGE" });
+    }));
+
+  it("holds in a restored cluster, and in a promoted mirror", () =>
+    scenario(async (scene) => {
+      const { admin, prod, world } = scene;
+      const { simulation } = world;
+      await withUnread(scene, ["a"]);
+      await admin.backups.create();
+      const mirror = await Site.start(simulation, "dr", { broker: quick });
+      await mirror.admin.mirrors.create("orders", { from: prod.address });
+      await mirror.caughtUp();
+      await mirror.admin.mirrors.promote("orders");
+      await mirror.mirror(({ state }) => state === "promoted");
+      for (const site of [mirror, (await world.restore({ broker: quick })).site]) {
+        const runtime = simulation.node(`${site.name}-app`).runtime();
+        await passDays(simulation, site, 8, [`${site.name}-app`]);
+        await using client = new Millrace({ bootstrap: site.host.urls, runtime });
+        expect(await exported(client)).toEqual(["a"]);
+      }
+    }));
+
+  it("leaves the disk of a tiered topic as usual", () =>
+    scenario(async (scene) => {
+      await withUnread(scene, values(30), tiered);
+      await scene.days(8);
+      await evicted(scene.world);
+      expect(await exported(scene.client)).toHaveLength(30);
+    }));
+});
+
+const charges = defineQueue("charges");
+
+async function withFailed({ client, sleep }, count, data = LARGE) {
+  const queue = client.queue(charges);
+  await Promise.all(Array.from({ length: count }, () => queue.add(data)));
+  const worker = queue.worker();
+  void worker.run((job) => job.reject(new Error("the provider is down")));
+  await sleep(10_000);
+  await worker.close();
+  return queue;
+}
+
+describe("open dead letters", () => {
+  it("stay against the cluster's retention, and go once they are finished", () =>
+    scenario(
+      async (scene) => {
+        const queue = await withFailed(scene, 3, 1);
+        await scene.days(100);
+        expect(await queue.retryFailed()).toBe(3);
+        await scene.sleep(2_000);
+        expect(await scene.startOf("charges-dead")).toBe(3);
+      },
+      { broker: { "log.retention.ms": String(DAY_MS) } },
+    ));
+
+  it("expire by their topic's own retention", () =>
+    scenario(async (scene) => {
+      await withFailed(scene, 1, 1);
+      await scene.admin.alterConfig({ topic: "charges-dead" }, { set: { "retention.ms": "1d" } });
+      await scene.days(2);
+      expect(await scene.startOf("charges-dead")).toBe(1);
+    }));
+});
+
+describe("on three tight disks", () => {
+  const three = { nodes: 3 };
+  const many = Array.from({ length: 30 }, () => LARGE);
+
+  /** Other topics take writes, and health fails with a remedy that ends the refusal. */
+  async function expectRemedy({ admin, cli, prod, sleep }, pattern) {
+    await admin.createTopic("other");
+    await prod.write("other", ["a"]);
+    const { isSuccess, text } = await cli("cluster health");
+    expect(isSuccess).toBe(false);
+    expect(await cli(`${pattern.exec(text)[1]} --yes`)).toMatchObject({ isSuccess: true });
+    await sleep(10_000);
+    expect((await cli("cluster health")).text).not.toContain("takes no new records");
+  }
+
+  it("a group without members gives way at 70 %, and one with members at 80 %", () =>
+    scenario(async (scene) => {
+      const { admin, client, prod, sleep, startOf } = scene;
+      await withUnread(scene, many);
+      await admin.createTopic("slow", { partitions: 1 });
+      await exported(client, { group: "slow", topics: "slow" });
+      await prod.write("slow", many);
+      await scene.days(8);
+      void client.consumer({ group: "slow", topics: "slow" }).poll();
+      await sleep(5_000);
+      const startsAt = async (percent) => {
+        await fillDisks(prod, percent);
+        await sleep(100_000);
+        return [await startOf(), await startOf("slow")];
+      };
+      expect(await startsAt(65)).toEqual([0, 0]);
+      expect(await startsAt(75)).toEqual([30, 0]);
+      expect(await startsAt(75)).toEqual([30, 0]);
+      expect(await startsAt(82)).toEqual([30, 30]);
+      await expect(exported(client)).rejects.toThrow("a disk was filling up");
+    }, three));
+
+  it("a stuck job refuses adds of every kind, but no retry", () =>
+    scenario(async (scene) => {
+      const { prod, sleep } = scene;
+      const queue = await withFailed(scene, 1, 1);
+      await Promise.all(many.map((data) => queue.add(data)));
+      await scene.days(8);
+      await fillDisks(prod, 87);
+      await sleep(10_000);
+      for (const options of [{}, { delayMs: 1_000 }, { id: "one", unique: true }]) {
+        await expect(queue.add(1, options)).rejects.toMatchObject({
+          code: "POLICY_VIOLATION",
+          message: expect.stringContaining("the unfinished job at offset 1 of charges-0"),
+        });
+      }
+      expect(await queue.retryFailed()).toBe(1);
+      const { isSuccess, text } = await scene.cli("cluster health");
+      expect([isSuccess, text]).toEqual([false, expect.stringContaining("takes no new records")]);
+      void queue.work(() => undefined);
+      await sleep(20_000);
+      await queue.add(1);
+    }, three));
+
+  it("a queue's open letters refuse its adds", () =>
+    scenario(async (scene) => {
+      const queue = await withFailed(scene, 30);
+      await scene.days(8);
+      await fillDisks(scene.prod, 87);
+      await scene.sleep(10_000);
+      await expect(queue.add(1)).rejects.toThrow(
+        "the open dead letter at offset 0 of charges-dead",
+      );
+      await expectRemedy(scene, /millrace (dead drop \S+)/);
+      await queue.add(1);
+    }, three));
+
+  it("a group waits while its open letters are at their bound", () =>
+    scenario(async (scene) => {
+      const { admin, client, prod, sleep } = scene;
+      const run = () => {
+        const consumer = client.consumer({ group: "billing", topics: "orders" });
+        const fail = () => Promise.reject(new Error("the provider is down"));
+        void consumer.run(fail, { retry: { attempts: 1 }, deadLetter: "unbilled" });
+        return consumer;
+      };
+      const lag = async () => (await admin.groupLag("billing"))[0].lag;
+      await admin.createTopic("orders", { partitions: 1 });
+      await prod.write("orders", many);
+      const first = run();
+      await sleep(20_000);
+      await first.close();
+      await scene.days(8);
+      // The files of the deleted orders leave the disks.
+      await sleep(70_000);
+      await fillDisks(prod, 87);
+      await sleep(10_000);
+      await prod.write("orders", ["a"]);
+      run();
+      await sleep(30_000);
+      expect(await lag()).toBe(1);
+      await expectRemedy(scene, /millrace (dead drop \S+)/);
+      await sleep(40_000);
+      expect(await lag()).toBe(0);
+    }, three));
+
+  it("a group gives way when the disks are full already", () =>
+    scenario(async (scene) => {
+      const { prod, sleep } = scene;
+      await withUnread(scene, many);
+      await scene.days(8);
+      await fillDisks(prod, 100);
+      await sleep(30_000);
+      expect(await scene.startOf()).toBe(30);
+    }, three));
+});
