@@ -7,11 +7,13 @@ import {
   formatIdMark,
   headersOfCopy,
   type IdMark,
+  parseIdMark,
   RECORD_ID_HEADER,
   RECORD_MARK_HEADER,
   recordIdProblem,
   withoutRecordId,
 } from "@millrace/protocol";
+import { createTextDecoder } from "@millrace/runtime";
 import type { ProducerRecord } from "../producer-record.js";
 import { Misfit } from "./misfit.js";
 
@@ -32,6 +34,15 @@ export function chosenIdOf(input: ProducerRecord): string | undefined {
     throw new Misfit("recordId", problem);
   }
   return recordId;
+}
+
+/** Returns the rule for duplicates that these headers give the id. */
+export function markIn(headers: Headers, recordId: string): IdMark | undefined {
+  const value = headers.findLast(({ key }) => key === RECORD_MARK_HEADER)?.value ?? "";
+  return parseIdMark(
+    recordId,
+    typeof value === "string" ? value : createTextDecoder().decode(value),
+  );
 }
 
 export function withRecordId(headers: Headers, recordId: string, mark: IdMark): Headers {

@@ -4,6 +4,7 @@
 import { type Guarantees, isBytes, kindOf, type Warn, warnerOf } from "@millrace/client-core";
 import {
   EXPIRY_HEADER,
+  type IdMark,
   type MillraceError,
   NO_TIMESTAMP,
   type RecordInput,
@@ -16,7 +17,7 @@ import type { ProducerRecord } from "../producer-record.js";
 import { warnOfChangedReplay } from "./changed-replay.js";
 import { Misfit } from "./misfit.js";
 import { checkFields } from "./record-fields.js";
-import { chosenIdOf, withInheritedId, withRecordId } from "./record-id.js";
+import { chosenIdOf, markIn, withInheritedId, withRecordId } from "./record-id.js";
 import { type Schedule, timesOf } from "./record-times.js";
 
 /**
@@ -40,7 +41,7 @@ export interface TakenRecord extends RecordInput {
   readonly appendId?: string | undefined;
 }
 
-/** A record with this property is part of a copied history, so its append id stays its own. */
+/** A record with this property is part of a copied history, so its append id and its id's rule stay its own. */
 export const IMPORTED: unique symbol = Symbol("imported");
 
 /** A replacement with this property is a unique job, which replaces nothing. */
@@ -125,7 +126,7 @@ function take(
   const all =
     recordId === undefined
       ? taken && withInheritedId(taken, warn)
-      : withRecordId(taken ?? [], recordId, { rule: "once" });
+      : withRecordId(taken ?? [], recordId, markOf(input, taken, recordId));
   const addedAtMs = JOB in input ? timestamp : undefined;
   const record = { topic, key, value, partition, headers: all, timestamp, recordId, addedAtMs };
   // An append drops the marks of a replay.
@@ -139,6 +140,9 @@ function take(
   }
   return UNIQUE in input ? asReplacement(timed, "unique") : withReplace(timed, input.replace);
 }
+
+const markOf = (input: ProducerRecord, headers: RecordInput["headers"], recordId: string): IdMark =>
+  (IMPORTED in input && markIn(headers ?? [], recordId)) || { rule: "once" };
 
 function checkTimestamp(timestamp: number): void {
   if (!Number.isSafeInteger(timestamp) || timestamp < NO_TIMESTAMP) {

@@ -2,7 +2,10 @@
 //
 // A record's identity is its producer's sequence number, which a repeat keeps. A record that
 // `log resend` sends has another producer, and carries its former identity in a header. Equal
-// content proves nothing, because a sender may mean two equal records.
+// content alone proves nothing, because a sender may mean two equal records.
+//
+// After a loss, a producer numbers its unacknowledged batches anew under its next epoch. Such a repeat
+// is a whole batch of the same producer, with the times and the content of one of its last ones.
 
 import {
   type BatchHeader,
@@ -52,6 +55,19 @@ const PAGE = 256;
 const [MISSING, STORED] = [1, 2];
 const pageOf = ({ number, series }: Identity): string => `${series}/${Math.floor(number / PAGE)}`;
 
+/** More batches than a producer has in flight for one partition. */
+const UNACKNOWLEDGED_MAX = 16;
+
+interface LastBatch {
+  readonly header: BatchHeader;
+  readonly digest: number;
+}
+
+const mayRepeat = (later: BatchHeader, earlier: BatchHeader): boolean =>
+  later.producerEpoch > earlier.producerEpoch &&
+  later.recordCount === earlier.recordCount &&
+  later.baseTimestamp === earlier.baseTimestamp;
+
 export class CopyCheck {
   /** The partition has shown a further record of the copy since the last `count`. */
   hasNews = true;
@@ -61,6 +77,8 @@ export class CopyCheck {
   /** The states of the copy's identities. */
   readonly #pages = new Map<string, Uint8Array>();
   readonly #series = new Set<string>();
+  /** By producer id, the last batches of the copy that have no repeat yet. */
+  readonly #lastBatches = new Map<number, LastBatch[]>();
   #first: BatchHeader | undefined;
 
   private constructor(options: CopyCheckOptions) {
@@ -83,10 +101,9 @@ export class CopyCheck {
       if (header.isControl) {
         continue;
       }
-      // The header still names the records that compaction has replaced.
-      const isKnown = this.#series.has(identityAt(header, header.baseOffset).series);
-      for (let offset = header.baseOffset; isKnown && offset <= header.lastOffset; offset++) {
-        this.#note(identityAt(header, offset));
+      this.#noteBatch(header);
+      if (this.#lastBatches.get(header.producerId)?.some((it) => mayRepeat(header, it.header))) {
+        this.#noteRepeat(header, [...(await readBatch(bytes, position, limits))]);
       }
       const mayBeResent =
         header.codec === "none"
@@ -154,6 +171,14 @@ export class CopyCheck {
         offsets.push(baseOffset);
         open.set(producerId, offsets);
       }
+      // A transaction that has lost records is repeated as a whole, or not at all.
+      if (producerId >= 0 && !isTransactional) {
+        const last = this.#lastBatches.get(producerId)?.slice(1 - UNACKNOWLEDGED_MAX) ?? [];
+        this.#lastBatches.set(producerId, [
+          ...last,
+          { header, digest: this.#batchDigest(records) },
+        ]);
+      }
       for (const identity of records.flatMap((record) => this.#identities(header, record))) {
         const page = this.#pages.get(pageOf(identity)) ?? new Uint8Array(PAGE);
         page[identity.number % PAGE] = MISSING;
@@ -162,6 +187,29 @@ export class CopyCheck {
       }
     });
     decide([...open.values()].flat(), "unfinished");
+  }
+
+  /** The header still names the records that compaction has replaced. */
+  #noteBatch(header: BatchHeader): void {
+    const isKnown = this.#series.has(identityAt(header, header.baseOffset).series);
+    for (let offset = header.baseOffset; isKnown && offset <= header.lastOffset; offset++) {
+      this.#note(identityAt(header, offset));
+    }
+  }
+
+  /** One repeat stands for one batch, even if the copy has several equal ones. */
+  #noteRepeat(header: BatchHeader, records: readonly DecodedRecord[]): void {
+    const last = this.#lastBatches.get(header.producerId) ?? [];
+    const digest = this.#batchDigest(records);
+    const at = last.findLastIndex((it) => it.digest === digest && mayRepeat(header, it.header));
+    for (const batch of at < 0 ? [] : last.splice(at, 1)) {
+      this.#noteBatch(batch.header);
+    }
+  }
+
+  #batchDigest(records: readonly DecodedRecord[]): number {
+    const text = records.map((record) => `${record.timestamp} ${this.#digest(record)}`).join();
+    return this.#options.compute.crc32c(createTextEncoder().encode(text));
   }
 
   #note(identity: Identity | undefined): void {

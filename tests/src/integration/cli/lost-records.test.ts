@@ -1,6 +1,12 @@
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { RecordBatchBuilder, readBatchHeader, transactionMarker } from "@millrace/protocol";
+import {
+  formatIdMark,
+  RECORD_MARK_HEADER,
+  RecordBatchBuilder,
+  readBatchHeader,
+  transactionMarker,
+} from "@millrace/protocol";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { Millrace } from "millrace";
 import { afterAll, beforeAll, expect, it } from "vitest";
@@ -167,6 +173,24 @@ it("keeps a record's own id, so that the topic stores it once", async () => {
   expect(JSON.parse(stdout)).toMatchObject({ records: 2, duplicates: 1 });
   const values = (await read("ids")).map((line) => line.split(" ")[1]);
   expect(values).toEqual(["own", "forwarded"]);
+});
+
+it("stores every unique job of an id again, as the topic did at first", async () => {
+  const { topicId } = await client.admin().createTopic("prices", { partitions: 1 });
+  const builder = new RecordBatchBuilder();
+  const headers = [
+    { key: "__record.id", value: "sku" },
+    { key: RECORD_MARK_HEADER, value: formatIdMark("sku", { rule: "replace" }) },
+  ];
+  for (const value of ["11", "12"]) {
+    builder.append({ key: null, value, timestamp: Date.now(), headers });
+  }
+  const copy = join(root, "copy", "prices.log");
+  writeFileSync(copy, builder.build({ compute: createNodeRuntime().compute }));
+  writeNote({ topic: "prices", partition: 0, topicId });
+  const { stdout } = await run("log", "resend", copy, "--yes", "--json");
+  expect(JSON.parse(stdout)).toMatchObject({ records: 2, duplicates: 0 });
+  expect((await read("prices")).map((line) => line.split(" ")[1])).toEqual(["11", "12"]);
 });
 
 it("lists and clears no loss on a sound broker", async () => {

@@ -110,12 +110,12 @@ it("drops no record for an equal hash, and appends nothing for a batch of duplic
     expect(await send(["c", "a", "ab"])).toEqual([2, { 1: 0 }]);
   }));
 
-it("takes no client's record for a replacement, although it passes that mark on", () =>
+it("always stores a replacement that the SDK sends again", () =>
   World.run(async ({ client, world }) => {
     const send = senderTo(world.simulation, client, await createTopic(client, "t"));
     const more = [{ key: RECORD_MARK_HEADER, value: formatIdMark("a", { rule: "replace" }) }];
-    expect(await send(["a", "a"], { more })).toEqual([0, { 1: 0 }]);
-    expect(await send(["a"], { more })).toEqual([0, { 0: 0 }]);
+    expect(await send(["a", "a"], { more })).toEqual([0, {}]);
+    expect(await send(["a"], { more })).toEqual([2, {}]);
   }));
 
 it.each([true, false])("waits for an open transaction (committed: %s)", (committed) =>

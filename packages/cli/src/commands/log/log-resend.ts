@@ -2,7 +2,7 @@
 
 import { stat } from "node:fs/promises";
 import type { ClusterClient } from "@millrace/client-core";
-import { Producer } from "@millrace/client-producer";
+import { IMPORTED, Producer } from "@millrace/client-producer";
 import type { DecodedRecord } from "@millrace/protocol";
 import { RECORD_COPY_HEADER, RECORD_ID_HEADER } from "@millrace/protocol";
 import { counted } from "@millrace/runtime";
@@ -87,11 +87,11 @@ async function targetOf(path: string, { topic }: ResendOptions): Promise<Target>
   return note;
 }
 
-/** Returns the id that the record's sender chose. A forwarded record has only inherited one. */
-function ownIdOf({ headers }: DecodedRecord): string | undefined {
+/** Returns the id that the record's sender chose, which keeps its rule for duplicates. A forwarded record has only inherited one. */
+function ownIdOf({ headers }: DecodedRecord): { recordId?: string; [IMPORTED]?: true } {
   const id = headers.findLast(({ key }) => key === RECORD_ID_HEADER)?.value;
   const isOwn = id != null && !headers.some(({ key }) => key === RECORD_COPY_HEADER);
-  return isOwn ? Buffer.from(id).toString() : undefined;
+  return isOwn ? { recordId: Buffer.from(id).toString(), [IMPORTED]: true } : {};
 }
 
 /** Compares the copy with its own partition. With `--topic`, every record counts as missing. */
@@ -154,7 +154,7 @@ async function send(
             ...copy,
             partition,
             headers: check.headersOf(header, record),
-            recordId: ownIdOf(record),
+            ...ownIdOf(record),
           };
     });
     const results = await producer.send(copies, { signal }).catch((error: unknown) => {
