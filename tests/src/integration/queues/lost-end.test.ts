@@ -299,6 +299,41 @@ it.each([
     ),
 );
 
+it.each([
+  { isCleared: false, kind: "lost" },
+  { isCleared: true, kind: "unconfirmed" },
+])(
+  "a leader that is killed before it has stored its high watermark keeps a copy of kind $kind",
+  ({ isCleared, kind }) =>
+    World.run(
+      async ({ prod, simulation }) => {
+        const config = { "min.insync.replicas": "1" };
+        await prod.admin.createTopic("jobs", { partitions: 1, replicationFactor: 2, config });
+        await prod.write("jobs", ["kept"]);
+        const [{ replicas }] = (await prod.admin.describeTopic("jobs")).partitions;
+        const [leader, follower] = replicas.map((id) =>
+          prod.host.hosts.findIndex(({ node }) => node?.nodeId === id),
+        );
+        const ask = async (api) =>
+          (await prod.client.request("any", api, { timeoutMs: 5_000 })).body.losses;
+        const wakesAtMs = simulation.nowMs + 60_000;
+        prod.machines[follower].pause(60_000);
+        await simulation.sleep(30_000);
+        await prod.write("jobs", numbered(20));
+        prod.host.hosts[leader].crash({}, 90_000);
+        await simulation.sleep(wakesAtMs + 30_000 - simulation.nowMs);
+        await prod.admin.electLeaders("unclean");
+        if (isCleared) {
+          await ask("clearLosses");
+        }
+        await simulation.sleep(60_000);
+        const copies = (await ask("listLosses")).filter(({ file }) => file !== null);
+        expect(copies).toMatchObject([{ kind, firstOffset: 1, lastOffset: 20 }]);
+      },
+      { nodes: 3 },
+    ),
+);
+
 /** Runs a test on a topic whose records a power cut loses. */
 const withUnsynced = (topic: string, test) =>
   World.run(async (world) => {

@@ -59,6 +59,11 @@ export class MissedRestarts {
     return (this.#unproven.get(log) ?? -1) >= log.logEndOffset;
   }
 
+  /** Whether the record was in the log at this broker's start, and no leader has agreed with the log since. */
+  wasOnDisk(log: Log, offset: Offset): boolean {
+    return offset < (this.#unproven.get(log) ?? -1);
+  }
+
   /** The leader has other records under the same epoch, which only a restart explains. */
   differs(log: Log): void {
     this.#ends.set(log, log.logEndOffset);

@@ -42,7 +42,7 @@ function withBroker(test) {
     const setAside = new SetAside({ runtime, controller, logs, ...options });
     return {
       async keep(log, kind) {
-        await setAside.keep(log, { kind, firstOffset: 0, highWatermark: 1, leaderId: 2 });
+        await setAside.keep(log, { kind, firstOffset: 0, leaderId: 2 });
         await simulation.sleep(1_000);
       },
       tend: (laterMs = 0) => setAside.tend(runtime.clock.nowMs() + laterMs),

@@ -16,7 +16,7 @@ const SET_ASIDE_BYTES_MAX = 1024 ** 3;
 const MESSAGES = {
   lost: "committed records are lost: the leader lacks them, so this replica has removed them too",
   unconfirmed:
-    "records that may have been acknowledged are set aside: the leader lacks them, and another replica has restarted",
+    "records that may have been acknowledged are set aside: the leader lacks them after a restart",
 } as const;
 
 export interface SetAsideOptions {
@@ -31,7 +31,6 @@ export interface RemovedRecords {
   readonly kind: keyof typeof KEPT_MS;
   /** They reach to the log's end. */
   readonly firstOffset: Offset;
-  readonly highWatermark: Offset;
   readonly leaderId: NodeId;
 }
 
@@ -88,7 +87,7 @@ export class SetAside {
 
   async #keep(log: Log, removed: RemovedRecords): Promise<void> {
     const { controller, runtime } = this.#options;
-    const { firstOffset, highWatermark, kind, leaderId } = removed;
+    const { firstOffset, kind, leaderId } = removed;
     const { logEndOffset, partition, topic, topicId } = log;
     await this.#load().catch((error: unknown) => {
       this.#logger.warn({ error }, "the earlier copies of removed records could not be listed");
@@ -106,8 +105,8 @@ export class SetAside {
       sizeBytes: copy?.sizeBytes ?? 0,
       isReported: false,
     };
-    const lastOffset = kind === "lost" ? highWatermark - 1 : note.lastOffset;
-    const fields = { topic, partition, leaderId, firstOffset, lastOffset, file: note.file };
+    const { file, lastOffset } = note;
+    const fields = { topic, partition, leaderId, firstOffset, lastOffset, file };
     this.#logger.warn(fields, MESSAGES[kind]);
     await this.#store(folder, note);
   }

@@ -2,7 +2,7 @@
 // lead if it has the leader's log and more. Otherwise it copies the records that may have been acknowledged.
 
 import type { ClusterMetadata } from "@millrace/controller";
-import { mirroredTopics } from "@millrace/controller";
+import { losses, mirroredTopics } from "@millrace/controller";
 import { isMillraceError, type LeaderEpoch, type NodeId, type Offset } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
 import { printBefore } from "./batch-prints.js";
@@ -94,9 +94,8 @@ export class TruncationGuard {
     const { leaderId, log } = this.#follower;
     const kind = this.#kindOf(truncation);
     if (kind !== undefined) {
-      const { highWatermark } = truncation;
       const firstOffset = this.#firstOffsetOf(truncation);
-      await this.#services.setAside.keep(log, { firstOffset, highWatermark, kind, leaderId });
+      await this.#services.setAside.keep(log, { firstOffset, kind, leaderId });
     }
   }
 
@@ -104,17 +103,34 @@ export class TruncationGuard {
     return Math.max(offset, leaderStartOffset, this.#follower.log.logStartOffset);
   }
 
+  /**
+   * A high watermark that was read from the disk lags by seconds. So the records that were there at the
+   * start always get a copy, and the evidence only chooses its kind.
+   */
   #kindOf(truncation: Truncation): "lost" | "unconfirmed" | undefined {
     const { log } = this.#follower;
+    const { restarts } = this.#services;
     const firstOffset = this.#firstOffsetOf(truncation);
     if (firstOffset >= log.logEndOffset) {
       return undefined;
     }
-    if (firstOffset < truncation.highWatermark && !this.#mayBeMirrors(truncation.offset)) {
+    const isOwn = !this.#mayBeMirrors(truncation.offset);
+    if (isOwn && (firstOffset < truncation.highWatermark || this.#hasMissedUncleanElection())) {
       return "lost";
     }
-    // The stored high watermark lags by seconds.
-    return this.#services.restarts.has(log) ? "unconfirmed" : undefined;
+    return restarts.has(log) || (isOwn && restarts.wasOnDisk(log, firstOffset))
+      ? "unconfirmed"
+      : undefined;
+  }
+
+  #hasMissedUncleanElection(): boolean {
+    const { latestEpoch, partition, topicId } = this.#follower.log;
+    return [...losses.all(this.#services.controller.image).values()].some(
+      (loss) =>
+        loss.topicId === topicId &&
+        loss.partition === partition &&
+        (loss.leaderEpoch ?? -1) > latestEpoch,
+    );
   }
 
   /** A mirror truncates its copy on purpose, until the promotion and at its cut. */

@@ -50,8 +50,17 @@ export function uncleanElectionRecords(
     erasesAtMs: -1,
   };
   const added = elections.map(({ leader: nodeId, partition, topic }): Loss => {
-    const topicId = image.topicsByName.get(topic)?.topicId ?? "";
-    return { kind: "unclean", nodeId, topicId, partition, atMs: Math.round(nowMs), ...unknown };
+    const { partitions = [], topicId = "" } = image.topicsByName.get(topic) ?? {};
+    const leaderEpoch = (partitions[partition]?.leaderEpoch ?? -1) + 1;
+    return {
+      kind: "unclean",
+      nodeId,
+      topicId,
+      partition,
+      leaderEpoch,
+      atMs: Math.round(nowMs),
+      ...unknown,
+    };
   });
   return lossRecords(image, added);
 }

@@ -183,11 +183,15 @@ const lossFields = {
   erasesAtMs: safeInteger,
   /** The copy has no record left to send. */
   isSettled: sparse<boolean | undefined>(boolean, undefined),
+  /** With "unclean": the leader epoch that the election began. */
+  leaderEpoch: sparse<number | undefined>(int32, undefined),
 };
 
-export const recordLoss = withOptional<"isSettled">()(map(lossFields));
+export const recordLoss = withOptional<"isSettled" | "leaderEpoch">()(map(lossFields));
 
-const namedLoss = withOptional<"isSettled">()(map({ ...lossFields, topic: topicName }));
+const namedLoss = withOptional<"isSettled" | "leaderEpoch">()(
+  map({ ...lossFields, topic: topicName }),
+);
 
 export const listLossesRequest = map({ timeoutMs: milliseconds });
 
