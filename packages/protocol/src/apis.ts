@@ -249,6 +249,7 @@ const clientApis = {
   awaitJobs: forClients(1171, direct(jobs.awaitJobsRequest), direct(jobs.awaitJobsResponse)),
   changeJob: forClients(1172, jobs.changeJobRequest, jobs.changeJobResponse),
   sweepJobs: forClients(1173, jobs.sweepJobsRequest, jobs.sweepJobsResponse),
+  countLetters: forClients(1230, jobs.countLettersRequest, jobs.countLettersResponse),
   countJobs: forClients(1174, jobs.countJobsRequest, jobs.countJobsResponse),
   listEndedJobs: forClients(1200, jobs.listEndedJobsRequest, jobs.listEndedJobsResponse),
   countDoneJobs: forClients(1202, jobs.countDoneJobsRequest, jobs.countDoneJobsResponse),

@@ -4,6 +4,7 @@
 import type { Offset, TopicId } from "@millrace/protocol";
 import type { KeyedSemaphore } from "../util/keyed-semaphore.js";
 import type { OffsetSet } from "./offset-set.js";
+import type { OpenLetters } from "./open-letters.js";
 import type { RecordCounter } from "./record-count.js";
 
 /** The offsets from `from` to just before `to`, of which `gaps` have no job. */
@@ -12,9 +13,6 @@ export interface GapSpan {
   readonly to: Offset;
   readonly gaps: number;
 }
-
-/** The jobs that dead letters stand for, by the letter's offset; null where the queue has no letter. */
-export type Fingerprints = Map<Offset, number | null>;
 
 /** A member with a `version` holds only while the partition has that `contentVersion`. */
 export interface PartitionReads {
@@ -26,7 +24,7 @@ export interface PartitionReads {
   keyOrigin?: { readonly topicId: TopicId; readonly origin: string };
   /** By isolation level. The spans are in the order of their offsets, without overlaps. */
   backlogGaps?: { readonly version: string; readonly spans: GapSpan[] }[];
-  openLetters?: { readonly version: string; readonly known: Fingerprints };
+  openLetters?: { readonly version: string; readonly letters: OpenLetters };
   /** The offsets that a count of done jobs has read, by group and isolation level. */
   doneJobs?: { readonly version: string; readonly sets: Map<string, OffsetSet> };
   recordCounter?: RecordCounter;

@@ -323,6 +323,7 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
     limit: 1,
   }),
   countDoneJobs: () => ({ groupId: GROUP, topic: TOPIC, source: "jobs", partition: 0, from: 0 }),
+  countLetters: () => ({ topic: TOPIC }),
   countJobs: () => ({ groupId: GROUP, topic: TOPIC }),
   limitQueue: () => ({ groupId: GROUP, maxRunning: null, maxRunningPerKey: null }),
   listLimitedKeys: ({ topicId }) => ({ groupId: GROUP, topicId, partition: 0 }),

@@ -52,6 +52,10 @@ export function brokerFactsOf(client: AdminContext["client"]): BrokerFacts {
           ]),
         );
       }),
+    async letters(topic, signal) {
+      const ask = () => client.request("any", "countLetters", { topic }, { signal });
+      return (await client.retry(ask, { signal, timeoutMs: REQUEST_TIMEOUT_MS })).body;
+    },
     async recordTimes(ranges, signal) {
       const topics = [...new Set(ranges.map(({ topic }) => topic))];
       const times = await mapBounded(topics, (topic) =>

@@ -12,7 +12,7 @@ export interface DeadLetterCount {
   readonly topic: string;
   /** The letters that were neither replayed nor dropped; null if `failure` is set. */
   readonly open: number | null;
-  /** True when there are too many letters to read, and `open` was computed from offsets. */
+  /** True when there are too many letters to read, and a part of `open` is offsets. */
   readonly isUpperBound: boolean;
   /** Set when an open letter is older than half the topic's `retention.ms`. */
   readonly isExpiring?: true;
@@ -31,14 +31,11 @@ interface Reading {
 const likelyName = /dead|dlq|dlt/i;
 /** One reading examines this many topics with other names; later readings continue. */
 const OTHER_TOPICS_MAX = 100;
-const READ_LETTERS_MAX = 5_000;
 
 export class DeadLetterCounter {
   readonly #sources: WorkSources;
   /** Whether a topic's first record is a dead letter, by topic id. */
   readonly #verdicts = new Map<string, boolean>();
-  /** The last count by topic id. It holds until the offsets or the marks change. */
-  readonly #counts = new Map<string, { readonly version: string; readonly open: number }>();
 
   constructor(sources: WorkSources) {
     this.#sources = sources;
@@ -87,7 +84,7 @@ export class DeadLetterCounter {
     reading: Reading,
   ): Promise<DeadLetterCount[]> {
     const { signal } = reading;
-    const { admin, probe } = this.#sources;
+    const { admin, brokers, probe } = this.#sources;
     const ranges = await this.#rangesOf(topic, signal);
     if (!hasMarks && !this.#verdicts.has(topicId) && ranges.length > 0) {
       const [first] = (await probe.firstRecords(ranges.slice(0, 1), signal)).values();
@@ -109,25 +106,12 @@ export class DeadLetterCounter {
     const openRanges = ranges
       .map((range) => ({ ...range, offset: Math.max(range.offset, markOf(range)) }))
       .filter(({ end, offset }) => offset < end);
-    const unmarked = openRanges.reduce((sum, { end, offset }) => sum + end - offset, 0);
     const deleted = ranges.reduce((sum, each) => sum + Math.max(0, each.offset - markOf(each)), 0);
-    const isUpperBound = unmarked > READ_LETTERS_MAX;
-    const known = {
-      topic,
-      isUpperBound,
-      ...((await this.#isExpiring(topic, openRanges, reading)) && { isExpiring: true as const }),
-      ...(deleted > 0 && { deleted }),
-      failure: null,
-    };
-    if (isUpperBound || unmarked === 0) {
-      return [{ ...known, open: unmarked }];
-    }
-    const version = JSON.stringify([ranges, marks]);
-    const last = this.#counts.get(topicId);
-    const open =
-      last?.version === version ? last.open : await probe.countOpenLetters(topic, signal);
-    this.#counts.set(topicId, { version, open });
-    return [{ ...known, open }];
+    const { open, unread } =
+      openRanges.length > 0 ? await brokers.letters(topic, signal) : { open: 0, unread: 0 };
+    const isExpiring = await this.#isExpiring(topic, openRanges, reading);
+    const warnings = { ...(isExpiring && { isExpiring }), ...(deleted > 0 && { deleted }) };
+    return [{ topic, open, isUpperBound: unread > 0, ...warnings, failure: null }];
   }
 
   async #isExpiring(

@@ -55,6 +55,11 @@ export interface BrokerFacts {
   group(groupId: string, signal: AbortSignalLike): Promise<GroupFacts>;
   /** Returns the facts by `topic-partition`. */
   queue(groupId: string, signal?: AbortSignalLike): Promise<ReadonlyMap<string, QueueFacts>>;
+  /** Counts the open letters of a dead-letter topic. `unread` of them are only offsets. */
+  letters(
+    topic: string,
+    signal: AbortSignalLike,
+  ): Promise<{ readonly open: number; readonly unread: number }>;
   readonly recordTimes: RecordTimes;
 }
 
@@ -70,7 +75,6 @@ export interface RecordProbe {
     ranges: readonly OffsetRange[],
     signal: AbortSignalLike,
   ): Promise<ReadonlyMap<string, RecordFacts | null>>;
-  countOpenLetters(topic: string, signal: AbortSignalLike): Promise<number>;
 }
 
 export interface WorkSources {

@@ -2,7 +2,6 @@
 
 import type { ClusterClient } from "@millrace/client-core";
 import type { AbortSignalLike } from "@millrace/runtime";
-import { readDeadLetters } from "../dead-letters/dead-letter-topic.js";
 import { type FirstRecordPlace, firstRecords } from "../first-records.js";
 import { deadLetterHeaders } from "../processing/dead-letters.js";
 
@@ -19,9 +18,6 @@ export function recordProbeOf(client: ClusterClient) {
         return [name, fact] as const;
       });
       return new Map(facts);
-    },
-    async countOpenLetters(topic: string, signal: AbortSignalLike): Promise<number> {
-      return (await readDeadLetters(client, topic, signal)).open.length;
     },
   };
 }

@@ -258,23 +258,43 @@ export const countJobsResponse = withOptional<"failed" | "unreadWaiting" | "unre
   }),
 );
 
-export const readFailuresRequest = map({
-  /** The name of the queue's topic and group. */
-  queue: topicName,
-  /** Its dead-letter topic. */
-  topicId,
-  /** A partition that this node leads. */
-  partition: count,
-  /** `[from, to]`: the offsets of finished letters, in order, each without `to`. */
-  finished: array(tuple({ from: offset, to: offset })),
+export const countLettersRequest = map({
+  /** A dead-letter topic. */
+  topic: topicName,
 });
 
-export const readFailuresResponse = map({
-  /** For each open letter of the queue, a hash of its job's place. */
-  fingerprints: array(integer(0)),
-  /** The open offsets that the leader has not read. */
-  unreadCount: integer(0),
+export const countLettersResponse = map({
+  /** The failures that have an open letter. */
+  open: integer(0),
+  /** The part of `open` that is offsets which no leader has read, and so may be no letters. */
+  unread: integer(0),
 });
+
+export const readFailuresRequest = withOptional<"wantsCount">()(
+  map({
+    /** The name of the queue's topic and group. "": the letters of all groups count. */
+    queue: text(249),
+    /** The dead-letter topic. */
+    topicId,
+    /** A partition that this node leads. */
+    partition: count,
+    /** `[from, to]`: the offsets of finished letters, in order, each without `to`. */
+    finished: array(tuple({ from: offset, to: offset })),
+    /** Asks for `count` in place of `fingerprints`. */
+    wantsCount: sparse<boolean | undefined>(boolean, undefined),
+  }),
+);
+
+export const readFailuresResponse = withOptional<"count">()(
+  map({
+    /** For each failure with an open letter, a hash of its group and its record's place. */
+    fingerprints: array(integer(0)),
+    /** The number of those failures. */
+    count: sparse<number | undefined>(integer(0), undefined),
+    /** The open offsets that the leader has not read. */
+    unreadCount: integer(0),
+  }),
+);
 
 /** A job as the leader of its partition sees it. */
 export const leaderJob = withOptional<"replayOf" | "content">()(

@@ -2,7 +2,7 @@
 
 import { errorFromItem } from "@millrace/client-core";
 import type { TopicImage } from "@millrace/controller";
-import { visibleTopic } from "@millrace/controller";
+import { demandUpgradedBrokers, visibleTopic } from "@millrace/controller";
 import {
   deadLetterMarksGroup,
   deadLetterTopicOf,
@@ -10,9 +10,11 @@ import {
   HAS_RETRIES,
   type LetterSpan,
 } from "@millrace/protocol";
+import type { NativeOperation } from "../../../../handlers/base/handler.js";
+import { topicResource } from "../../../../requests/authorization.js";
 import { within } from "../../../../util/within.js";
 import type { QueueBroker } from "../../services.js";
-import { askNode, leaderOf } from "./peer-requests.js";
+import { askNode, catchUp, demandTopic, leaderOf } from "./peer-requests.js";
 import type { QueueReader } from "./queue-reader.js";
 import type { Letter } from "./side-records.js";
 
@@ -69,6 +71,7 @@ export async function isLastOutcome(
   return isOpen || (isGeneratedId && !hasRetries);
 }
 
+/** @param queue "" counts the letters of all groups */
 async function countOpen(
   broker: QueueBroker,
   queue: string,
@@ -82,6 +85,7 @@ async function countOpen(
         topicId: topic.topicId,
         partition,
         finished: finished.get(partition) ?? [],
+        wantsCount: topic.partitions.length === 1,
       };
       return await askNode(broker, leaderOf(broker, topic, partition), "readFailures", request);
     }),
@@ -89,8 +93,20 @@ async function countOpen(
   // Two letters of one failure can lie in different partitions.
   const jobs = new Set(responses.flatMap(({ fingerprints }) => fingerprints));
   const unread = responses.reduce((sum, { unreadCount }) => sum + unreadCount, 0);
-  return { count: jobs.size + unread, unread };
+  return { count: (responses[0]?.count ?? jobs.size) + unread, unread };
 }
+
+export const countLetters: NativeOperation<"countLetters", QueueBroker> = {
+  authorize: { topic: "describe", whole: ({ topic }) => [topicResource(topic)] },
+  audit: "none",
+  quota: "time",
+  async handle(broker, request) {
+    await catchUp(broker);
+    demandUpgradedBrokers(broker.controller.image, "a count of open letters");
+    const { count, unread } = await countOpen(broker, "", demandTopic(broker, request.topic));
+    return { body: { open: count, unread } };
+  },
+};
 
 /** Counts a defined queue's jobs that have an open letter. Resolves to undefined while a leader is away. */
 export async function countFailed(
