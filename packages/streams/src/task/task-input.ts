@@ -92,9 +92,14 @@ export class TaskInput implements Progress {
     return this.tombstones !== "complete";
   }
 
-  /** The first queued record waits for a table. */
+  /** The first queued record waits for a table. A watermark never does. */
   get isHeld(): boolean {
-    return (this.peek()?.offset ?? -1) >= this.heldFrom;
+    const record = this.peek();
+    return (
+      record !== undefined &&
+      record.offset >= this.heldFrom &&
+      (this.definition.role !== "keyBy" || record.key !== null)
+    );
   }
 
   /** The input fills a table, so the task reads it before its streams. */

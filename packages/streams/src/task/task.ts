@@ -223,6 +223,11 @@ export class Task {
         input.pop(record);
         this.#isChanged = true;
       }
+      // The watermark that ends the idleness of a `keyBy` topic is behind its held records.
+      if (input.isIdle && input.isHeld) {
+        input.isIdle = false;
+        this.#isSettled = false;
+      }
     }
   }
 

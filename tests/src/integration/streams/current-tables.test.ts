@@ -1,6 +1,10 @@
 // An event sees every row that was acknowledged before it, and no row that was deleted before it.
 
-import { expect, it } from "vitest";
+import { tumbling } from "@millrace/streams";
+import { createTestBroker } from "@millrace/testing";
+import { json, nullable } from "millrace";
+import { avro } from "millrace/avro";
+import { beforeAll, expect, it } from "vitest";
 import { openTransaction } from "../backups/open-transaction.js";
 import { SimulatedApps } from "./simulated-apps.js";
 
@@ -103,6 +107,31 @@ it("names a table that is offline, and joins once it is back", () =>
     { nodes: 3 },
   ));
 
+it("makes no held event late, although its keyBy topic was idle and another input goes on", () =>
+  SimulatedApps.run({ events: 1, rows: 1, other: 1 }, async (apps) => {
+    const { app, stop } = apps.start((streams) => {
+      streams
+        .stream("events")
+        .keyBy("by-key", ({ key }) => key)
+        .join(streams.table("rows"), () => 1)
+        .merge(streams.stream("other"))
+        .window(tumbling({ sizeMs: "1s", graceMs: "5s" }))
+        .count("n");
+    });
+    await send(apps, "events", ["a"]);
+    await apps.simulation.sleep(60_000);
+    const end = await openTransaction(apps.site, "rows", "1");
+    await send(apps, "events", ["a"]);
+    for (const _ of range(20)) {
+      await send(apps, "other", ["b"]);
+      await apps.simulation.sleep(1_000);
+    }
+    await end(false);
+    await apps.simulation.sleep(5_000);
+    expect(app.health()).toMatchObject({ processed: 24, late: 0 });
+    await stop();
+  }));
+
 it("lets two tables join each other's updates", () =>
   SimulatedApps.run({ a: 1, b: 1 }, async (apps) => {
     const { stop } = apps.start((app) => {
@@ -119,6 +148,14 @@ it("lets two tables join each other's updates", () =>
     expect(await outputOf(apps, 2)).toEqual(["a", "b"]);
     await stop();
   }));
+
+// A registry imports its formats at their first use, and virtual time does not wait for that.
+beforeAll(async () => {
+  const broker = await createTestBroker();
+  await broker.createTopic("any");
+  await broker.client().topic("any", { value: avro("int"), register: true }).send({ value: 1 });
+  await broker.close();
+});
 
 const compacted = {
   "cleanup.policy": "compact",
@@ -172,6 +209,36 @@ it.each(["direct", "repartitioned"])("finishes a comparison that stops interrupt
     expect(await outputOf(apps, 3)).toEqual(["gone=none", "kept=1", "new=2"]);
     expect(await namedChanges(apps)).toEqual(["gone=1", "gone=null", "kept=1", "new=1", "new=2"]);
   }),
+);
+
+it.each([false, true])(
+  "compares Avro keys without their schema ids, repartition: %s",
+  (repartition) =>
+    SimulatedApps.run({}, async (apps) => {
+      const keyType = () =>
+        avro({ type: "record", name: "Id", fields: [{ name: "id", type: "int" }] });
+      const build = (app) =>
+        app
+          .table("rows", { key: keyType(), repartition })
+          .updates()
+          .filter(({ key }) => key.id < 10)
+          .map(({ key, value }) => `${key.id}=${value}`)
+          .to("out", { key: () => null });
+      await apps.site.admin.createTopic("rows", { partitions: 3, config: compacted });
+      const types = { key: keyType(), value: nullable(json()), register: true, idIn: "prefix" };
+      const rows = apps.client.topic("rows", types);
+      const write = (ids, value) => rows.send(ids.map((id) => ({ key: { id }, value })));
+      await write(range(8), 1);
+      await apps.runOnce(build);
+      await write(range(4), null);
+      while ((await apps.site.records("rows")).some(({ value }) => value === null)) {
+        await write(range(30).slice(10), 1);
+        await apps.simulation.sleep(15_000);
+      }
+      const { error, health } = await apps.runOnce(build);
+      expect([error, health.warnings]).toEqual([undefined, []]);
+      expect((await apps.output()).slice(8).sort()).toEqual(range(4).map((id) => `${id}=null`));
+    }),
 );
 
 it("removes no row of a topic whose start was deleted, and says so", () =>
