@@ -49,6 +49,7 @@ const harnesses = new Map([
   ["kafka-clients", ["kafka-matrix/main.js", "runs Kafka's clients and tools against a broker"]],
   ["kafka-mirror", ["kafka-mirror/main.js", "mirrors from and to Apache Kafka"]],
   ["kafka-streams", ["streams-oracle/main.js", "compares stream results with Kafka Streams'"]],
+  ["kafka-streams-load", ["streams-load/main.js", "the same with bursts, backlogs and restarts"]],
   ["kafkajs-suite", ["../../../scripts/kafkajs-suite.mjs", "runs the tests of a kafkajs checkout"]],
 ]);
 

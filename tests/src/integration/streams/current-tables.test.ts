@@ -153,7 +153,10 @@ it("lets two tables join each other's updates", () =>
 beforeAll(async () => {
   const broker = await createTestBroker();
   await broker.createTopic("any");
-  await broker.client().topic("any", { value: avro("int"), register: true }).send({ value: 1 });
+  await broker
+    .client()
+    .topic("any", { value: avro("int"), register: true })
+    .send({ value: 1 });
   await broker.close();
 });
 
