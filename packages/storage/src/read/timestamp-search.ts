@@ -13,6 +13,7 @@ import { scanBatches } from "../segment/batch-scanner.js";
 import type { Segment } from "../segment/segment.js";
 import { SegmentDamage } from "../segment/segment-damage.js";
 import type { LogState } from "../state/log-state.js";
+import { SearchedTimes } from "./searched-times.js";
 import { readSegment } from "./segment-reader.js";
 
 /** A compressed batch may not expand to more while its records are searched. */
@@ -117,9 +118,18 @@ async function searchSegment(
     const indexes = await segment.indexes(log.config.indexIntervalBytes);
     const known = indexes.times.lookup(timestampMs);
     // All batches before the one the entry names have smaller timestamps.
-    const from = known === undefined ? 0 : (indexes.offsets.lookup(known.offset)?.position ?? 0);
+    const indexed = {
+      position: known === undefined ? 0 : (indexes.offsets.lookup(known.offset)?.position ?? 0),
+      maxTimestamp: known?.timestamp ?? -1,
+    };
+    const searched = SearchedTimes.of(log, segment);
+    const passed = searched.before(timestampMs) ?? indexed;
+    const start = passed.position > indexed.position ? passed : indexed;
+    const onPassed = (position: number, largest: number): void =>
+      searched.add({ position, maxTimestamp: Math.max(largest, start.maxTimestamp) });
+    const search = { log, segment, from: start.position, minTimestamp: timestampMs, onPassed };
     let found: TimestampOffset | undefined;
-    await visitRecords({ log, segment, from, minTimestamp: timestampMs }, (record) => {
+    await visitRecords(search, (record) => {
       found = record;
       return false;
     });
@@ -132,6 +142,8 @@ interface Search {
   readonly segment: Segment;
   readonly from: number;
   readonly minTimestamp: number;
+  /** Gets the end of each batch that was read, and the largest timestamp from `from` up to there. */
+  readonly onPassed?: (position: number, largest: number) => void;
 }
 
 /**
@@ -146,9 +158,12 @@ async function visitRecords(
   const { log, segment, minTimestamp } = search;
   const { start } = log.marks;
   let { from } = search;
+  let largest = -1;
   for (;;) {
     const batch = await findBatch({ log, segment, from }, (header) => {
-      return header.maxTimestamp >= minTimestamp && header.lastOffset >= start;
+      const isOlder = header.maxTimestamp < minTimestamp;
+      largest = isOlder ? Math.max(largest, header.maxTimestamp) : largest;
+      return !isOlder && header.lastOffset >= start;
     });
     if (batch === undefined) {
       return;
@@ -158,6 +173,7 @@ async function visitRecords(
     const options = { compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX };
     try {
       for (const { offset, timestamp } of await readBatch(batch.bytes, 0, options)) {
+        largest = Math.max(largest, timestamp);
         const counts = offset >= start && timestamp >= minTimestamp;
         if (counts && visit({ offset, timestamp }) === false) {
           return;
@@ -174,6 +190,7 @@ async function visitRecords(
       batch.release();
     }
     from = batch.endPosition;
+    search.onPassed?.(from, largest);
   }
 }
 

@@ -1,8 +1,9 @@
 // Retention counts from a record's arrival, whatever its timestamp says.
 
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { clientOf } from "../backups/shop.js";
 import { World } from "../backups/world.js";
+import { tiered } from "../tiering/fixtures.js";
 
 const MINUTE_MS = 60_000;
 const topic = "orders";
@@ -49,4 +50,43 @@ it.each([
     },
     { broker },
   ),
+);
+
+it.each([{}, { ...tiered, "segment.bytes": "500000" }])(
+  "finds late records by time in any order, and reads them only once (%j)",
+  (config) =>
+    World.run(
+      async ({ prod, simulation, store }) => {
+        await prod.admin.createTopic(topic, { partitions: 1, config });
+        const startMs = prod.client.runtime.clock.nowMs() - 30 * 24 * 60 * MINUTE_MS;
+        const { random } = simulation;
+        const times = Array.from({ length: 60 }, (_, at) => startMs + 10 * at + random.below(50));
+        const producer = clientOf(prod).producer();
+        for (const timestamp of times) {
+          await producer.send({ topic, value: "x".repeat(100_000), timestamp });
+        }
+        await simulation.sleep(3 * MINUTE_MS);
+        // A search reads the disk in events of the simulation, and blocks from the store.
+        const get = vi.spyOn(store, "get");
+        const work = () =>
+          "remote.storage.enable" in config
+            ? get.mock.calls.filter(([key]) => key.endsWith(".log")).length
+            : simulation.eventCount;
+        const expectFound = async (timestamp) => {
+          const before = work();
+          const { offset } = await find(prod, { timestamp });
+          expect(offset ?? -1).toBe(times.findIndex((it) => it >= timestamp));
+          return work() - before;
+        };
+        await expectFound(startMs + 50);
+        const firstWork = await expectFound(startMs + 1_000);
+        // The caches forget what they have.
+        await simulation.sleep(10 * MINUTE_MS);
+        expect(await expectFound(startMs + 1_000)).toBeLessThan(firstWork / 2);
+        for (let round = 0; round < 40; round++) {
+          await expectFound(startMs + random.below(600));
+        }
+      },
+      { broker },
+    ),
 );

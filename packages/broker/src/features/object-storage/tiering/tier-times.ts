@@ -5,10 +5,18 @@ import type { Compute } from "@millrace/runtime";
 import type { TimestampOffset } from "@millrace/storage";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import type { WholeLog } from "../../../partitions/whole-log.js";
+import { setNewest } from "../../../util/set-newest.js";
 import type { PlacedBlock } from "../archive/blocks.js";
 import type { TierReader } from "./tier-reader.js";
 
+const SEARCHED_BLOCKS_MAX = 50_000;
+
 export class TierTimes {
+  /**
+   * The largest timestamps in blocks with late batches, whose manifest has the time of the arrival. A
+   * search that has timed out goes on, so its repetition gets further.
+   */
+  readonly #searched = new Map<string, number>();
   readonly #reader: TierReader;
   readonly #compute: Compute;
 
@@ -23,9 +31,18 @@ export class TierTimes {
     fromTimestamp: number,
   ): Promise<TimestampOffset | undefined> {
     for await (const block of this.#blocks(log, fromTimestamp)) {
-      for await (const record of this.#records(log, block, fromTimestamp)) {
-        return record;
+      const key = `${log.local.topicId} ${log.local.partition} ${block.name} ${block.position}`;
+      if ((this.#searched.get(key) ?? fromTimestamp) < fromTimestamp) {
+        continue;
       }
+      let largest = -1;
+      for await (const record of this.#records(log, block)) {
+        if (record.timestamp >= fromTimestamp) {
+          return record;
+        }
+        largest = Math.max(largest, record.timestamp);
+      }
+      setNewest(this.#searched, { key, value: largest, max: SEARCHED_BLOCKS_MAX });
     }
     return undefined;
   }
@@ -54,7 +71,7 @@ export class TierTimes {
       if (by === "blocks" && block.startOffset >= log.startOffset) {
         largest = Math.max(largest, block.maxTimestamp);
       } else {
-        for await (const { timestamp } of this.#records(log, block, 0)) {
+        for await (const { timestamp } of this.#records(log, block)) {
           largest = Math.max(largest, timestamp);
         }
       }
@@ -68,21 +85,17 @@ export class TierTimes {
   }
 
   /** As on disk, an unreadable batch counts as one record at its beginning. */
-  async *#records(
-    log: WholeLog,
-    block: PlacedBlock,
-    fromTimestamp: number,
-  ): AsyncGenerator<TimestampOffset> {
+  async *#records(log: WholeLog, block: PlacedBlock): AsyncGenerator<TimestampOffset> {
     const start = log.startOffset;
     const { batches } = await this.#reader.block(log, Math.max(start, block.startOffset));
     const options = { compute: this.#compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX };
     for (const { header, position } of batchHeaders(batches)) {
-      if (header.maxTimestamp < fromTimestamp || header.lastOffset < start) {
+      if (header.lastOffset < start) {
         continue;
       }
       try {
         for (const { offset, timestamp } of await readBatch(batches, position, options)) {
-          if (offset >= start && timestamp >= fromTimestamp) {
+          if (offset >= start) {
             yield { offset, timestamp };
           }
         }
