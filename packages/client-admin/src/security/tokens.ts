@@ -162,7 +162,7 @@ export class TokenAdmin {
     };
     const { endsWithPassword, ...created } = await askAny(context, "createToken", request, given);
     if (given.endsWithPassword && endsWithPassword !== true) {
-      // Its secret is dropped here, so nobody can use that token.
+      // Its secret is dropped here, so that token is unusable.
       const message = "endsWithPassword needs a newer broker: upgrade all brokers first";
       throw new MillraceError("UNSUPPORTED_VERSION", message, { fatal: false });
     }

@@ -15,7 +15,7 @@ describe("what is wrong with a cluster", () => {
     expect(problemsOf(cluster)).toEqual([]);
   });
 
-  it("prints one command for the topics whose single replica nobody has chosen", () => {
+  it("prints one command for the topics whose single replica no user has chosen", () => {
     const cluster = TestCluster.of(1);
     cluster.create("chosen", { replicas: 1 });
     cluster.create("a");

@@ -333,7 +333,7 @@ function* moving(partitions: readonly Found[], hasStalls: boolean): Iterable<Pro
 /** A command has room for names of this many characters. Health then names the next topics. */
 const NAMES_LENGTH_MAX = 30_000;
 
-/** Returns one command for the topics for which nobody has chosen a single replica, or else for the first. */
+/** Returns one command for the topics for which no user has chosen a single replica, or else for the first. */
 function replicationCommand(
   image: MetadataImage,
   topics: readonly string[],

@@ -1,6 +1,6 @@
 // The number of replicas that each topic should have. The balancer adds the missing ones when the
 // cluster has grown, or after a restore. A topic that an earlier release has created has no row, and
-// keeps its replicas, because nothing tells whether somebody chose their number.
+// keeps its replicas, because nothing tells whether a user chose their number.
 
 import type { TopicId } from "@millrace/protocol";
 import { givenSetting } from "../image/cluster-settings.js";

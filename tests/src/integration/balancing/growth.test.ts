@@ -13,7 +13,7 @@ const resize = (cluster, name, replicationFactor) =>
     topics: [{ name, replicationFactor, partitions: [] }],
   });
 
-it("gives the default to the topics for which nobody has chosen a number", async () => {
+it("gives the default to the topics for which no user has chosen a number", async () => {
   const cluster = new ModelCluster().add(1).create("plain", 2, -1).create("chosen", 1, 1);
   cluster.create("altered", 1, -1);
   resize(cluster, "altered", 1);
