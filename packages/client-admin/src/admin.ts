@@ -2,7 +2,7 @@
 // several things returns a result for each.
 
 import { type OptionHints, readArgument, readOptionsAndClient } from "@millrace/client-core";
-import { MillraceError } from "@millrace/protocol";
+import { apisWithAdmin, MillraceError } from "@millrace/protocol";
 import { type AdminConstructorOptions, adminOptions } from "./admin-options.js";
 import * as takes from "./arguments.js";
 import { type AdminContext, askAny, type CallOptions } from "./calls/call.js";
@@ -44,6 +44,8 @@ import * as topicCalls from "./topics/topics.js";
  * Manages a cluster's topics, groups, brokers and security. Each call retries until its timeout.
  */
 export class Admin implements AsyncDisposable {
+  /** @internal Makes a bundler keep the APIs that this class sends. */
+  static readonly apis: object = apisWithAdmin;
   readonly users = new UserAdmin(() => this.#open);
   readonly tokens = new TokenAdmin(() => this.#open);
   readonly acls = new AclAdmin(() => this.#open);

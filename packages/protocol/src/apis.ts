@@ -90,15 +90,7 @@ const clientApis = {
   offsetFetch: forClients(9, groups.offsetFetchRequest, groups.offsetFetchResponse),
   findCoordinator: forClients(10, groups.findCoordinatorRequest, groups.findCoordinatorResponse),
   leaveGroup: forClients(13, groups.leaveGroupRequest, groups.leaveGroupResponse),
-  listGroups: forClients(16, groups.listGroupsRequest, groups.listGroupsResponse),
   hello: forAnyone(18, hello.helloRequest, hello.helloResponse),
-  createTopics: forClients(19, topics.createTopicsRequest, topics.createTopicsResponse),
-  deleteTopics: forClients(20, topics.deleteTopicsRequest, topics.deleteTopicsResponse),
-  deleteRecords: forClients(
-    21,
-    fetchMessages.deleteRecordsRequest,
-    fetchMessages.deleteRecordsResponse,
-  ),
   initProducerId: forClients(
     22,
     produceMessages.initProducerIdRequest,
@@ -106,51 +98,10 @@ const clientApis = {
   ),
   endTxn: forClients(26, transactions.endTxnRequest, transactions.endTxnResponse),
   describeAcls: forClients(29, acls.describeAclsRequest, acls.describeAclsResponse),
-  alterAcls: forClients(30, acls.alterAclsRequest, acls.alterAclsResponse),
   describeConfigs: forClients(32, configs.describeConfigsRequest, configs.describeConfigsResponse),
   authenticate: forAnyone(36, nodes.authenticateRequest, nodes.authenticateResponse),
-  createPartitions: forClients(37, topics.createPartitionsRequest, topics.createPartitionsResponse),
-  createToken: forClients(38, tokens.createTokenRequest, tokens.createTokenResponse),
-  createLink: forClients(1190, tokens.createLinkRequest, tokens.createLinkResponse),
-  revokeToken: forClients(40, tokens.revokeTokenRequest, tokens.revokeTokenResponse),
   describeTokens: forClients(41, tokens.describeTokensRequest, tokens.describeTokensResponse),
-  deleteGroupOffsets: forClients(
-    47,
-    groups.deleteGroupOffsetsRequest,
-    groups.deleteGroupOffsetsResponse,
-  ),
-  deleteGroups: forClients(42, groups.deleteGroupsRequest, groups.deleteGroupsResponse),
-  electLeaders: forClients(43, replicas.electLeadersRequest, replicas.electLeadersResponse),
-  alterConfigs: forClients(44, configs.alterConfigsRequest, configs.alterConfigsResponse),
-  alterPartitionReassignments: forClients(
-    45,
-    replicas.alterPartitionReassignmentsRequest,
-    replicas.alterPartitionReassignmentsResponse,
-  ),
-  describeClientQuotas: forClients(
-    48,
-    quotas.describeClientQuotasRequest,
-    quotas.describeClientQuotasResponse,
-  ),
-  alterClientQuotas: forClients(
-    49,
-    quotas.alterClientQuotasRequest,
-    quotas.alterClientQuotasResponse,
-  ),
-  describeUsers: forClients(50, users.describeUsersRequest, users.describeUsersResponse),
-  alterUsers: forClients(51, users.alterUsersRequest, users.alterUsersResponse),
-  describeQuorum: forClients(55, cluster.describeQuorumRequest, cluster.describeQuorumResponse),
   describeCluster: forClients(60, cluster.describeClusterRequest, cluster.describeClusterResponse),
-  unregisterBroker: forClients(
-    64,
-    replicas.unregisterBrokerRequest,
-    replicas.unregisterBrokerResponse,
-  ),
-  listTransactions: forClients(
-    66,
-    transactions.listTransactionsRequest,
-    transactions.listTransactionsResponse,
-  ),
   consumerGroupHeartbeat: forClients(
     68,
     groups.consumerGroupHeartbeatRequest,
@@ -163,50 +114,12 @@ const clientApis = {
   ),
   describeTopics: forClients(75, topics.describeTopicsRequest, topics.describeTopicsResponse),
   /** Millrace's own: Kafka has no such API. */
-  describeStats: forClients(1000, stats.describeStatsRequest, stats.describeStatsResponse),
   schemaRegistry: forClients(1030, registry.schemaRegistryRequest, registry.schemaRegistryResponse),
-  drainBroker: forClients(1010, replicas.drainBrokerRequest, replicas.drainBrokerResponse),
-  describeBalance: forClients(
-    1130,
-    balance.describeBalanceRequest,
-    balance.describeBalanceResponse,
-  ),
   rebalance: forClients(1131, balance.rebalanceRequest, balance.rebalanceResponse),
-  spreadTopic: forClients(1132, balance.spreadTopicRequest, balance.spreadTopicResponse),
-  unpinPartitions: forClients(
-    1133,
-    balance.unpinPartitionsRequest,
-    balance.unpinPartitionsResponse,
-  ),
-  checkBrokers: forClients(1135, replicas.checkBrokersRequest, replicas.checkBrokersResponse),
   listLosses: forClients(1136, replicas.listLossesRequest, replicas.listLossesResponse),
   clearLosses: forClients(1137, replicas.clearLossesRequest, replicas.clearLossesResponse),
-  alterVoters: forClients(1011, cluster.alterVotersRequest, cluster.alterVotersResponse),
-  upgradeCluster: forClients(1012, cluster.upgradeClusterRequest, cluster.upgradeClusterResponse),
   checkAccess: forClients(1013, acls.checkAccessRequest, acls.checkAccessResponse),
   renewTxn: forClients(1015, transactions.renewTxnRequest, transactions.renewTxnResponse),
-  abortTransaction: forClients(
-    1014,
-    transactions.abortTransactionRequest,
-    transactions.abortTransactionResponse,
-  ),
-  describeMirrors: forClients(
-    1040,
-    mirrors.describeMirrorsRequest,
-    mirrors.describeMirrorsResponse,
-  ),
-  alterMirror: forClients(1041, mirrors.alterMirrorRequest, mirrors.alterMirrorResponse),
-  describeMirrorSource: forClients(
-    1042,
-    mirrors.describeMirrorSourceRequest,
-    mirrors.describeMirrorSourceResponse,
-  ),
-  blockMirrorSource: forClients(
-    1043,
-    mirrors.blockMirrorSourceRequest,
-    mirrors.blockMirrorSourceResponse,
-  ),
-  findRecord: forClients(1100, recordIds.findRecordRequest, recordIds.findRecordResponse),
   searchRecords: forClients(1103, recordIds.searchRecordsRequest, recordIds.searchRecordsResponse),
   reportExpired: forClients(1102, stats.reportExpiredRequest, stats.reportExpiredResponse),
   checkPositions: forClients(1080, history.checkPositionsRequest, history.checkPositionsResponse),
@@ -222,37 +135,9 @@ const clientApis = {
     direct(queues.queueAcknowledgeRequest),
     direct(queues.queueAcknowledgeResponse),
   ),
-  describeQueue: forClients(1053, queues.describeQueueRequest, queues.describeQueueResponse),
-  alterQueueSettings: forClients(
-    1120,
-    queueControl.alterQueueSettingsRequest,
-    queueControl.alterQueueSettingsResponse,
-  ),
-  describeQueueSettings: forClients(
-    1121,
-    queueControl.describeQueueSettingsRequest,
-    queueControl.describeQueueSettingsResponse,
-  ),
-  listQueueJobs: forClients(
-    1122,
-    queueControl.listQueueJobsRequest,
-    queueControl.listQueueJobsResponse,
-  ),
   createQueue: forClients(1124, queues.createQueueRequest, queues.createQueueResponse),
-  changeQueueJobs: forClients(
-    1125,
-    queueControl.changeQueueJobsRequest,
-    queueControl.changeQueueJobsResponse,
-  ),
   sweepQueue: forClients(1126, queueControl.sweepQueueRequest, queueControl.sweepQueueResponse),
-  findJob: forClients(1170, jobs.findJobRequest, jobs.findJobResponse),
   awaitJobs: forClients(1171, direct(jobs.awaitJobsRequest), direct(jobs.awaitJobsResponse)),
-  changeJob: forClients(1172, jobs.changeJobRequest, jobs.changeJobResponse),
-  sweepJobs: forClients(1173, jobs.sweepJobsRequest, jobs.sweepJobsResponse),
-  countLetters: forClients(1230, jobs.countLettersRequest, jobs.countLettersResponse),
-  countJobs: forClients(1174, jobs.countJobsRequest, jobs.countJobsResponse),
-  listEndedJobs: forClients(1200, jobs.listEndedJobsRequest, jobs.listEndedJobsResponse),
-  countDoneJobs: forClients(1202, jobs.countDoneJobsRequest, jobs.countDoneJobsResponse),
   claimQueueTopic: forClients(
     1176,
     queueControl.claimQueueTopicRequest,
@@ -263,86 +148,27 @@ const clientApis = {
     queueControl.raiseRetentionRequest,
     queueControl.raiseRetentionResponse,
   ),
-  limitQueue: forClients(1127, queueControl.limitQueueRequest, queueControl.limitQueueResponse),
-  listLimitedKeys: forClients(
-    1128,
-    queueControl.listLimitedKeysRequest,
-    queueControl.listLimitedKeysResponse,
-  ),
   prepareSchedule: forClients(
     1055,
     scheduling.prepareScheduleRequest,
     scheduling.prepareScheduleResponse,
-  ),
-  listScheduled: forClients(
-    1056,
-    scheduling.listScheduledRequest,
-    scheduling.listScheduledResponse,
   ),
   cancelScheduled: forClients(
     1057,
     scheduling.cancelScheduledRequest,
     scheduling.cancelScheduledResponse,
   ),
-  findScheduled: forClients(
-    1110,
-    scheduling.findScheduledRequest,
-    scheduling.findScheduledResponse,
-  ),
   confirmScheduled: forClients(
     1111,
     scheduling.confirmScheduledRequest,
     scheduling.confirmScheduledResponse,
   ),
-  changeScheduled: forClients(
-    1112,
-    scheduling.changeScheduledRequest,
-    scheduling.changeScheduledResponse,
-  ),
-  upsertSchedule: forClients(
-    1113,
-    schedules.upsertScheduleRequest,
-    schedules.upsertScheduleResponse,
-  ),
-  listSchedules: forClients(1114, schedules.listSchedulesRequest, schedules.listSchedulesResponse),
-  deleteSchedule: forClients(
-    1115,
-    schedules.deleteScheduleRequest,
-    schedules.deleteScheduleResponse,
-  ),
-  describeBackups: forClients(
-    1070,
-    backups.describeBackupsRequest,
-    backups.describeBackupsResponse,
-  ),
   listBackups: forClients(1150, backups.listBackupsRequest, backups.listBackupsResponse),
-  startBackup: forClients(1071, backups.startBackupRequest, backups.startBackupResponse),
-  restoreTopic: forClients(1078, backups.restoreTopicRequest, backups.restoreTopicResponse),
-  describeRestore: forClients(
-    1079,
-    backups.describeRestoreRequest,
-    backups.describeRestoreResponse,
-  ),
   addUniqueJobs: forClients(
     1116,
     unique.addUniqueJobsRequest,
     unique.addUniqueJobsResponse,
     "request",
-  ),
-  takeMirrorCut: forClients(
-    1091,
-    mirrorCuts.takeMirrorCutRequest,
-    mirrorCuts.takeMirrorCutResponse,
-  ),
-  readMirrorCut: forClients(
-    1092,
-    mirrorCuts.readMirrorCutRequest,
-    mirrorCuts.readMirrorCutResponse,
-  ),
-  readMirrorSchedule: forClients(
-    1093,
-    mirrorCuts.readMirrorScheduleRequest,
-    mirrorCuts.readMirrorScheduleResponse,
   ),
   readKey: forClients(1180, direct(keys.readKeyRequest), direct(keys.readKeyResponse), "response"),
   appendKeys: forClients(
@@ -364,6 +190,168 @@ const clientApis = {
     "response",
   ),
 } as const;
+
+// biome-ignore lint/complexity/noExcessiveLinesPerFunction: it is a table, which a bundler can drop as a function.
+const adminApis = () =>
+  ({
+    listGroups: forClients(16, groups.listGroupsRequest, groups.listGroupsResponse),
+    createTopics: forClients(19, topics.createTopicsRequest, topics.createTopicsResponse),
+    deleteTopics: forClients(20, topics.deleteTopicsRequest, topics.deleteTopicsResponse),
+    deleteRecords: forClients(
+      21,
+      fetchMessages.deleteRecordsRequest,
+      fetchMessages.deleteRecordsResponse,
+    ),
+    alterAcls: forClients(30, acls.alterAclsRequest, acls.alterAclsResponse),
+    createPartitions: forClients(
+      37,
+      topics.createPartitionsRequest,
+      topics.createPartitionsResponse,
+    ),
+    createToken: forClients(38, tokens.createTokenRequest, tokens.createTokenResponse),
+    createLink: forClients(1190, tokens.createLinkRequest, tokens.createLinkResponse),
+    revokeToken: forClients(40, tokens.revokeTokenRequest, tokens.revokeTokenResponse),
+    deleteGroupOffsets: forClients(
+      47,
+      groups.deleteGroupOffsetsRequest,
+      groups.deleteGroupOffsetsResponse,
+    ),
+    deleteGroups: forClients(42, groups.deleteGroupsRequest, groups.deleteGroupsResponse),
+    electLeaders: forClients(43, replicas.electLeadersRequest, replicas.electLeadersResponse),
+    alterConfigs: forClients(44, configs.alterConfigsRequest, configs.alterConfigsResponse),
+    alterPartitionReassignments: forClients(
+      45,
+      replicas.alterPartitionReassignmentsRequest,
+      replicas.alterPartitionReassignmentsResponse,
+    ),
+    describeClientQuotas: forClients(
+      48,
+      quotas.describeClientQuotasRequest,
+      quotas.describeClientQuotasResponse,
+    ),
+    alterClientQuotas: forClients(
+      49,
+      quotas.alterClientQuotasRequest,
+      quotas.alterClientQuotasResponse,
+    ),
+    describeUsers: forClients(50, users.describeUsersRequest, users.describeUsersResponse),
+    alterUsers: forClients(51, users.alterUsersRequest, users.alterUsersResponse),
+    describeQuorum: forClients(55, cluster.describeQuorumRequest, cluster.describeQuorumResponse),
+    unregisterBroker: forClients(
+      64,
+      replicas.unregisterBrokerRequest,
+      replicas.unregisterBrokerResponse,
+    ),
+    listTransactions: forClients(
+      66,
+      transactions.listTransactionsRequest,
+      transactions.listTransactionsResponse,
+    ),
+    describeStats: forClients(1000, stats.describeStatsRequest, stats.describeStatsResponse),
+    drainBroker: forClients(1010, replicas.drainBrokerRequest, replicas.drainBrokerResponse),
+    describeBalance: forClients(
+      1130,
+      balance.describeBalanceRequest,
+      balance.describeBalanceResponse,
+    ),
+    spreadTopic: forClients(1132, balance.spreadTopicRequest, balance.spreadTopicResponse),
+    unpinPartitions: forClients(
+      1133,
+      balance.unpinPartitionsRequest,
+      balance.unpinPartitionsResponse,
+    ),
+    checkBrokers: forClients(1135, replicas.checkBrokersRequest, replicas.checkBrokersResponse),
+    alterVoters: forClients(1011, cluster.alterVotersRequest, cluster.alterVotersResponse),
+    upgradeCluster: forClients(1012, cluster.upgradeClusterRequest, cluster.upgradeClusterResponse),
+    abortTransaction: forClients(
+      1014,
+      transactions.abortTransactionRequest,
+      transactions.abortTransactionResponse,
+    ),
+    describeMirrors: forClients(
+      1040,
+      mirrors.describeMirrorsRequest,
+      mirrors.describeMirrorsResponse,
+    ),
+    alterMirror: forClients(1041, mirrors.alterMirrorRequest, mirrors.alterMirrorResponse),
+    findRecord: forClients(1100, recordIds.findRecordRequest, recordIds.findRecordResponse),
+    describeQueue: forClients(1053, queues.describeQueueRequest, queues.describeQueueResponse),
+    alterQueueSettings: forClients(
+      1120,
+      queueControl.alterQueueSettingsRequest,
+      queueControl.alterQueueSettingsResponse,
+    ),
+    describeQueueSettings: forClients(
+      1121,
+      queueControl.describeQueueSettingsRequest,
+      queueControl.describeQueueSettingsResponse,
+    ),
+    listQueueJobs: forClients(
+      1122,
+      queueControl.listQueueJobsRequest,
+      queueControl.listQueueJobsResponse,
+    ),
+    changeQueueJobs: forClients(
+      1125,
+      queueControl.changeQueueJobsRequest,
+      queueControl.changeQueueJobsResponse,
+    ),
+    findJob: forClients(1170, jobs.findJobRequest, jobs.findJobResponse),
+    changeJob: forClients(1172, jobs.changeJobRequest, jobs.changeJobResponse),
+    sweepJobs: forClients(1173, jobs.sweepJobsRequest, jobs.sweepJobsResponse),
+    countLetters: forClients(1230, jobs.countLettersRequest, jobs.countLettersResponse),
+    countJobs: forClients(1174, jobs.countJobsRequest, jobs.countJobsResponse),
+    listEndedJobs: forClients(1200, jobs.listEndedJobsRequest, jobs.listEndedJobsResponse),
+    countDoneJobs: forClients(1202, jobs.countDoneJobsRequest, jobs.countDoneJobsResponse),
+    limitQueue: forClients(1127, queueControl.limitQueueRequest, queueControl.limitQueueResponse),
+    listLimitedKeys: forClients(
+      1128,
+      queueControl.listLimitedKeysRequest,
+      queueControl.listLimitedKeysResponse,
+    ),
+    listScheduled: forClients(
+      1056,
+      scheduling.listScheduledRequest,
+      scheduling.listScheduledResponse,
+    ),
+    findScheduled: forClients(
+      1110,
+      scheduling.findScheduledRequest,
+      scheduling.findScheduledResponse,
+    ),
+    changeScheduled: forClients(
+      1112,
+      scheduling.changeScheduledRequest,
+      scheduling.changeScheduledResponse,
+    ),
+    upsertSchedule: forClients(
+      1113,
+      schedules.upsertScheduleRequest,
+      schedules.upsertScheduleResponse,
+    ),
+    listSchedules: forClients(
+      1114,
+      schedules.listSchedulesRequest,
+      schedules.listSchedulesResponse,
+    ),
+    deleteSchedule: forClients(
+      1115,
+      schedules.deleteScheduleRequest,
+      schedules.deleteScheduleResponse,
+    ),
+    describeBackups: forClients(
+      1070,
+      backups.describeBackupsRequest,
+      backups.describeBackupsResponse,
+    ),
+    startBackup: forClients(1071, backups.startBackupRequest, backups.startBackupResponse),
+    restoreTopic: forClients(1078, backups.restoreTopicRequest, backups.restoreTopicResponse),
+    describeRestore: forClients(
+      1079,
+      backups.describeRestoreRequest,
+      backups.describeRestoreResponse,
+    ),
+  }) as const;
 
 // biome-ignore lint/complexity/noExcessiveLinesPerFunction: it is a table, which a bundler can drop as a function.
 const nodeApis = () =>
@@ -446,6 +434,32 @@ const nodeApis = () =>
     ),
     forwardAppend: forNodes(1191, keys.forwardAppendRequest, keys.forwardAppendResponse, "request"),
     checkKeys: forNodes(1184, keys.checkKeysRequest, keys.checkKeysResponse),
+    // A mirror sends these, as a client of its source.
+    describeMirrorSource: forClients(
+      1042,
+      mirrors.describeMirrorSourceRequest,
+      mirrors.describeMirrorSourceResponse,
+    ),
+    blockMirrorSource: forClients(
+      1043,
+      mirrors.blockMirrorSourceRequest,
+      mirrors.blockMirrorSourceResponse,
+    ),
+    takeMirrorCut: forClients(
+      1091,
+      mirrorCuts.takeMirrorCutRequest,
+      mirrorCuts.takeMirrorCutResponse,
+    ),
+    readMirrorCut: forClients(
+      1092,
+      mirrorCuts.readMirrorCutRequest,
+      mirrorCuts.readMirrorCutResponse,
+    ),
+    readMirrorSchedule: forClients(
+      1093,
+      mirrorCuts.readMirrorScheduleRequest,
+      mirrorCuts.readMirrorScheduleResponse,
+    ),
     raft: forNodes(1002, nodes.raftRequest, nodes.raftResponse, "request"),
     reportStalls: forNodes(1004, nodes.reportStallsRequest, nodes.reportStallsResponse),
     probeBroker: forNodes(1005, fitness.probeBrokerRequest, fitness.probeBrokerResponse),
@@ -457,14 +471,20 @@ const nodeApis = () =>
     ),
   }) as const;
 
-type Apis = typeof clientApis & ReturnType<typeof nodeApis>;
+type Apis = typeof clientApis & ReturnType<typeof adminApis> & ReturnType<typeof nodeApis>;
 
-const withNodeApis = (): Apis => Object.assign(clientApis, nodeApis());
+const withAdminApis = (): Omit<Apis, keyof ReturnType<typeof nodeApis>> =>
+  Object.assign(clientApis, adminApis());
+
+/** The table with the APIs that only the admin client sends. A bundler keeps them in a program that uses it. */
+export const apisWithAdmin = /* @__PURE__ */ withAdminApis();
+
+const withNodeApis = (): Apis => Object.assign(apisWithAdmin, nodeApis());
 
 /** All APIs. A bundler keeps those for nodes only in a program that uses this table, as every broker does. */
 export const apis: Apis = /* @__PURE__ */ withNodeApis();
 
-/** The same object for code that runs in pages too, so that their bundles lack the APIs for nodes. */
+/** The same object for code that runs in pages too, so that their bundles lack the APIs that they do not send. */
 export const bundledApis = clientApis as Apis;
 
 export type ApiName = keyof typeof apis;
