@@ -197,7 +197,7 @@ describe("leader epochs", () => {
   });
 });
 
-describe("a log without a file of epochs, whose first epoch is in the commit journal", () => {
+describe("a new log whose first epoch is in the commit journal", () => {
   const directory = "/data/events-19";
   const file = `${directory}/leader-epoch-checkpoint`;
 
@@ -225,7 +225,6 @@ describe("a log without a file of epochs, whose first epoch is in the commit jou
       });
       void appendToAll(logs, 1);
     });
-    expect(node.disk.paths()).not.toContain(file);
     node.disk.flipBit(segment, 14 * 8);
   }
 
@@ -249,16 +248,45 @@ describe("a log without a file of epochs, whose first epoch is in the commit jou
     });
   });
 
-  it("starts on a full disk, which has no room for that file", async () => {
+  it("starts on a full disk", async () => {
     await withNewLogs(async (node, logs) => {
       await appendToAll(logs, 1);
       node.crash();
-      expect(node.disk.paths()).not.toContain(file);
       node.disk.setCapacity(node.disk.usedBytes);
       const again = await openManager({ runtime: node.runtime() });
       expect(again.logs().map((log) => [log.damage, log.logEndOffset, log.latestEpoch])).toEqual(
         logs.map(() => [undefined, 1, 1]),
       );
+    });
+  });
+
+  it("keeps its epochs if a kill and a power cut interrupt two starts", async () => {
+    await withNewLogs(async (node, logs) => {
+      await appendToAll(logs, 1);
+      await logs[19].storeHints();
+      await appendToAll(logs, 2);
+      node.crash();
+      const startUntil = (isDue: () => boolean, how = {}) =>
+        new Promise<void>((resolve) => {
+          const stop = node.disk.onOperation(() => {
+            if (isDue()) {
+              stop();
+              node.crash(how);
+              resolve();
+            }
+          });
+          void openManager({ runtime: node.runtime() });
+        });
+      const { length } = node.disk.peek(file);
+      await startUntil(() => node.disk.peek(file).length > length);
+      let sinceRemoval = 0;
+      const hasJournal = () => node.disk.paths().some((path) => path.includes("commit-journal"));
+      await startUntil(() => !hasJournal() && ++sinceRemoval > 4, {
+        powerLoss: true,
+        model: "nothing",
+      });
+      const log = (await openManager({ runtime: node.runtime() })).getLog("events", 19);
+      expect([log?.damage, log?.latestEpoch]).toEqual([undefined, 2]);
     });
   });
 

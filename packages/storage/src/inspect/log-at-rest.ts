@@ -6,16 +6,10 @@ import type { Compute, FileSystem } from "@millrace/runtime";
 import { splitPath } from "@millrace/runtime";
 import { hasFiles } from "../directory/found-log.js";
 import { readQuarantine } from "../files/quarantine-marker.js";
-import {
-  EPOCH_CHECKPOINT_FILE,
-  FLUSH_OS_FILE,
-  LOG_SUFFIX,
-  segmentBases,
-  segmentFileName,
-} from "../files/segment-name.js";
+import { FLUSH_OS_FILE, LOG_SUFFIX, segmentBases, segmentFileName } from "../files/segment-name.js";
 import { loadStoredOffsets, type StoredOffsets } from "../files/stored-offsets.js";
 import type { EpochEntry } from "../files/text-checkpoints.js";
-import { coversBatches, journaledEpochs, newerEpochs } from "../journal/journal-reader.js";
+import { journaledEpochs, newerEpochs } from "../journal/journal-reader.js";
 import { rebuildEpochs } from "../recovery/epoch-rebuild.js";
 import { LeaderEpochs } from "../segment/leader-epochs.js";
 import { type SegmentSurvey, surveySegment, type VisitGood } from "../segment/survey.js";
@@ -77,9 +71,7 @@ export async function openLogAtRest(
   const stored = await loadEpochs(fileSystem, directory);
   const journaled = offsets.journaledEpochs.get(name) ?? [];
   const own = stored ?? (await rebuildEpochs({ ...runtime, directory, bases })).epochs;
-  const isJournaled = entries.some((entry) => entry.name === EPOCH_CHECKPOINT_FILE)
-    ? stored !== undefined && newerEpochs(stored.entries, journaled) === journaled
-    : coversBatches(journaled, own.entries);
+  const isJournaled = stored !== undefined && newerEpochs(stored.entries, journaled) === journaled;
   return {
     directory,
     isMissing,

@@ -10,6 +10,7 @@ import {
   verifyDirectory,
 } from "../index.js";
 import { decodeIndexState, encodeIndexState, type IndexState } from "../segment/index-state.js";
+import { loadEpochs } from "../state/epoch-checkpoint.js";
 import { appendFlushed, batchOf, createLog, openManager } from "../testdata/harness.js";
 
 const LOGS = 3;
@@ -128,7 +129,7 @@ describe("verifyDirectory", () => {
           await log.whenFlushed(log.logEndOffset - 1);
         }),
       );
-      expect(node.disk.paths().filter((path) => path.includes("epoch"))).toEqual([]);
+      expect((await loadEpochs(node.runtime().fileSystem, "/data/events-0"))?.entries).toEqual([]);
       const all = { findings: [], records: RECORDS + LOGS };
       expect(await verified(node.runtime())).toMatchObject(all);
       node.crash({ powerLoss: false });

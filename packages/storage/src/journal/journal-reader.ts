@@ -253,23 +253,6 @@ export function newerEpochs(
   return (journaled.at(-1)?.epoch ?? -1) > (stored.at(-1)?.epoch ?? -1) ? journaled : stored;
 }
 
-/**
- * Whether the journal's epochs count for a log without a file of them. A new log has none yet. But
- * the file may also have been deleted, and have known later epochs: then the batches show one.
- */
-export function coversBatches(
-  journaled: readonly EpochEntry[],
-  fromBatches: readonly EpochEntry[],
-): boolean {
-  const last = journaled.at(-1);
-  return (
-    last !== undefined &&
-    fromBatches.every(
-      ({ epoch, startOffset }) => epoch <= last.epoch || startOffset <= last.startOffset,
-    )
-  );
-}
-
 async function withExtents(
   runtime: JournalRuntime,
   path: string,

@@ -3,31 +3,25 @@
 // when all of them are synced. `removeJournal` keeps that true for a crash between its two files.
 
 import { MillraceError } from "@millrace/protocol";
-import { createTextDecoder, type FileHandle, type FileSystem } from "@millrace/runtime";
-import { finishSwaps } from "../compaction/compaction-swap.js";
+import { createTextDecoder, type FileHandle } from "@millrace/runtime";
 import { storeDoubt } from "../files/doubt-marker.js";
 import {
   exists,
   isFileError,
   readFully,
   readTextIfPresent,
+  removeIfPresent,
   replaceFile,
   writeFully,
 } from "../files/files.js";
 import { forEachBounded } from "../files/for-each-bounded.js";
 import { storeQuarantine } from "../files/quarantine-marker.js";
-import {
-  EPOCH_CHECKPOINT_FILE,
-  LOG_SUFFIX,
-  segmentBases,
-  segmentFileName,
-} from "../files/segment-name.js";
-import { decodeEpochCheckpoint, type EpochEntry } from "../files/text-checkpoints.js";
-import { isUnreadable, Salvage } from "../files/unreadable.js";
+import { EPOCH_CHECKPOINT_FILE, LOG_SUFFIX, segmentFileName } from "../files/segment-name.js";
+import { decodeEpochCheckpoint } from "../files/text-checkpoints.js";
+import { Salvage } from "../files/unreadable.js";
 import { JOURNAL_FILES, JOURNAL_HEADER_BYTES } from "../journal/commit-journal-format.js";
 import {
   collectExtents,
-  coversBatches,
   type ExtentPlace,
   journalFrames,
   lastSegment,
@@ -37,11 +31,10 @@ import {
 } from "../journal/journal-reader.js";
 import { removeJournal } from "../journal/remove-journal.js";
 import type { StorageRuntime } from "../storage-config.js";
-import { rebuildEpochs } from "./epoch-rebuild.js";
 import { unreadableDamage } from "./unreadable-log.js";
 
 /** As many as a start recovers at once by default. */
-const FIRST_EPOCHS_AT_ONCE_MAX = 4;
+const EPOCHS_AT_ONCE_MAX = 4;
 
 interface ReplayOptions {
   readonly runtime: Pick<StorageRuntime, "fileSystem" | "compute" | "logger">;
@@ -89,8 +82,8 @@ export async function replayJournal(options: ReplayOptions): Promise<void> {
       bytes += await replayLog(options, name, extents);
     }
     // Last, because the batches must be in place, and these files must not take their space.
-    await forEachBounded([...found], FIRST_EPOCHS_AT_ONCE_MAX, ([name, extents]) =>
-      replayFirstEpochs(runtime, `${path}/${name}`, extents),
+    await forEachBounded([...found], EPOCHS_AT_ONCE_MAX, ([name, extents]) =>
+      replayEpochs(runtime, `${path}/${name}`, extents),
     );
   } finally {
     await Promise.all(journals.map(({ file }) => file.close()));
@@ -170,10 +163,6 @@ async function replayLog(
   if (last === undefined) {
     return 0;
   }
-  const epochs = extents.findLast(({ kind }) => kind === "epochs");
-  if (epochs !== undefined) {
-    await replayEpochs(runtime.fileSystem, directory, epochs);
-  }
   // A sealed segment was synced before its successor was made, and may have been compacted or
   // removed since.
   const due = extents.filter(({ baseOffset, kind }) => kind === "extent" && baseOffset === last);
@@ -223,68 +212,37 @@ async function replayExtents(
 }
 
 /**
- * The log's own file may have been stored later: it knows newer ones then. If it is damaged, the
+ * The log's own file may have been stored later: it knows newer ones then. If it is damaged or missing, the
  * journal's epochs may be outdated, so the log reads them from its batches.
  */
 async function replayEpochs(
-  fileSystem: FileSystem,
+  { fileSystem, logger }: ReplayOptions["runtime"],
   directory: string,
-  place: ExtentPlace,
+  extents: readonly ExtentPlace[],
 ): Promise<void> {
   const name = EPOCH_CHECKPOINT_FILE;
+  const place = extents.findLast(({ kind }) => kind === "epochs");
+  if (place === undefined || (await lastSegment(fileSystem, directory)) === undefined) {
+    return;
+  }
   const text = await readTextIfPresent(fileSystem, `${directory}/${name}`);
   const stored = decodeEpochCheckpoint(text ?? "");
   const content = createTextDecoder().decode(await read(place));
   const journaled = decodeEpochCheckpoint(content);
-  if (stored !== undefined && newerEpochs(stored, journaled) === journaled) {
-    await replaceFile(fileSystem, { directory, name, content });
-  }
-}
-
-/**
- * Gives a log without a file of epochs those of the journal. A full disk must not stop the start
- * for that: the log reads them from its batches then.
- */
-async function replayFirstEpochs(
-  runtime: ReplayOptions["runtime"],
-  directory: string,
-  extents: readonly ExtentPlace[],
-): Promise<void> {
-  const { fileSystem, logger } = runtime;
-  const name = EPOCH_CHECKPOINT_FILE;
-  const place = extents.findLast(({ kind }) => kind === "epochs");
-  if (
-    place === undefined ||
-    (await exists(fileSystem, `${directory}/${name}`)) ||
-    (await lastSegment(fileSystem, directory)) === undefined
-  ) {
+  if (stored === undefined || newerEpochs(stored, journaled) !== journaled) {
+    // A start that was killed may have changed the file, and a power cut must not undo that without the journal.
+    await fileSystem.syncDirectory(directory);
     return;
   }
-  const content = createTextDecoder().decode(await read(place));
-  const journaled = decodeEpochCheckpoint(content) ?? [];
-  try {
-    if (coversBatches(journaled, await epochsOfBatches(runtime, directory))) {
-      await replaceFile(fileSystem, { directory, name, content });
-    }
-  } catch (error) {
-    const isShortage =
-      isFileError(error, "STORAGE_FULL") || isFileError(error, "TOO_MANY_OPEN_FILES");
-    if (!isShortage && !(isUnreadable(error) && error.path.endsWith(LOG_SUFFIX))) {
+  await replaceFile(fileSystem, { directory, name, content }).catch(async (error: unknown) => {
+    if (!isFileError(error, "STORAGE_FULL")) {
       throw error;
     }
+    // A full disk must not stop the start, and an outdated file would make the batches look damaged.
+    await removeIfPresent(fileSystem, `${directory}/${name}`);
+    await fileSystem.syncDirectory(directory);
     logger.warn({ directory, error }, "leader epochs not stored");
-  }
-}
-
-async function epochsOfBatches(
-  { compute, fileSystem }: ReplayOptions["runtime"],
-  directory: string,
-): Promise<readonly EpochEntry[]> {
-  const location = { compute, fileSystem, directory };
-  // An interrupted compaction may hide a segment.
-  await finishSwaps(location);
-  const bases = segmentBases(await fileSystem.readDirectory(directory));
-  return (await rebuildEpochs({ ...location, bases })).epochs.entries;
+  });
 }
 
 async function copy(extent: ExtentPlace, file: FileHandle): Promise<void> {

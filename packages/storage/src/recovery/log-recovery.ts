@@ -170,7 +170,7 @@ export async function recoverLog(options: RecoverLogOptions): Promise<RecoveredL
       fileSystem,
       directory,
       epochs: rebuilt?.epochs ?? epochs ?? new LeaderEpochs(),
-      isStored: areStored(storedEpochs, rebuilt?.epochs),
+      isStored: rebuilt === undefined,
     }),
     producers: environment.createProducerState(),
     storedFlush,
@@ -213,10 +213,6 @@ async function readNotes(
     storedFlush: has(FLUSH_OS_FILE) ? "os" : "sync",
   };
 }
-
-/** An empty log without the file needs none: a new one is made with one sync less. */
-const areStored = (stored: LeaderEpochs | undefined, rebuilt: LeaderEpochs | undefined): boolean =>
-  rebuilt === undefined || (stored === undefined && rebuilt.entries.length === 0);
 
 /**
  * Those of what the log holds, as Kafka's log does when it opens: a crash may have come between its
