@@ -12,13 +12,14 @@ import {
   MillraceError,
   mergeSpans,
   type Offset,
+  type RequestOf,
   type ResponseOf,
   TOO_MANY_MARKS,
 } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { firstIndexWhere, Mutex } from "@millrace/runtime";
 import { entryOf, inRequests } from "../groups/committer.js";
-import { CoordinatorLink } from "../groups/coordinator-link.js";
+import { type CoordinatorLink, sharedLink } from "../groups/coordinator-link.js";
 import { withGroupLock } from "../groups/group-lock.js";
 
 export interface LockOptions {
@@ -67,7 +68,7 @@ export class DeadLetterMarks {
     this.#finished = finished;
     this.epochs = finished?.epochs ?? new Map();
     this.#groupId = finished ? groupBesideMarks(topic, "~superseded") : deadLetterMarksGroup(topic);
-    this.#link = new CoordinatorLink(client, this.#groupId);
+    this.#link = sharedLink(client, this.#groupId);
   }
 
   /** Returns a second set of marks, for the letters that are superseded. */
@@ -134,12 +135,17 @@ export class DeadLetterMarks {
     this.#plan(added);
   }
 
-  /** As `check`, and proves the caller's right once, by storing the present marks again. */
+  /** As `check`, and proves once that the caller can store marks. */
   async demandWritable(added: Spans): Promise<void> {
     this.check(added);
-    if (!this.#isWritable) {
-      await this.add(new Map(Array.from(added.keys(), (partition) => [partition, []])));
+    if (this.#isWritable || added.size === 0) {
+      return;
     }
+    // Only a partition's first marks need room. For the right, a commit that stores nothing is enough.
+    const unmarked = [...added.keys()].filter((partition) => !this.#done.has(partition));
+    await (unmarked.length > 0
+      ? this.add(new Map(unmarked.map((partition) => [partition, []])))
+      : this.#commit([]));
   }
 
   /** Stores these marks beside all earlier ones. @throws MillraceError as `check`, ... */
@@ -160,23 +166,25 @@ export class DeadLetterMarks {
     return this.add(spans);
   }
 
-  /** */
+  /** The broker merges them with the stored ones. */
   async #store(added: Spans): Promise<void> {
-    await this.load();
-    const groupId = this.#groupId;
     const plan = this.#plan(added);
     for (const some of inRequests(plan)) {
       const partitions = some
         .map(entryOf)
         .map((entry) => (this.hasRetries ? { ...entry, metadata: HAS_RETRIES } : entry));
-      const request = { groupId, memberId: null, partitions };
-      await this.#retry(() => this.#link.request("offsetCommit", request).then(throwRefusal));
-      this.#isWritable = true;
+      await this.#commit(partitions);
     }
     for (const { owned, spans, ...stored } of plan) {
       this.#done.set(owned.partition, this.#merged(owned.partition, spans));
       this.#written.set(owned.partition, stored);
     }
+  }
+
+  async #commit(partitions: RequestOf<"offsetCommit">["partitions"]): Promise<void> {
+    const request = { groupId: this.#groupId, memberId: null, partitions };
+    await this.#retry(() => this.#link.request("offsetCommit", request).then(throwRefusal));
+    this.#isWritable = true;
   }
 
   #plan(added: Spans) {

@@ -15,7 +15,7 @@ import {
   withoutRecordId,
 } from "@millrace/protocol";
 import { printable } from "@millrace/runtime";
-import { CoordinatorLink } from "../groups/coordinator-link.js";
+import { sharedLink } from "../groups/coordinator-link.js";
 import { parseFirstRecord } from "../job-age.js";
 import { carriedJobId } from "../queue/job-names.js";
 import type { FailedRecord } from "./failed-record.js";
@@ -74,7 +74,7 @@ export class GroupKinds {
     const options = { signal, timeoutMs: client.requestTimeoutMs, isIdleTimeout: true };
     for (const { group } of letters) {
       if (group !== null && !this.#types.has(group)) {
-        const link = new CoordinatorLink(client, group);
+        const link = sharedLink(client, group);
         const type = await client
           .retry(() => underSignal(link.describe(), signal), options)
           .then((described) => described?.type ?? null, undefinedIfRefused);

@@ -268,7 +268,7 @@ export class QueueHistory {
 
   async #readStarts(): Promise<number[]> {
     const starts: number[] = [];
-    for (const partition of await partitionsOf(this.#source)) {
+    for (const partition of this.#unseenFrom.keys()) {
       starts[partition] = await logStartOf(this.#source, partition);
     }
     return starts;

@@ -4,7 +4,7 @@
 import { AbortSource, type ClusterClient } from "@millrace/client-core";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import { type AbortSignalLike, randomUuid } from "@millrace/runtime";
-import { CoordinatorLink } from "./coordinator-link.js";
+import { sharedLink } from "./coordinator-link.js";
 
 const HEARTBEAT_MS = 2_000;
 /** A session can end after this time without a heartbeat. */
@@ -37,7 +37,7 @@ export async function withGroupLock<T>(
   work: (isLocked: boolean) => Promise<T>,
 ): Promise<T> {
   const { clock, random } = client.runtime;
-  const link = new CoordinatorLink(client, groupId);
+  const link = sharedLink(client, groupId);
   const memberId = randomUuid(random);
   const request = { groupId, memberId, memberEpoch: 0, partitions: [], maxWaitMs: 0, settings };
   const heartbeat = (): Promise<unknown> =>
