@@ -38,6 +38,7 @@ export interface GraceOptions {
 
 /** Options of `tumbling`. */
 export interface TumblingOptions extends GraceOptions {
+  /** The length of each window. */
   readonly sizeMs: Duration;
   /**
    * An IANA name such as `"Europe/Berlin"`, for a `sizeMs` of one day. Each window is then a
