@@ -75,6 +75,23 @@ describe("a member of a KIP-848 group", () => {
       });
     }));
 
+  it("has its commits stored in the order in which it sent them", () =>
+    World.run(async ({ client, world }) => {
+      const topicId = await createTopic(client, "orders");
+      const kafka = await connect(world);
+      const { memberEpoch } = await settle(world, kafka, { subscribedTopicNames: ["orders"] });
+      // Only the first waits for the partition's leader.
+      const commits = [1, 0].map((committedOffset) => ({
+        ...commitOf(memberEpoch),
+        topics: [{ name: "orders", partitions: [{ ...partitions[0], committedOffset }] }],
+      }));
+      await Promise.all(commits.map((commit) => kafka.request("offsetCommit", commit)));
+      const query = { groupId, partitions: [{ topicId, partition: 0 }], withProgress: true };
+      expect((await client.request("offsetFetch", query)).body.partitions).toMatchObject([
+        { offset: 0 },
+      ]);
+    }));
+
   it("counts as connected while it sends other requests", () =>
     World.run(async ({ client, world }) => {
       await createTopic(client, "orders");
