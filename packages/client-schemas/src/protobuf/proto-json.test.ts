@@ -118,6 +118,14 @@ it.each([
   expect(() => fromJson(json)).toThrow(DataError);
 });
 
+it.each([
+  ['{"at":1772409600000}', "a time with its zone"],
+  ['{"took":5}', "a duration such as 1.5s"],
+  ['{"mask":["id"]}', "paths such as"],
+])("names the text that belongs in place of %s", (json, expected) => {
+  expect(() => fromJson(json)).toThrow(expected);
+});
+
 it("takes null for an absent field", () => {
   expect(fromJson('{"i":null,"at":null,"text":null,"values":null}')).toHaveLength(0);
 });

@@ -25,21 +25,29 @@ const fractionOf = (nanos: number): string =>
 const isTimestamp = (seconds: number, nanos: number): boolean =>
   seconds >= -62_135_596_800 && seconds < 253_402_300_800 && nanos >= 0 && nanos < 1e9;
 
-/** `print` returns undefined for fields that have no text. */
+/** `parse` returns undefined for text that is not `expected`, and `print` for fields that have no text. */
 const textual = (
-  parse: (text: string) => Fields,
+  expected: string,
+  parse: (text: string) => Fields | undefined,
   print: (fields: Fields) => string | undefined,
 ): WellKnownJson => ({
   kinds: ["object", "symbol"],
-  fromJson: (value) => (typeof value === "string" ? parse(value) : value),
+  fromJson: (value) => {
+    const fields = typeof value === "string" ? parse(value) : value;
+    if (!isFields(fields)) {
+      throw mismatch(expected, value);
+    }
+    return fields;
+  },
   toJson: (fields) => print(fields) ?? fields,
 });
 
 const timestamp = textual(
+  "a time with its zone, such as 2026-01-31T12:00:00Z",
   (text) => {
     const moment = momentOf(text);
     if (!moment?.hasZone || !isTimestamp(moment.seconds, moment.nanos)) {
-      throw mismatch("a time with its zone, such as 2026-01-31T12:00:00Z", text);
+      return undefined;
     }
     return { seconds: moment.seconds, nanos: moment.nanos };
   },
@@ -52,10 +60,11 @@ const timestamp = textual(
 );
 
 const duration = textual(
+  "a duration such as 1.5s, of at most 10,000 years",
   (text) => {
     const [, minus, seconds, fraction] = DURATION.exec(text) ?? [];
     if (seconds === undefined || Number(seconds) > DURATION_SECONDS_MAX) {
-      throw mismatch("a duration such as 1.5s, of at most 10,000 years", text);
+      return undefined;
     }
     const sign = minus === "" ? 1 : -1;
     return { seconds: sign * Number(seconds), nanos: sign * nanosOf(fraction) };
@@ -70,6 +79,7 @@ const duration = textual(
 );
 
 const fieldMask = textual(
+  "paths such as user.displayName,id",
   (text) => {
     if (text.includes("_")) {
       throw new DataError("a field mask's paths are in camel case, such as user.displayName");
