@@ -18,8 +18,10 @@ const planWith = (lines: readonly string[]): RemovalPlan => ({
 export async function planGroupDeletion(
   { admin, options }: Planner,
   group: string,
+  only: string | undefined,
 ): Promise<RemovalPlan> {
-  const lags = await admin.groupLag(group, options);
+  const all = await admin.groupLag(group, options);
+  const lags = all.filter(({ topic }) => topic === (only ?? topic));
   const lines = [...new Set(lags.map(({ topic }) => topic))].map((name) => {
     const lag = sumOf(lags.filter(({ topic }) => topic === name).map((each) => each.lag ?? 0));
     return `The group loses its place in ${name}, where it is ${counted(lag, "record")} behind.`;

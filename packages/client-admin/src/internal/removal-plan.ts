@@ -37,7 +37,8 @@ export type Removal =
   /** `starts` has the first offset to keep, by partition. */
   | { readonly kind: "trim"; readonly topic: string; readonly starts: ReadonlyMap<number, number> }
   | { readonly kind: "settings"; readonly resource: ConfigResource; readonly change: ConfigChange }
-  | { readonly kind: "deleteGroup"; readonly group: string }
+  /** With `topic`, only the group's offsets in it go. */
+  | { readonly kind: "deleteGroup"; readonly group: string; readonly topic?: string }
   | { readonly kind: "clearQueue"; readonly queue: string; readonly topic: string | undefined }
   | {
       readonly kind: "abortTransaction";
@@ -132,7 +133,7 @@ function planOf(planner: Planner, removal: Removal): Promise<RemovalPlan> {
     case "settings":
       return planSettings(planner, removal.resource, removal.change);
     case "deleteGroup":
-      return planGroupDeletion(planner, removal.group);
+      return planGroupDeletion(planner, removal.group, removal.topic);
     case "clearQueue":
       return planClear(planner, removal.queue, removal.topic);
     case "abortTransaction":

@@ -136,6 +136,7 @@ async function lossesBy(
   planner: Planner,
   topic: TopicDescription,
   changed: Settings,
+  isInherited: boolean,
 ): Promise<TopicLoss[]> {
   if (topic.config.length === 0) {
     return [{ ...lossOf(topic), which: "it depends on settings that you may not read" }];
@@ -183,7 +184,12 @@ async function lossesBy(
   const outlook = await outlookOf(planner, topic, limits);
   const keptFrom = new Map(outlook.keptJobs.map(({ offset, partition }) => [partition, offset]));
   const staysFrom: typeof youngFrom = (each) =>
-    Math.min(youngFrom(each), keptFrom.get(each.partition) ?? Number.POSITIVE_INFINITY);
+    Math.min(
+      youngFrom(each),
+      keptFrom.get(each.partition) ?? Number.POSITIVE_INFINITY,
+      // Only their topic's own retention deletes open letters.
+      isInherited && each.hold?.kind === "letters" ? each.hold.offset : Number.POSITIVE_INFINITY,
+    );
   const space = spaceText(topic, outlook, lossOf(topic, staysFrom).ranges);
   const kept = keptText(topic.name, outlook, lossOf(topic, youngFrom).ranges);
   return [{ ...lossUpTo(staysFrom), which, space, kept }];
@@ -257,7 +263,9 @@ export async function planSettings(
   );
   const losses = (
     await mapBounded(stored, (topic) =>
-      lossesBy(planner, topic, name === undefined ? inheritedBy(topic, after) : after),
+      name === undefined
+        ? lossesBy(planner, topic, inheritedBy(topic, after), true)
+        : lossesBy(planner, topic, after, false),
     )
   ).flat();
   const effects = keys.flatMap((key) =>

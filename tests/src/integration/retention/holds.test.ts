@@ -206,6 +206,30 @@ describe("a group", () => {
       expect(await startOf()).toBe(1);
     }));
 
+  it("leaves a topic after a plan, and hears if it had no offsets there", () =>
+    scenario(async (scene) => {
+      await withUnread(scene, ["a", "b"]);
+      await scene.admin.createTopic("order");
+      await scene.cli("groups delete export --topic orders");
+      expect(shell.stderr).toContain("loses its place in orders, where it is 2 records behind");
+      const { text } = await scene.cli("groups delete export --topic order --yes");
+      expect(shell.stderr).not.toContain("loses its place");
+      expect(text).toContain("The group export had no offsets in order.");
+    }));
+
+  it.each(["7d", "10d"])("loses no held record to log.retention.ms=%s without --yes", (value) =>
+    scenario(async (scene) => {
+      await withUnread(scene, ["a"]);
+      await scene.days(11);
+      const command = `config set log.retention.ms=${value}`;
+      expect((await scene.cli(command)).text).toContain("This needs a confirmation");
+      await scene.sleep(2_000);
+      expect(await exported(scene.client)).toEqual(["a"]);
+      await scene.sleep(2_000);
+      expect(await scene.cli(command)).toMatchObject({ isSuccess: true });
+    }),
+  );
+
   it("is asked about before a longer retention ends its hold", () =>
     scenario(async (scene) => {
       await withUnread(scene, ["a"]);
@@ -307,6 +331,20 @@ describe("open dead letters", () => {
       },
       { broker: { "log.retention.ms": String(DAY_MS) } },
     ));
+
+  it("are a loss in the plan of their topic's retention, but not in that of the cluster's", () =>
+    scenario(async (scene) => {
+      await withFailed(scene, 3, 1);
+      await scene.days(8);
+      const planOf = async (resource, set) => {
+        const removal = { kind: "settings", resource, change: { set } };
+        return (await planRemoval(scene.prod.client, removal)).lines.join(" ");
+      };
+      const loss = "3 records of charges-dead";
+      expect(await planOf({ topic: "charges-dead" }, { "retention.ms": "7d" })).toContain(loss);
+      expect(await planOf("cluster", { "log.retention.ms": "7d" })).not.toContain(loss);
+      expect(await planOf("cluster", { "log.retention.ms": "1d" })).not.toContain(loss);
+    }));
 
   it("expire by their topic's own retention", () =>
     scenario(async (scene) => {

@@ -1,6 +1,6 @@
 // `millrace config set` and `config unset`: change settings of the running cluster, all or none.
 
-import type { ConfigChange, ConfigEntry } from "@millrace/client-admin";
+import type { ConfigChange, ConfigEntry, RemovalPlan } from "@millrace/client-admin";
 import { plainSetting } from "@millrace/client-core";
 import { deletesMore, isDeletingKey } from "@millrace/controller";
 import type { Command } from "commander";
@@ -39,6 +39,7 @@ function mayDelete(
   key: string,
   value: string | undefined,
   inForce: ConfigEntry | undefined,
+  plan: RemovalPlan,
 ): boolean {
   // The value -1 lifts a limit, whatever the limit was.
   if (!isDeletingKey(key) || value === "-1") {
@@ -51,8 +52,10 @@ function mayDelete(
     // A start-up value may lie below the setting.
     return inForce.source === "cluster";
   }
-  // Until this key is set, offsets also stay as long as their records.
-  const endsKeeping = key === "offsets.retention.minutes" && inForce.source === "default";
+  // Until these keys are set, offsets also stay as long as their records, and records until they are read.
+  const endsKeeping =
+    inForce.source === "default" &&
+    (key === "offsets.retention.minutes" || (key === "log.retention.ms" && plan.losesRecords));
   return (
     endsKeeping || deletesMore(key, plainSetting(key, value), plainSetting(key, inForce.value))
   );
@@ -63,10 +66,10 @@ function warnOf(
   { terminal }: CommandContext,
   { set = {}, delete: unset = [] }: ConfigChange,
   inForce: InForce,
-  isPlanShown: boolean,
+  plan: RemovalPlan,
 ): boolean {
   const deleting = [...Object.keys(set), ...unset].filter((key) =>
-    mayDelete(key, key in set ? String(set[key]) : undefined, inForce.get(key)),
+    mayDelete(key, key in set ? String(set[key]) : undefined, inForce.get(key), plan),
   );
   const changes = deleting.map(
     (key) => `${key} becomes ${key in set ? settingText(key, String(set[key])) : "unset"}`,
@@ -75,7 +78,7 @@ function warnOf(
     ...(changes.length === 0
       ? []
       : [
-          `${isPlanShown ? "" : `${changes.join(", ")}. `}This can delete ${deleting.every((key) => key.startsWith("log.")) ? "records of every topic without its own value" : "data that the cluster keeps so far"}.`,
+          `${plan.lines.length > 0 ? "" : `${changes.join(", ")}. `}This can delete ${deleting.every((key) => key.startsWith("log.")) ? "records of every topic without its own value" : "data that the cluster keeps so far"}.`,
         ]),
     ...Object.entries(set)
       .filter(([key, value]) => inForce.get(key)?.value !== String(value))
@@ -102,7 +105,7 @@ async function changeSettings(
     const described = await admin.describeConfig("cluster", { signal }).catch(() => undefined);
     const inForce = new Map(described?.entries.map((entry) => [entry.key, entry]));
     const plan = await showRemoval(context, client, { kind: "settings", resource, change });
-    const asks = options.yes !== true && warnOf(context, change, inForce, plan.lines.length > 0);
+    const asks = options.yes !== true && warnOf(context, change, inForce, plan);
     if (validateOnly) {
       return false;
     }

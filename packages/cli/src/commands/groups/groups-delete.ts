@@ -44,11 +44,22 @@ async function deleteOffsets(
   const { signal, terminal } = context;
   const { topic } = options;
   const question = `Forget how far the group ${name} is in ${topic}, and let retention delete what it has not read?`;
-  if (await isConfirmed(context, options, question, "deleted")) {
-    await withAdmin(context, options, (admin) => admin.deleteGroupOffsets(name, topic, { signal }));
-    const done = `Deleted the offsets of group ${name} in ${topic}.`;
-    terminal.out(options.json ? jsonText({ groupId: name, topic }) : done);
-  }
+  await withAdmin(context, options, async (admin, client) => {
+    // The deletion reports a group that is missing or forbidden.
+    const offsets = await admin.listGroupOffsets(name, { signal }).catch(() => undefined);
+    const hasOffsets = offsets?.some((each) => each.topic === topic);
+    if (hasOffsets) {
+      await showRemoval(context, client, { kind: "deleteGroup", group: name, topic });
+    }
+    if (await isConfirmed(context, options, question, "deleted")) {
+      await admin.deleteGroupOffsets(name, topic, { signal });
+      const done =
+        hasOffsets === false
+          ? `The group ${name} had no offsets in ${topic}. To see its topics: ${pasteable`millrace groups describe ${name}`}`
+          : `Deleted the offsets of group ${name} in ${topic}.`;
+      terminal.out(options.json ? jsonText({ groupId: name, topic }) : done);
+    }
+  });
 }
 
 async function deleteGroup(
