@@ -9,7 +9,7 @@ const IGNORE_FILE = ".gitignore";
 const OWN_NAMES: readonly RegExp[] = [
   /-(\d+|delete|stray|repair|checkpoint)$/,
   /^(\.millrace_|\.lock(ing)?-|restore-)/,
-  /^(meta\.properties|keyring|doubtful|scrub-place|checked-restarts|set-aside)$/,
+  /^(meta\.properties|keyring|doubtful|scrub-place|checked-restarts|only-copies|set-aside)$/,
   /^(tls|admin\.password|cluster-secret|nodes|lost\+found|\.DS_Store)$/,
 ];
 

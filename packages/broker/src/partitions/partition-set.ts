@@ -46,6 +46,7 @@ import { ConfirmedLogs } from "./log-life/confirmed-logs.js";
 import { type LogProblem, LogRemovals, logProblem } from "./log-life/log-removals.js";
 import { hasStrayLogs, removeStrayLogs } from "./log-life/stray-logs.js";
 import { BrokerNames } from "./names/broker-names.js";
+import { hasOnlyCopies } from "./only-copies.js";
 import { Partition } from "./partition.js";
 import { ProducerOwners } from "./producers/producer-owners.js";
 import { BrokerIds, type IdsRuntime } from "./record-ids/broker-ids.js";
@@ -127,6 +128,7 @@ export class PartitionSet {
   /** The partitions whose changes the leaderships have yet to follow. */
   readonly #changed = new Set<Partition>();
   readonly #unsubscribe: () => void;
+  #noting: Promise<void> = Promise.resolve();
 
   private constructor(options: PartitionSetOptions) {
     this.#options = options;
@@ -182,6 +184,7 @@ export class PartitionSet {
     for (const topicId of options.controller.image.topicsById.keys()) {
       set.#ensure(topicId);
     }
+    set.#noteOnlyCopies();
     await set.settled();
     return set;
   }
@@ -396,13 +399,14 @@ export class PartitionSet {
       }
     }
     this.#removals.retry();
+    this.#noteOnlyCopies();
     this.#confirmed.confirm();
   }
 
   /** Waits for log creations and deletions under way. */
   async settled(): Promise<void> {
     await Promise.all([...this.#topics.values()].map((topic) => topic.pending));
-    await Promise.all(this.#removals.underWay);
+    await Promise.all([...this.#removals.underWay, this.#noting]);
   }
 
   /** Stops following the metadata and waits for work under way. */
@@ -455,9 +459,21 @@ export class PartitionSet {
     }
     // The listeners' work grows with the metadata, and there may be very many groups and queues.
     if (!records.every((record) => groupConfigs.owns(record) || queueObjects.owns(record))) {
+      this.#noteOnlyCopies();
       for (const listener of this.#configListeners) {
         listener();
       }
+    }
+  }
+
+  #noteOnlyCopies(): void {
+    const { controller, logs, replication, runtime } = this.#options;
+    if (replication !== undefined) {
+      const work = { operation: "noting whether other brokers have all records" };
+      this.#noting = logs.noteOnlyCopies(hasOnlyCopies(controller.image, controller.nodeId)).then(
+        () => runtime.stalls?.resolved(work),
+        (error: unknown) => runtime.stalls?.retrying(work, error),
+      );
     }
   }
 

@@ -36,6 +36,8 @@ export const EPOCH_CHECKPOINT_FILE = "leader-epoch-checkpoint";
 export const REMOVAL_CHECKPOINT_FILE = "tombstone-removal-checkpoint";
 /** In the metadata log's directory, once the node has taken part in an election with others. */
 export const VOTE_FILE = "quorum-state";
+/** In the data directory: see only-copies.ts. */
+export const ONLY_COPIES_FILE = "only-copies";
 /** In a partition's directory: damage was found; see quarantine-marker.ts. */
 export const QUARANTINE_FILE = "quarantined";
 /** In a partition's directory, or in the data directory: see doubt-marker.ts. */

@@ -40,14 +40,14 @@ interface ReplayOptions {
   readonly runtime: Pick<StorageRuntime, "fileSystem" | "compute" | "logger">;
   /** The data directory. */
   readonly path: string;
-  /** Returns whether other brokers may have the records. */
-  readonly isInCluster: () => Promise<boolean>;
+  /** Returns whether some records are on no other broker. */
+  readonly hasOnlyCopies: () => Promise<boolean>;
 }
 
-/** The replay removes the journal, so a single broker would lose records that may still be rescued. */
-async function assertReplicated({ isInCluster }: ReplayOptions, path: string): Promise<void> {
-  if (!(await isInCluster())) {
-    const message = `the disk cannot read a part of ${path}, and no other broker has its records. Nothing was removed. Check the disk and start again. If the error lasts, replace the file with a copy that \`ddrescue\` or \`dd conv=noerror,sync\` has made: the records in the unreadable part may be lost`;
+/** The replay removes the journal, and with it records that may still be rescued. */
+async function assertReplicated({ hasOnlyCopies }: ReplayOptions, path: string): Promise<void> {
+  if (await hasOnlyCopies()) {
+    const message = `the disk cannot read a part of ${path}, and this broker has records that no other has. Nothing was removed. Check the disk and start again. If the error lasts, replace the file with a copy that \`ddrescue\` or \`dd conv=noerror,sync\` has made: the records in the unreadable part may be lost`;
     throw new MillraceError("KAFKA_STORAGE_ERROR", message, { retriable: false });
   }
 }
