@@ -10,7 +10,8 @@ const endedHoldSchema = map({
   /** A group before this offset has missed records or tombstones. */
   offset: integer(0),
   atMs: integer(0),
-  cause: oneOf("age", "disk"),
+  /** With "tombstones", they were too old, and the records around them stay. */
+  cause: oneOf("age", "disk", "tombstones"),
 });
 
 export type EndedHold = Infer<typeof endedHoldSchema>;

@@ -52,6 +52,11 @@ async function withUnread({ admin, client, prod }, unread, config = {}) {
   await prod.write("orders", unread);
 }
 
+async function followRemedy({ cli }, error) {
+  const [, remedy] = /millrace (groups reset-offsets .* earliest)/.exec(error.message);
+  expect(await cli(`${remedy} --yes`)).toMatchObject({ isSuccess: true });
+}
+
 describe("a group", () => {
   it("holds what it has not read, from its start in an empty partition", () =>
     scenario(async (scene) => {
@@ -96,8 +101,7 @@ describe("a group", () => {
       const error = await exported(client).catch((thrown) => thrown);
       expect(error).toMatchObject({ code: "OFFSET_OUT_OF_RANGE" });
       expect((await cli("cluster health --strict")).text).toContain("had waited for 45 days");
-      const [, remedy] = /millrace (groups reset-offsets .* earliest)/.exec(error.message);
-      expect(await cli(`${remedy} --yes`)).toMatchObject({ isSuccess: true });
+      await followRemedy(scene, error);
       expect(await exported(client)).toEqual(["new"]);
       expect(await cli("cluster health --strict")).toMatchObject({ isSuccess: true });
     }),
@@ -276,8 +280,51 @@ describe("a group", () => {
         await scene.sleep(5_000);
       }
       expect((await prod.records("orders")).map(({ key }) => key)).not.toContain("gone");
-      await expect(exported(client)).rejects.toMatchObject({ code: "OFFSET_OUT_OF_RANGE" });
+      const error = await exported(client).catch((thrown) => thrown);
+      expect(error).toMatchObject({ code: "OFFSET_OUT_OF_RANGE" });
+      await scene.admin.alterGroupOffsets("later", [{ topic: "orders", partition: 0, offset: 0 }]);
+      expect(await exported(client, { group: "later" })).toContain("1");
+      await followRemedy(scene, error);
+      expect(await exported(client)).toContain("1");
     }));
+
+  it("repeats nothing of its other partitions when it goes on", () =>
+    scenario(async (scene) => {
+      const { admin, client, days, prod } = scene;
+      await withUnread(scene, ["lost"]);
+      await admin.createPartitions("orders", 3);
+      await prod.write("orders", ["lost"], 2);
+      await days(44);
+      await prod.write("orders", ["done"], 1);
+      await admin.alterGroupOffsets("export", [{ topic: "orders", partition: 1, offset: 1 }]);
+      await days(2);
+      await prod.write("orders", ["new"]);
+      await followRemedy(scene, await exported(client).catch((thrown) => thrown));
+      expect(await exported(client)).toEqual(["new"]);
+    }));
+
+  it("does not fail for records that a long retention has kept while a coordinator was silent", () =>
+    scenario(
+      async (scene) => {
+        const { admin, client, days, prod, sleep } = scene;
+        const topics = Array.from({ length: 12 }, (_, number) => `orders-${number}`);
+        const writeAll = (value) => Promise.all(topics.map((it) => prod.write(it, [value])));
+        const config = { "segment.ms": "1000" };
+        await Promise.all(topics.map((it) => admin.createTopic(it, { partitions: 1, config })));
+        await exported(client, { topics });
+        for (const value of ["expired", "kept"]) {
+          await writeAll(value);
+          await days(50);
+        }
+        const { controllerId } = await admin.describeCluster();
+        const host = prod.host.hosts[(controllerId + 1) % 3];
+        await admin.alterConfig("cluster", { set: { "log.retention.ms": "90d" } });
+        host.crash({}, 30_000);
+        await sleep(60_000);
+        expect(await exported(client, { topics })).toEqual(topics.map(() => "kept"));
+      },
+      { nodes: 3, broker: { "log.retention.ms": "-1" } },
+    ));
 
   it("holds in a restored cluster, and in a promoted mirror", () =>
     scenario(async (scene) => {

@@ -13,36 +13,49 @@ import { UNREAD_MS_MAX } from "./rules.js";
 
 /**
  * Whether the row has ended the group's hold on a partition. Without an offset there, the group has
- * missed records only if it has read the topic before.
+ * missed records only if it has read the topic before. A compacted log keeps its start, so a later
+ * offset before the row's belongs to a group that reads what is left.
  */
 export function hasEnded({ offsets }: TopicPositions, partition: number, row: EndedHold): boolean {
   const stored = offsets.get(partition);
   return stored === undefined
     ? [...offsets.values()].some(({ reachedAtMs }) => reachedAtMs < row.atMs)
-    : stored.offset < row.offset;
+    : stored.offset < row.offset && (row.cause !== "tombstones" || stored.committedAtMs < row.atMs);
 }
 
-const causes: Record<EndedHold["cause"], string> = {
-  age: `they had waited for ${UNREAD_MS_MAX / 86_400_000} days`,
-  disk: "a disk was filling up",
+const WAITED = `they had waited for ${UNREAD_MS_MAX / 86_400_000} days`;
+const GO_ON = "To go on with the records that are left";
+
+const texts: Record<EndedHold["cause"], Record<"cause" | "lost" | "remedy", string>> = {
+  age: { lost: "records", cause: WAITED, remedy: GO_ON },
+  disk: { lost: "records", cause: "a disk was filling up", remedy: GO_ON },
+  tombstones: {
+    lost: "tombstones",
+    cause: WAITED,
+    remedy: "Discard what the group has built from those partitions, and let it read them again",
+  },
 };
 
 const dayOf = (timeMs: number): string => new Date(timeMs).toISOString().slice(0, 10);
 
 function lossIn(image: MetadataImage, positions: TopicPositions): GroupLoss | undefined {
   const { groupId, topic } = positions;
-  const [partition, row] =
-    [...endedHolds.of(topic.topicId).all(image)].find(([number, each]) =>
-      hasEnded(positions, Number(number), each),
-    ) ?? [];
-  const reset = pasteable`millrace groups reset-offsets ${groupId} --topic ${topic.name} --to earliest`;
-  return (
-    row && {
-      groupId,
-      topicId: topic.topicId,
-      message: `Retention deleted records of ${topic.name}-${partition} that the group ${groupId} had not read, on ${dayOf(row.atMs)}, because ${causes[row.cause]}. To go on with the records that are left: ${reset}`,
-    }
+  const ended = [...endedHolds.of(topic.topicId).all(image)].filter(([partition, row]) =>
+    hasEnded(positions, Number(partition), row),
   );
+  const [partition, row] = ended[0] ?? [];
+  if (row === undefined) {
+    return undefined;
+  }
+  // The group would repeat what it has read in the other partitions.
+  const partitions = ended.map(([number]) => number).join();
+  const reset = pasteable`millrace groups reset-offsets ${groupId} --topic ${topic.name} --partition ${partitions} --to earliest`;
+  const { cause, lost, remedy } = texts[row.cause];
+  return {
+    groupId,
+    topicId: topic.topicId,
+    message: `Retention deleted ${lost} of ${topic.name}-${partition} that the group ${groupId} had not read, on ${dayOf(row.atMs)}, because ${cause}. ${remedy}: ${reset}`,
+  };
 }
 
 /** Returns the losses of all groups of the coordinator, or of one. A loss lasts until its group moves on. */

@@ -77,7 +77,11 @@ export class RecordHolds implements Holds {
       ...logs.flatMap((held) => this.#overdue(held, where)),
       ...(where === "disk" ? await bounds.judge(logs) : []),
     ];
-    for (const { offset, partition } of (await bounds.end(releases)) ? releases : []) {
+    // Under a chosen retention, only a silent coordinator gives way, and no group had a hold to end.
+    const ends = releases.filter(
+      ({ partition }) => rules.keeps(partition.topic, "retention.ms").groups,
+    );
+    for (const { offset, partition } of (await bounds.end(ends)) ? releases : []) {
       kept.set(partition, Math.max(offset, kept.get(partition) ?? 0));
     }
     if (where === "disk") {

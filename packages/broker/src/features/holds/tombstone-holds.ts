@@ -55,7 +55,7 @@ export class TombstoneHolds implements HeldTombstones {
         logs.cleaner.overdueOffset(partition.log, nowMs - UNREAD_MS_MAX),
       );
       if (freeTo < overdue) {
-        releases.push({ partition, offset: overdue, cause: "age" });
+        releases.push({ partition, offset: overdue, cause: "tombstones" });
       }
     }
     if (releases.length > 0 && (await bounds.end(releases))) {
