@@ -57,6 +57,7 @@ export interface GroupLoss {
   /** null: the group has lost its offsets in all topics. */
   readonly topicId: TopicId | null;
   readonly message: string;
+  readonly isOfTombstones: boolean;
 }
 
 /** The holds of the groups that this node coordinates. */

@@ -83,6 +83,8 @@ export class ConsumerCore {
   onPassed: ((state: PartitionState) => void) | undefined;
   /** Called when compaction may have removed tombstones before the consumer has read them. */
   onMissedTombstones: ((state: PartitionState) => unknown) | undefined;
+  /** The topics whose missed tombstones that listener repairs. */
+  repairedTopics: readonly string[] = [];
   #hasSkippedReplay = false;
   #poller: Poller | undefined;
   #hasStarted = false;
@@ -397,6 +399,7 @@ export class ConsumerCore {
         drop: (states) => this.subscription.drop(states),
         run: () => this.#lastRun ?? this.#run?.run,
         activity: (state) => this.#fetcher.activity(state),
+        repairsTombstones: (topic) => this.repairedTopics.includes(topic),
         hearsGaps: () => this.events.isHeard("gap"),
         onTopicDeleted: (error) => this.events.tell("topicDeleted", error),
         onFatal: (error) => this.#fail(error),

@@ -43,6 +43,7 @@ export interface GroupOptions
   drop(states: readonly PartitionState[]): void;
   /** Whether the user listens to `gap`. */
   hearsGaps(): boolean;
+  repairsTombstones(topic: string): boolean;
   onFatal(error: MillraceError): void;
   readonly onTopicDeleted: (error: MillraceError) => void;
 }

@@ -31,6 +31,7 @@ export interface StartOffsetsOptions {
   readonly backoff: Backoff;
   /** Whether the user listens to `gap`. */
   hearsGaps(): boolean;
+  repairsTombstones(topic: string): boolean;
   isClosed(): boolean;
   onChanged(): void;
   onFatal(error: MillraceError): void;
@@ -84,9 +85,12 @@ export class StartOffsets {
     }
     const request = { groupId: member.groupId, partitions: [], withProgress: false };
     const { endedHolds } = await link.request("offsetFetch", { ...request, withEndedHolds: true });
-    const loss = endedHolds?.find(
-      ({ topicId }) => topicId === null || topics.some((topic) => topic.topicId === topicId),
-    );
+    const loss = endedHolds?.find(({ isOfTombstones, topicId }) => {
+      const name = topics.find((topic) => topic.topicId === topicId)?.name;
+      return name === undefined
+        ? topicId === null
+        : !(isOfTombstones && this.#options.repairsTombstones(name));
+    });
     if (loss !== undefined && !this.#options.hearsGaps()) {
       const message = `${loss.message}\nA program that may miss records listens to the event gap.`;
       throw new MillraceError("OFFSET_OUT_OF_RANGE", message);

@@ -19,12 +19,16 @@ export function onPassedOffsets(
 /**
  * Calls `listener` when the consumer was so far behind that compaction may have removed tombstones.
  * A listener that returns true repairs that itself, so the consumer logs no warning.
+ * @param repairedTopics the topics for which it always does, so that a group's run need not fail
  */
 export function onMissedTombstones(
   consumer: Consumer,
   listener: (place: TopicPartition) => unknown,
+  repairedTopics: readonly string[] = [],
 ): void {
-  Consumer.coreOf(consumer).onMissedTombstones = listener;
+  const core = Consumer.coreOf(consumer);
+  core.onMissedTombstones = listener;
+  core.repairedTopics = repairedTopics;
 }
 
 /** Returns the time before which the consumer has passed every tombstone of a compacted partition. */

@@ -113,13 +113,15 @@ export class Worker {
       this.#failUnlessStopping(changeRefusal(config.name, [change]));
     });
     onPassedOffsets(this.#consumer, ({ partition }) => this.#tasks.get(partition)?.skipSoon());
-    onMissedTombstones(this.#consumer, ({ partition, topic }) => {
-      const isTable = graph.inputs.some((each) => each.topic === topic && each.role === "table");
+    const tables = graph.inputs.filter(({ role }) => role === "table").map(({ topic }) => topic);
+    const repair = ({ partition, topic }: TopicPartition): boolean => {
+      const isTable = tables.includes(topic);
       if (isTable) {
         this.#tasks.get(partition)?.noteMissedTombstones(topic);
       }
       return isTable;
-    });
+    };
+    onMissedTombstones(this.#consumer, repair, tables);
     const outputs = new OutputTopics({
       client,
       known: options.deployment.topics,

@@ -133,7 +133,41 @@ describe("a group", () => {
       await days(46);
       const { isSuccess, text } = await cli("consume orders --group export --until-end");
       expect([isSuccess, text]).toEqual([false, expect.stringContaining("had waited for 45 days")]);
-      await expect(start().run()).rejects.toThrow("had waited for 45 days");
+      const error = await start()
+        .run()
+        .catch((thrown) => thrown);
+      expect(error.message).toContain("had waited for 45 days");
+      await prod.write("orders", ["2"]);
+      await followRemedy(scene, error);
+      await using second = start();
+      await Promise.race([second.run(), sleep(10_000)]);
+      expect((await prod.records("copies")).map(({ value }) => value)).toEqual(["2"]);
+    }));
+
+  it("lets a stream application compare a table that has missed tombstones", () =>
+    scenario(async (scene) => {
+      const { admin, client, days, prod, sleep } = scene;
+      const run = async () => {
+        await using app = new Streams({ client, name: "joiner" });
+        app
+          .stream("events")
+          .join(app.table("orders"), (_, row) => row ?? "none")
+          .to("joined");
+        await Promise.race([app.run(), sleep(10_000)]);
+      };
+      const config = { "cleanup.policy": "compact", "max.compaction.lag.ms": "1000" };
+      await withUnread(scene, ["gone=1"], { ...config, "segment.ms": "1000" });
+      await Promise.all(["events", "joined"].map((it) => admin.createTopic(it, { partitions: 1 })));
+      await run();
+      await client.producer().send({ topic: "orders", key: "gone", value: null });
+      for (const count of [1, 47, 2]) {
+        await days(count);
+        await prod.write("orders", ["other=1"]);
+        await sleep(5_000);
+      }
+      await prod.write("events", ["gone=1"]);
+      await run();
+      expect((await prod.records("joined")).map(({ value }) => value)).toEqual(['"none"']);
     }));
 
   it("fails after its offsets have expired for lack of memory, until it is deleted", () => {
@@ -316,11 +350,13 @@ describe("a group", () => {
           await writeAll(value);
           await days(50);
         }
-        const { controllerId } = await admin.describeCluster();
-        const host = prod.host.hosts[(controllerId + 1) % 3];
+        const { brokers, controllerId } = await admin.describeCluster();
+        const { partitions: shards } = await admin.describeTopic("__consumer_offsets");
+        const { leaderId } = shards.find((it) => it.leaderId !== controllerId);
+        const { url } = brokers.find(({ nodeId }) => nodeId === leaderId);
         await admin.alterConfig("cluster", { set: { "log.retention.ms": "90d" } });
-        host.crash({}, 30_000);
-        await sleep(60_000);
+        prod.machines[prod.host.urls.indexOf(url)].pause(5_000);
+        await sleep(15_000);
         expect(await exported(client, { topics })).toEqual(topics.map(() => "kept"));
       },
       { nodes: 3, broker: { "log.retention.ms": "-1" } },

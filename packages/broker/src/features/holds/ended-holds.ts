@@ -54,6 +54,7 @@ function lossIn(image: MetadataImage, positions: TopicPositions): GroupLoss | un
   return {
     groupId,
     topicId: topic.topicId,
+    isOfTombstones: ended.every(([, each]) => each.cause === "tombstones"),
     message: `Retention deleted ${lost} of ${topic.name}-${partition} that the group ${groupId} had not read, on ${dayOf(row.atMs)}, because ${cause}. ${remedy}: ${reset}`,
   };
 }
@@ -82,5 +83,5 @@ export function expiryOf(
   }
   const reset = pasteable`millrace groups reset-offsets ${groupId} --topic TOPIC --to earliest`;
   const message = `The offsets of the idle group ${groupId} expired on ${dayOf(atMs)}, because groups filled the broker's memory. It would repeat or skip records. To choose where it goes on: ${reset}`;
-  return [{ groupId, topicId: null, message }];
+  return [{ groupId, topicId: null, message, isOfTombstones: false }];
 }

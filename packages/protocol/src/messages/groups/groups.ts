@@ -309,6 +309,8 @@ const endedHold = tuple({
   topicId: nullable(topicId),
   /** What has happened, and how the group goes on. */
   message: text(),
+  /** The group has missed nothing but tombstones. */
+  isOfTombstones: boolean,
 });
 
 /** A position as it was committed, in the form that `checkPositions` takes. */

@@ -49,7 +49,8 @@ export class Shell {
     Object.assign(this.#context, { defaults: { runtime }, signal, exitCode: 0 });
     Object.assign(this.#written, { stdout: "", stderr: "" });
     try {
-      await this.#program.parseAsync([...command.split(" "), "-b", bootstrap], { from: "user" });
+      const words = command.split(" ").map((word) => word.replace(/^'(.*)'$/, "$1"));
+      await this.#program.parseAsync([...words, "-b", bootstrap], { from: "user" });
       return { isSuccess: this.#context.exitCode === 0, text: this.#written.stdout };
     } catch (error) {
       const { hint, message } = describeError(error);
