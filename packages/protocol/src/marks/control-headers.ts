@@ -100,6 +100,26 @@ export const deadLetterHeaders = {
   recordTimestamp: "__dlq.record.timestamp",
 } as const;
 
+// Copies
+
+/** The headers that belong to one send of a record. With them, a new record would be dropped, or reach only one group. */
+export const headersOfOneSend = (): readonly string[] => [
+  RECORD_ID_HEADER,
+  RECORD_COPY_HEADER,
+  RECORD_MARK_HEADER,
+  APPEND_ID_HEADER,
+  APPEND_MARK_HEADER,
+  RESENT_HEADER,
+  JOB_TOKEN_HEADER,
+  EXPIRY_HEADER,
+  SCHEDULE_ID_HEADER,
+  SCHEDULE_TIME_HEADER,
+  REPLAY_TARGET_HEADER,
+  REPLAY_ORIGIN_HEADER,
+  REPLAY_FIRST_HEADER,
+  REPLAY_SEAL_HEADER,
+];
+
 // Schemas
 
 /** The headers with the ids of a record's schemas, which Confluent's clients know too. */

@@ -8,6 +8,7 @@ import { deadLetterHeaders, Millrace, partitionForKey } from "millrace";
 import type { Browser, Page } from "playwright-core";
 import { barriers } from "./barriers.js";
 import { Complaints } from "./chromium.js";
+import { changeRecords, removeCounted } from "./dashboard-actions.js";
 import { controlJobs } from "./dashboard-job-control.js";
 import { inspectKeys } from "./dashboard-keys.js";
 import { watchMirror } from "./dashboard-mirrors.js";
@@ -89,6 +90,8 @@ export async function dashboardScenario(options: DashboardOptions): Promise<void
     await scrollToEnd(page, client, { base, report });
     await exportMatches(page, client, { base, report });
     await removeSuccessor(page, client, { base, report });
+    await removeCounted(page, client, { base, report });
+    await changeRecords(page, client, { base, report });
     await watchMirror(page, client, { directory: `${dataDirectory}-source`, look });
     report.check("a mirror is listed with its outage, and its topic offers no Send", true);
     await operate(page, client, { base, look, report });

@@ -88,8 +88,7 @@ async function sendDecimal(page: Page, client: Millrace, base: string): Promise<
   await page.getByRole("button", { name: "Send…" }).first().click();
   await page.getByRole("dialog").getByText("version 1 of fees-value").waitFor();
   await sendValue(page, '{"total":"1200"}');
-  await page.getByText("at offset 0").waitFor();
-  await page.reload();
+  await page.getByRole("dialog").waitFor({ state: "detached" });
   await page.getByRole("button", { name: '{"total":"1200.00"}' }).waitFor();
 }
 
@@ -104,5 +103,5 @@ async function refuseMistypedJson(page: Page, client: Millrace, base: string): P
   await sendValue(page, '{"cents":"12"}');
   await dialog.getByText("$/cents must be integer").waitFor();
   await sendValue(page, '{"cents":12}');
-  await page.getByText("at offset 0").waitFor();
+  await page.getByRole("button", { name: '{"cents":12}' }).waitFor();
 }

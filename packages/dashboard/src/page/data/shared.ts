@@ -21,4 +21,4 @@ export {
   plainSetting,
 } from "@millrace/client-core";
 export type { ResponseOf } from "@millrace/protocol";
-export { aclCommand, pasteable } from "@millrace/protocol";
+export { aclCommand, headersOfOneSend, pasteable } from "@millrace/protocol";

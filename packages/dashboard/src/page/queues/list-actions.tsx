@@ -27,6 +27,8 @@ interface Selection<J> {
 
 /** A partition takes this many removals ahead of its workers. */
 const MATCHES_MAX = 50_000;
+/** Of more waiting or retrying jobs, the dialog makes no list. */
+const LISTED_MAX = 1_000;
 
 export function ListActions<J extends Listed>({
   onDone,
@@ -99,7 +101,9 @@ function ListDialog<J extends Listed>({
 }: Selection<J> & { readonly action: Action; readonly onClose: () => void }): JSX.Element {
   const { groupId, state, text, total } = selection;
   // The brokers change all waiting or retrying jobs without a list of them.
-  const isSweep = text === "" && (state === "waiting" || state === "retrying");
+  const [isSweep] = useState(
+    text === "" && (state === "waiting" || state === "retrying") && total > LISTED_MAX,
+  );
   const { error, jobs, searched } = useMatches(selection, !isSweep);
   const number = isSweep ? total : jobs?.length;
   const change = (): Promise<number> => {
@@ -115,7 +119,8 @@ function ListDialog<J extends Listed>({
     notify(action === "Remove" ? `Removed ${changed}.` : `Made ${changed} due now.`);
     onClose();
   };
-  const subject = number === undefined ? `${state} jobs` : plural(number, `${state} job`);
+  const counted = number === undefined ? `${state} jobs` : plural(number, `${state} job`);
+  const subject = isSweep ? `all ${state} jobs` : counted;
   return (
     <Dialog title={`${action} ${subject}`} onClose={onClose}>
       <Form
@@ -129,6 +134,7 @@ function ListDialog<J extends Listed>({
             Searched {count(searched)} of {count(total)} jobs…
           </p>
         )}
+        {isSweep && <p>These are {count(total)} jobs, and any that arrive until you confirm.</p>}
         {text !== "" && (
           <p class="job-text">
             This applies to the jobs that match “{text}”, on all pages. A search sees the first 256

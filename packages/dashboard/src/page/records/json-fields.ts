@@ -5,7 +5,8 @@ import type { Token } from "./json-text.js";
 export interface FieldValue {
   /** A string without its quotes and escapes; any other value as it was written. */
   readonly text: string;
-  readonly isNumber: boolean;
+  /** `other` is null, a boolean, an array or an object. */
+  readonly type: "number" | "string" | "other";
 }
 
 interface Container {
@@ -65,7 +66,7 @@ function nextPath(container: Container | undefined, name: string): string | unde
 function valueAt(tokens: readonly Token[], start: number): FieldValue {
   const first = tokens[start] as Token;
   if (first.kind === "string") {
-    return { text: stringOf(first), isNumber: false };
+    return { text: stringOf(first), type: "string" };
   }
   let text = first.text;
   for (let at = start + 1, depth = depthChange(first); depth > 0; at++) {
@@ -73,5 +74,5 @@ function valueAt(tokens: readonly Token[], start: number): FieldValue {
     text += token.text;
     depth += depthChange(token);
   }
-  return { text, isNumber: first.kind === "number" };
+  return { text, type: first.kind === "number" ? "number" : "other" };
 }

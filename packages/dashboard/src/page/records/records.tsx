@@ -5,6 +5,7 @@ import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { bytes, count, plural, short, time } from "../data/format.js";
 import { keysOf } from "../data/keys.js";
+import { usePolling } from "../data/polling.js";
 import { route, setQuery } from "../data/router.js";
 import { shownBytes } from "../schemas/decoded-records.js";
 import { Button, Empty, Problem, Waiting } from "../ui/bits.js";
@@ -12,6 +13,7 @@ import { type Column, Table } from "../ui/table.js";
 import { BytesPreview } from "./bytes-preview.js";
 import { coverageOf, failureTexts, isComplete, partitionList } from "./coverage.js";
 import { ExportButtons } from "./export-buttons.js";
+import { findRecord } from "./find-record.js";
 import { placeOf, RecordPanel } from "./record-panel.js";
 import { SendDialog } from "./send-dialog.js";
 import { readQuery, Toolbar } from "./toolbar.js";
@@ -19,6 +21,12 @@ import { type Records, useRecords } from "./use-records.js";
 
 const sizeOf = ({ key, value }: ConsumerRecord): number =>
   (key?.length ?? 0) + (value?.length ?? 0);
+
+async function recordAt(topic: string, place: string): Promise<ConsumerRecord | undefined> {
+  const [, partition, offset] = /^(\d+):(\d+)$/.exec(place) ?? [];
+  const found = offset && (await findRecord(topic, Number(partition), Number(offset)));
+  return found && "record" in found ? found.record : undefined;
+}
 
 export const columns: readonly Column<ConsumerRecord>[] = [
   { title: "Time", class: "time", cell: ({ timestamp }) => <time>{time(timestamp)}</time> },
@@ -57,7 +65,14 @@ export function RecordsView({
   const found = records.live?.found ?? records.search?.found ?? [];
   const at = route.value.query.get("at") ?? "";
   // A record that was opened stays open, also when newer ones push it out of the list.
-  const [open, setOpen] = useState<ConsumerRecord>();
+  const [listed, setOpen] = useState<ConsumerRecord>();
+  // A link can name a record that the first page no longer has.
+  const linked = usePolling(
+    () => recordAt(topic, listed ? "" : at),
+    0,
+    `${topic} ${listed ? "" : at}`,
+  );
+  const open = listed ?? linked.data;
   useEffect(() => {
     const isChosen = (record?: ConsumerRecord): boolean =>
       record !== undefined && placeOf(record) === at;
@@ -107,7 +122,12 @@ export function RecordsView({
       </div>
       <Foot records={records} found={found} topic={topic} />
       {sending === undefined ? null : (
-        <SendDialog topic={topic} record={sending.record} onClose={() => setSending(undefined)} />
+        <SendDialog
+          topic={topic}
+          record={sending.record}
+          onClose={() => setSending(undefined)}
+          onSent={records.live === undefined ? records.retry : undefined}
+        />
       )}
     </>
   );

@@ -75,7 +75,9 @@ function termOf([whole, name, operator = "=", compared = ""]: RegExpMatchArray):
   const indexed = name.includes('"') ? name : name.replace(/\[(\d+)\]/g, ".$1").replace(/^\./, "");
   const path = indexed.replace(quotedParts, inner).normalize();
   const text = unquoted(compared).normalize();
-  return { word: folded(whole), comparison: { path, operator, text, number: decimalOf(text) } };
+  // The page shows numbers with commas.
+  const digits = /^-?\d{1,3}(,\d{3})+(\.\d+)?$/.test(text) ? text.replaceAll(",", "") : text;
+  return { word: folded(whole), comparison: { path, operator, text, number: decimalOf(digits) } };
 }
 
 function tokensOfValue(value: Uint8Array | null): readonly Token[] {
@@ -114,12 +116,12 @@ function fieldsOf(
 
 function partsOf(record: SearchedRecord, path: string): readonly FieldValue[] {
   const valuesOf = (bytes: Uint8Array | null): readonly FieldValue[] =>
-    (bytes === null ? [""] : textsOf(bytes).slice(0, 1)).map((text) => ({ text, isNumber: false }));
+    (bytes === null ? [""] : textsOf(bytes).slice(0, 1)).map((text) => ({ text, type: "string" }));
   if (path === "key" || path === "value") {
     return valuesOf(record[path]);
   }
   if (path === "partition" || path === "offset") {
-    return [{ text: String(record[path]), isNumber: true }];
+    return [{ text: String(record[path]), type: "number" }];
   }
   return path.startsWith("header.")
     ? record.headers
@@ -128,16 +130,22 @@ function partsOf(record: SearchedRecord, path: string): readonly FieldValue[] {
     : [];
 }
 
-function satisfies(values: readonly FieldValue[], comparison: Comparison): boolean {
-  const { number, operator, text } = comparison;
+/** Returns undefined for values of different types, which have no order. */
+function orderOf(value: FieldValue, { number, operator, text }: Comparison): number | undefined {
   const isOrdering = /[<>]/.test(operator);
-  const orders = values.map((value) => {
-    // The string "007" differs from 7, but it is less than 10.
-    const found = number && (value.isNumber || isOrdering) ? decimalOf(value.text) : undefined;
-    return number && found
-      ? compareDecimals(found, number)
-      : compareTexts(value.text.normalize(), text);
-  });
+  // The string "007" differs from 7, but it is less than 10.
+  const found = value.type === "number" || isOrdering ? decimalOf(value.text) : undefined;
+  if (number && found) {
+    return compareDecimals(found, number);
+  }
+  // A year is a number, and the beginning of a date.
+  const hasOrder = value.type === "string" && (number === undefined || /^\d{4}-/.test(value.text));
+  return isOrdering && !hasOrder ? undefined : compareTexts(value.text.normalize(), text);
+}
+
+function satisfies(values: readonly FieldValue[], comparison: Comparison): boolean {
+  const { operator } = comparison;
+  const orders = values.flatMap((value) => orderOf(value, comparison) ?? []);
   if (operator === "!=") {
     return orders.every((order) => order !== 0);
   }

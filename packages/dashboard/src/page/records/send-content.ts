@@ -14,6 +14,7 @@ import { decodedPart } from "../schemas/decoded-records.js";
 import { callOptions, registry } from "../schemas/registry.js";
 import { hex } from "./cbor-text.js";
 import { textOf } from "./decoding.js";
+import { headersOf } from "./send-headers.js";
 
 export type Encoding = "schema" | "text" | "hex" | "null";
 
@@ -63,29 +64,6 @@ export function typedOf(record: ConsumerRecord, part: RecordPart): Typed {
   return text === undefined ? { text: hex(bytes), encoding: "hex" } : { text, encoding: "text" };
 }
 
-/** The form hides the headers with schema ids, because they follow from the key and the value. */
-const shownHeaders = (record: ConsumerRecord | undefined): ConsumerRecord["headers"] =>
-  (record?.headers ?? []).filter(({ key }) => parts.every((part) => key !== idHeaderName(part)));
-
-export const headerText = (record: ConsumerRecord | undefined): string =>
-  shownHeaders(record)
-    .map(({ key, value }) => `${key}: ${value === null ? "" : (textOf(value) ?? hex(value))}`)
-    .join("\n");
-
-/** `name: value` on each line. */
-function headersOf(text: string): { key: string; value: string }[] {
-  return text
-    .split("\n")
-    .filter((line) => line.trim() !== "")
-    .map((line) => {
-      const colon = line.indexOf(":");
-      if (colon < 1) {
-        throw new Error(`Headers: expected "name: value", not "${line}"`);
-      }
-      return { key: line.slice(0, colon).trim(), value: line.slice(colon + 1).trim() };
-    });
-}
-
 function bytesOf({ encoding, text }: Typed, part: RecordPart): string | Uint8Array | null {
   if (encoding !== "hex") {
     return encoding === "null" ? null : text;
@@ -129,8 +107,7 @@ export async function contentOf(
   original: ConsumerRecord | undefined,
   encoders: Encoders,
 ): Promise<Content> {
-  const headers =
-    form.headers === headerText(original) ? shownHeaders(original) : headersOf(form.headers);
+  const headers = headersOf(form.headers, original);
   const content: Content = { key: null, value: null, headers };
   for (const part of parts) {
     const typed = form[part];

@@ -15,22 +15,24 @@ import {
   contentOf,
   encodingOf,
   encodingsOf,
-  headerText,
   loadEncoders,
   NO_KEY,
   NO_TEXT,
   type Typed,
   typedOf,
 } from "./send-content.js";
+import { headerText } from "./send-headers.js";
 
 export function SendDialog({
   topic,
   record,
   onClose,
+  onSent,
 }: {
   readonly topic: string;
   readonly record: ConsumerRecord | undefined;
   readonly onClose: () => void;
+  readonly onSent?: (() => void) | undefined;
 }): JSX.Element {
   const [key, setKey] = useState<Typed>(record === undefined ? NO_KEY : typedOf(record, "key"));
   const [value, setValue] = useState<Typed>(
@@ -46,6 +48,7 @@ export function SendDialog({
       ...(partition === "" ? {} : { partition: Number(partition) }),
     });
     onClose();
+    onSent?.();
     notify(
       `Stored in partition ${sent.partition} at offset ${count(sent.offset)}.`,
       link(["topics", topic, sent.partition, sent.offset]),

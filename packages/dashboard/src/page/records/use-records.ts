@@ -2,7 +2,6 @@
 
 import { type ConsumerRecord, partitionForKey } from "millrace";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
-import { isUtc } from "../data/format.js";
 import { client } from "../data/records.js";
 import { loadSchemas, shownRecord } from "../schemas/decoded-records.js";
 import { type LiveState, watchLive } from "./live.js";
@@ -49,8 +48,8 @@ export function useRecords(topic: string, partitionCount: number, query: RecordQ
   const running = useRef<RecordSearch | undefined>(undefined);
   const [attempt, setAttempt] = useState(0);
   // A time such as "10m" is fixed when it is entered, so the page shows the moment that it read
-  // from.
-  const from = useMemo(() => parseFrom(query.from), [query.from, isUtc.value, attempt]);
+  // from. Showing times in another zone keeps the records.
+  const from = useMemo(() => parseFrom(query.from), [query.from, attempt]);
   useEffect(() => {
     let isOver = false;
     setState(nothing);

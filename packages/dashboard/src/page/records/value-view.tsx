@@ -50,7 +50,11 @@ export function ValueView({
         {bytes === null ? null : (
           <CopyButton
             label={`Copy the ${label.toLowerCase()}`}
-            text={() => tokens.map(({ text }) => text).join("")}
+            text={() =>
+              readable(bytes, format)
+                .map(({ text }) => text)
+                .join("")
+            }
           />
         )}
       </header>

@@ -2,6 +2,7 @@
 
 import { signal } from "@preact/signals";
 import type { ButtonHTMLAttributes, ComponentChildren, JSX } from "preact";
+import { useRef } from "preact/hooks";
 import { reason } from "../data/cluster.js";
 import { Icon, type IconName } from "./icons.js";
 
@@ -18,12 +19,27 @@ export function State({
   return <span class={`state ${tone}`}>{children}</span>;
 }
 
-export function Button(
-  props: ButtonHTMLAttributes & { readonly icon?: IconName; readonly look?: string },
-): JSX.Element {
-  const { icon, look = "", children, ...rest } = props;
+interface ButtonProps extends Omit<ButtonHTMLAttributes, "onClick"> {
+  readonly icon?: IconName;
+  readonly look?: string;
+  /** If it returns a promise, further clicks do nothing until that has settled. */
+  readonly onClick?: ((event: MouseEvent) => unknown) | undefined;
+}
+
+export function Button(props: ButtonProps): JSX.Element {
+  const { icon, look = "", children, onClick, ...rest } = props;
+  const isBusy = useRef(false);
+  const click = (event: MouseEvent): void => {
+    const outcome = isBusy.current ? undefined : onClick?.(event);
+    if (outcome instanceof Promise) {
+      isBusy.current = true;
+      void outcome.finally(() => {
+        isBusy.current = false;
+      });
+    }
+  };
   return (
-    <button type="button" {...rest} class={`button ${look}`}>
+    <button type="button" {...rest} onClick={click} class={`button ${look}`}>
       {icon === undefined ? null : <Icon name={icon} />}
       {children}
     </button>

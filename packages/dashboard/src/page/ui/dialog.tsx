@@ -1,4 +1,5 @@
-// A window over the page: Esc and a click beside it close it, and the keyboard stays inside.
+// A window over the page: Esc and its button close it, and the keyboard stays inside. A click beside it
+// does not, because a selection that ends there would discard the input.
 
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
@@ -24,18 +25,7 @@ export function Dialog({
     element.current?.querySelector<HTMLElement>(FIRST_INPUT)?.focus();
   }, []);
   return (
-    // biome-ignore lint/a11y/useKeyWithClickEvents: Esc closes a dialog by itself.
-    <dialog
-      ref={element}
-      class={wide ? "wide" : ""}
-      aria-label={title}
-      onClose={onClose}
-      onClick={(event) => {
-        if (event.target === element.current) {
-          onClose();
-        }
-      }}
-    >
+    <dialog ref={element} class={wide ? "wide" : ""} aria-label={title} onClose={onClose}>
       <header>
         <h2>{title}</h2>
         <Button icon="close" look="bare" aria-label="Close" onClick={onClose} />

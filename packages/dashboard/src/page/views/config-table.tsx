@@ -20,6 +20,7 @@ import "./config-table.css";
 
 const sources: Readonly<Record<string, string>> = {
   topic: "set here",
+  node: "set here",
   broker: "set for the broker",
   cluster: "set for the cluster",
   default: "default",
@@ -42,7 +43,7 @@ function scopeOf(
         command: pasteable`millrace topics alter ${resource.topic} --set ${setting}`,
       }
     : {
-        source: "broker",
+        source: "node",
         command: pasteable`millrace config set --node ${resource.broker} ${setting}`,
       };
 }

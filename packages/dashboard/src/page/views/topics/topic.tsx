@@ -54,7 +54,7 @@ export function TopicView({
   );
   const traffic = useTopicStats();
   const [isDeleting, setDeleting] = useState(false);
-  if (data === undefined) {
+  if (data === undefined || isGone(error)) {
     return error === undefined ? <Waiting /> : <MissingTopic topic={topic} error={error} />;
   }
   const isRecord = tab !== undefined && /^\d+$/.test(tab);
@@ -89,7 +89,7 @@ export function TopicView({
           canSend={data.readOnlyReason === undefined}
         />
       ) : (
-        <Tab tab={tab} topic={data} onChange={reload} />
+        <Tab key={data.topicId} tab={tab} topic={data} onChange={reload} />
       )}
       {isDeleting ? (
         <DeleteTopic
@@ -151,6 +151,9 @@ function factsOf(
   return `${records} in ${counted}${plural(partitions.length, "partition")}, ${bytes(size)}${remote}`;
 }
 
+const isGone = (error: unknown): boolean =>
+  isMillraceError(error) && error.code === "UNKNOWN_TOPIC_OR_PARTITION";
+
 function MissingTopic({
   topic,
   error,
@@ -158,10 +161,9 @@ function MissingTopic({
   readonly topic: string;
   readonly error: unknown;
 }): JSX.Element {
-  const isGone = isMillraceError(error) && error.code === "UNKNOWN_TOPIC_OR_PARTITION";
   return (
-    <Empty title={isGone ? `There is no topic ${topic}` : topic}>
-      {isGone ? null : <Problem error={error} />}
+    <Empty title={isGone(error) ? `There is no topic ${topic}` : topic}>
+      {isGone(error) ? null : <Problem error={error} />}
       <p>
         <a href={link(["topics"])}>All topics</a>
       </p>
