@@ -61,8 +61,8 @@ const probes: Record<string, Probe> = {
 
 const names = all.map(({ name }) => name);
 
-it("has a probe for each feature with native operations", () => {
-  expect([...Object.keys(probes), "httpApi"].sort()).toEqual([...names].sort());
+it("has a probe for each feature with operations for clients", () => {
+  expect([...Object.keys(probes), "holds", "httpApi"].sort()).toEqual([...names].sort());
 });
 
 it.each([[[]], ...names.map((name) => [[name]]), [names]] as [string[]][])(

@@ -151,29 +151,32 @@ it("keeps a job in a restored cluster", () =>
     { broker },
   ));
 
-it("keeps a job in a restored topic, although its queue was deleted", () =>
-  simulated(
-    async (scene) => {
-      const { connect, sleep, world } = scene;
-      const { admin } = world.prod;
-      await withHeldJob(scene);
-      await sleep(2 * RETENTION_MS);
-      await admin.backups.create();
-      await admin.queues.setKeepUnfinished("trials", false);
-      await admin.deleteGroup("trials", { keepTopic: true });
-      await admin.deleteTopic("trials");
-      const copy = await admin.restoreTopic("trials", { as: "copy" });
-      const original = await admin.restoreTopic("trials");
-      expect(copy.warnings).toEqual([expect.stringContaining("retention.ms=-1")]);
-      expect(original.warnings).toContainEqual(
-        expect.stringContaining("keeps its unfinished jobs"),
-      );
-      await sleep(RETENTION_MS);
-      expect((await stateOf(world, "copy")).logStartOffset).toBeLessThanOrEqual(10);
-      await expectToRun(connect().queue(defineQueue("trials")), sleep);
-    },
-    { broker },
-  ));
+it.each([true, undefined])(
+  "keeps a job in a restored topic of a deleted queue with keepUnfinished: %s",
+  (keepUnfinished) =>
+    simulated(
+      async (scene) => {
+        const { connect, sleep, world } = scene;
+        const { admin } = world.prod;
+        await withHeldJob(scene, {}, defineQueue("trials", { keepUnfinished }));
+        await sleep(2 * RETENTION_MS);
+        await admin.backups.create();
+        await admin.queues.setKeepUnfinished("trials", false);
+        await admin.deleteGroup("trials", { keepTopic: true });
+        await admin.deleteTopic("trials");
+        const copy = await admin.restoreTopic("trials", { as: "copy" });
+        const original = await admin.restoreTopic("trials");
+        expect(copy.warnings).toEqual([expect.stringContaining("retention.ms=-1")]);
+        expect(original.warnings.join().includes("keeps its unfinished jobs")).toBe(
+          keepUnfinished === true,
+        );
+        await sleep(RETENTION_MS);
+        expect((await stateOf(world, "copy")).logStartOffset).toBeLessThanOrEqual(10);
+        await expectToRun(connect().queue(defineQueue("trials")), sleep);
+      },
+      { broker },
+    ),
+);
 
 it("keeps a job in a mirror, also after its promotion", () =>
   simulated(

@@ -1,7 +1,7 @@
 // A restored topic may have unfinished jobs that are older than its retention. The next pass would
 // delete them, unless something keeps them from the start.
 
-import { queueSettings } from "@millrace/controller";
+import { groupConfig, queueSettings } from "@millrace/controller";
 import { pasteable } from "@millrace/protocol";
 import { keepingQueues, recordQueue } from "../../queues/shared.js";
 import type { StorageBroker } from "../services.js";
@@ -23,7 +23,9 @@ export async function keepRestoredJobs(
   const { command, key, off } = queueSettings.keepUnfinished;
   const now = keepingQueues(controller.image)(name);
   const warnings: string[] = [];
-  for (const groupId of before.filter((id) => !now.includes(id))) {
+  // A queue without the setting keeps its jobs again once its group is restored.
+  const hadSetting = (id: string): boolean => groupConfig(backup.image, id)?.get(key) === "true";
+  for (const groupId of before.filter((id) => hadSetting(id) && !now.includes(id))) {
     const changes = [{ key, value: "true" }];
     await controller.submit("alterGroupConfig", { groupId, changes, validateOnly: false });
     await recordQueue(broker, { groupId, subscriptions: [name] });
