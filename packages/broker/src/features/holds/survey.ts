@@ -47,7 +47,8 @@ const atStart = (kind: HoldKind, groupId = ""): Position => ({
 export class HoldSurvey {
   readonly #broker: HoldsBroker;
   readonly #rules: HoldRules;
-  readonly #hasLetters = new WeakMap<Partition, boolean>();
+  /** Whether the first record was a letter, as of a log start. */
+  readonly #firstRecords = new WeakMap<Partition, { start: Offset; isLetter: boolean }>();
 
   constructor(broker: HoldsBroker, rules: HoldRules) {
     this.#broker = broker;
@@ -134,12 +135,14 @@ export class HoldSurvey {
 
   /** Letters have no marks until the first one is finished. Resolves to undefined if a read fails. */
   async #beginsWithLetter(partition: Partition): Promise<boolean | undefined> {
+    const [known, start] = [this.#firstRecords.get(partition), partition.log.logStartOffset];
+    if (known?.isLetter === true || known?.start === start) {
+      return known.isLetter;
+    }
     try {
-      const isLetter =
-        this.#hasLetters.get(partition) ??
-        (await beginsWithLetter(partition, this.#broker.runtime.compute));
+      const isLetter = await beginsWithLetter(partition, this.#broker.runtime.compute);
       if (isLetter !== undefined) {
-        this.#hasLetters.set(partition, isLetter);
+        this.#firstRecords.set(partition, { start, isLetter });
       }
       return isLetter === true;
     } catch {
