@@ -61,7 +61,12 @@ it("has every option that a message names", async () => {
     signal: new AbortController().signal,
     exitCode: 0,
   });
-  const ofOtherPrograms = ["--no-install", "--jitless"];
+  const ofOtherPrograms = [
+    "--no-install",
+    "--jitless",
+    "--max-old-space-size",
+    "--heap-growing-percent",
+  ];
   const known = new Set([...optionsOf(program), "--help", "--no-json", ...ofOtherPrograms]);
   const wanted = named(/(?<![\w-])(--[a-z][a-z-]+)/g);
   expect(wanted.length).toBeGreaterThan(50);
