@@ -49,7 +49,8 @@ type Pages = AsyncIterable<ChosenLetters> | Iterable<ChosenLetters>;
 
 const LISTED_IDS_MAX = 5;
 
-const isHeld = (job: Failure): boolean => isSuperseded(job) || job.verdict === "busy";
+const isHeld = (job: Failure): boolean =>
+  isSuperseded(job) || job.verdict === "busy" || job.verdict === "outlived";
 
 const byQueue = (jobs: readonly JobLetter[]): Iterable<JobLetter[]> =>
   groupBy(jobs, ({ groupId, topic }) => `${topic}/${groupId}`).values();
@@ -145,7 +146,8 @@ export class JobVerdicts {
 
   /** Whether the letter stays open, unless the user insists. */
   isHeld(letter: FailedRecord): boolean {
-    return this.isSuperseded(letter) || this.verdictOf(letter) === "busy";
+    const job = this.#jobs.get(letterName(letter));
+    return job !== undefined && isHeld(job);
   }
 
   /** Whether a record for all readers would run a job that stays failed. Another group has failed on it too. */
@@ -172,6 +174,7 @@ export class JobVerdicts {
             `Leaving ${counted(jobs.length, "letter")} open in ${topic}, because ${reason}: ${listIds(jobs)}. ${advice}`,
           ];
     const drop = pasteable`millrace dead drop ${topic} --only-superseded`;
+    const replay = pasteable`millrace dead replay ${topic} --superseded`;
     return [
       ...left(
         all.filter(isSuperseded),
@@ -182,6 +185,11 @@ export class JobVerdicts {
         all.filter(({ verdict }) => verdict === "busy"),
         "another job with the same id is unfinished",
         "Retry again when it has ended.",
+      ),
+      ...left(
+        all.filter(({ verdict }) => verdict === "outlived"),
+        "the queue has deleted later jobs, and one with the same id may have had newer data",
+        `If the data is still current, retry each job by its id, or send all letters that are left open: ${replay}`,
       ),
     ];
   }

@@ -201,13 +201,17 @@ export class QueueHistory {
 
   /** Resolves to whether the history may lack a job that is newer than this record. */
   async hasGapAfter(first: JobPlace): Promise<boolean> {
-    this.#starts ??= this.#ask(this.#readStarts());
-    const starts = (await this.#starts) ?? [];
+    const starts = await this.#logStarts();
     return (
       this.refusal !== undefined ||
       first.isLost === true ||
       starts.some((start, partition) => start > startIn(partition, first))
     );
+  }
+
+  /** Resolves to whether records behind this one are deleted in its own partition, where its id's jobs go. */
+  async hasDeletedAfter({ isLost, offset, partition }: JobPlace): Promise<boolean> {
+    return !isLost && ((await this.#logStarts())[partition] ?? 0) > offset + 1;
   }
 
   /** Resolves to the id's jobs that have a result. */
@@ -264,6 +268,11 @@ export class QueueHistory {
         this.#unseenFrom.set(partition, unseenFrom);
       }
     }
+  }
+
+  async #logStarts(): Promise<number[]> {
+    this.#starts ??= this.#ask(this.#readStarts());
+    return (await this.#starts) ?? [];
   }
 
   async #readStarts(): Promise<number[]> {

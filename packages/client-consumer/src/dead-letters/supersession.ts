@@ -4,6 +4,7 @@
 //   known counts as done, and so does one that has a result.
 // - Of an id's unique and debounced jobs, only the newest failure runs, and never beside another job of the id.
 // - If the log has lost a job's record, timestamps tell which jobs are newer, and the history has a gap.
+// - A letter can outlive the records of newer jobs. Its job may then be superseded, so it stays failed too.
 // - A stored verdict counts once the history has a gap. Until then the newer job may still fail or be removed.
 
 import { byAge, type JobPlace, placeName } from "../job-age.js";
@@ -13,9 +14,18 @@ import { type AgedJob, findLost, forEachId, QueueHistory, type QueueSource } fro
  * - `"done"`, `"unfinished"`, `"failed"`: the state of the newer job that supersedes this one.
  * - `"busy"`: an older job of the id is unfinished.
  * - `"retried"`: the job was sent again, by a program that did not get to finish its letter.
- * - `"unproven"`: it runs, but a newer job may have left no trace.
+ * - `"outlived"`: later records of its partition are deleted, and one may have been a newer job of the id.
+ * - `"unproven"`: it runs, but a newer job may be hidden, lost, or deleted from another partition.
  */
-export type Verdict = "done" | "unfinished" | "failed" | "busy" | "retried" | "unproven" | "due";
+export type Verdict =
+  | "done"
+  | "unfinished"
+  | "failed"
+  | "busy"
+  | "retried"
+  | "outlived"
+  | "unproven"
+  | "due";
 
 /** A job with an open letter. */
 export interface Failure extends AgedJob {
@@ -37,6 +47,8 @@ export const isSuperseded = ({ verdict }: Failure): boolean =>
 
 export const oldestJobFirst = (one: AgedJob, other: AgedJob): number =>
   byAge(one.first, other.first) || byAge(one, other);
+
+const wouldRun = ({ verdict }: Failure): boolean => verdict === "due" || verdict === "unproven";
 
 function supersede(failures: readonly Failure[], newer: JobPlace, verdict: Verdict): void {
   for (const failure of failures) {
@@ -82,7 +94,9 @@ async function weighGaps(history: QueueHistory, failures: readonly Failure[]): P
     if (await history.hasGapAfter(failure.first)) {
       doubtful.push(failure);
       failure.verdict = (await failure.wasSuperseded()) ? "done" : failure.verdict;
-      failure.verdict = failure.verdict === "due" ? "unproven" : failure.verdict;
+      if (wouldRun(failure)) {
+        failure.verdict = (await history.hasDeletedAfter(failure.first)) ? "outlived" : "unproven";
+      }
     }
   }
   const results = doubtful[0] === undefined ? [] : await history.resultsOf(doubtful[0].jobId);
@@ -92,15 +106,13 @@ async function weighGaps(history: QueueHistory, failures: readonly Failure[]): P
   }
 }
 
-const wouldRun = ({ verdict }: Failure): boolean => verdict === "due" || verdict === "unproven";
-
 async function weighReplacements(
   history: QueueHistory,
   failures: readonly Failure[],
 ): Promise<void> {
   const replacements = failures.filter(({ isReplacement }) => isReplacement);
   const newest = replacements.pop();
-  for (const failure of replacements.filter(wouldRun)) {
+  for (const failure of replacements.filter((it) => wouldRun(it) || it.verdict === "outlived")) {
     failure.verdict = "failed";
   }
   if (newest !== undefined && wouldRun(newest)) {

@@ -99,12 +99,15 @@ it("takes a kept result as evidence, by the age of its job", () =>
     state.failing = ["new"];
     await force("old");
     await trim();
-    expect([await retry([]), state.stored]).toEqual([1, ["old", "new"]]);
+    expect([await retry([]), await open()]).toEqual([0, ["new"]]);
+    expect(scene.warnings.at(-1)).not.toContain("supersedes");
+    await force("new");
     state.failing = ["older"];
     await add("older");
     await add("newer");
     await trim();
     expect([await retry([]), await open()]).toEqual([0, ["older"]]);
+    expect(scene.warnings.at(-1)).toContain("supersedes");
   }));
 
 it("sends no unique job beside an older one that still runs", () =>
@@ -130,26 +133,50 @@ it("runs a job whose successor was removed after the verdict", () =>
     expect(await retry([])).toBe(1);
   }));
 
-it.each(["deleted records", "a refusal"])("sends the job and warns after %s", (gap) =>
+it("leaves a letter open that has outlived newer records, until its id is retried", () =>
+  simulated(async (scene) => {
+    const { add, open, queue, retry, state } = shop(scene);
+    state.failing = ["old", "without an id"];
+    await add("old");
+    await queue.add("without an id");
+    await add("new");
+    const admin = scene.client.admin();
+    await admin.alterConfig({ topic: "prices" }, { set: { "retention.ms": "1m" } });
+    await scene.sleep(900_000);
+    expect(await admin.listOffsets("prices", "earliest")).toMatchObject([{ offset: 3 }]);
+
+    expect([await retry([]), await open()]).toEqual([1, ["old"]]);
+    expect(scene.warnings.at(-1)).toMatch(/deleted.*"sku".*dead replay prices-dead --superseded/);
+    expect(await retry([], { jobIds: ["sku"] })).toBe(0);
+    expect(state.stored).toEqual(["new", "without an id"]);
+
+    expect(await queue.retry("sku")).toBe(true);
+    expect(scene.warnings.at(-1)).toMatch(/^Cannot tell.*"sku"/);
+  }));
+
+it("sends a job whose own record is the last deleted one", () =>
   simulated(async (scene) => {
     const { add, retry, state, trim } = shop(scene);
+    await add("old");
+    await trim();
+    expect([await retry([]), state.stored]).toEqual([1, ["old"]]);
+  }));
+
+it("sends the job and warns after a refusal", () =>
+  simulated(async (scene) => {
+    const { add, retry, state } = shop(scene);
     state.failing = ["old"];
     await add("old");
     await add("new");
     const cluster = Client.clusterOf(scene.client);
     const request = cluster.request.bind(cluster);
-    if (gap === "a refusal") {
-      cluster.request = (target, api, ...rest) =>
-        api === "searchRecords"
-          ? Promise.reject(new MillraceError("TOPIC_AUTHORIZATION_FAILED"))
-          : request(target, api, ...rest);
-    } else {
-      await trim();
-    }
+    cluster.request = (target, api, ...rest) =>
+      api === "searchRecords"
+        ? Promise.reject(new MillraceError("TOPIC_AUTHORIZATION_FAILED"))
+        : request(target, api, ...rest);
     expect(await retry([])).toBe(1);
     expect(scene.warnings.at(-1)).toMatch(/^Cannot tell.*"sku"/);
-  }),
-);
+  }));
 
 it("sends the job and warns if it may not ask how the newer job has ended", () =>
   simulated(async (scene) => {

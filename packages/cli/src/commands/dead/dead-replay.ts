@@ -109,7 +109,7 @@ async function sendAll(
 }
 
 function jobNotes({ heldCount, heldNotes, warnings }: JobVerdicts, withHeld: boolean): string[] {
-  const forced = `This runs ${counted(heldCount, "job")} whose id has a newer or unfinished job, so old data may replace new.`;
+  const forced = `This runs ${counted(heldCount, "job")} whose id has or may have had a newer or unfinished job, so old data may replace new.`;
   return [...(withHeld && heldCount > 0 ? [forced] : heldNotes), ...warnings].map((it) =>
     escapeControls(it),
   );
@@ -201,7 +201,10 @@ export const deadReplayCommand: Definition = (command) =>
       "a source topic that the dead-letter topic is not named after; repeatable",
       (source: string, earlier: readonly string[] = []) => [...earlier, source],
     )
-    .option("--superseded", "also run the failed jobs that a newer job with the same id supersedes")
+    .option(
+      "--superseded",
+      "also run the failed jobs that a newer job with the same id supersedes, or may",
+    )
     .option("-y, --yes", "do not ask")
     .with(addFilterOptions)
     .clientOptions()

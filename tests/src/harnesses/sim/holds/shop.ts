@@ -152,7 +152,9 @@ export class Shop {
 
   /** Finishes all work. Every job that has waited or failed must still be there. */
   async finishJobs(): Promise<void> {
-    await this.#client.queue(mails).retryFailed();
+    for (const id of this.#failed) {
+      await this.#client.queue(mails).retry(id);
+    }
     await this.work(true);
     const left = [...this.#unfinished, ...this.#failed];
     demand(left.length === 0, `these jobs were deleted: ${left.join(", ")}`);

@@ -74,15 +74,26 @@ export class BulkRetries {
   /** Mends the target, retries what is left, and returns the faults in words. */
   async judge(site: Site): Promise<string[]> {
     this.#isMended = true;
+    const outlived = new Set<number>();
     await this.#withWorker(site, async (client) => {
       const queue = client.queue(prices);
       for (let round = 0; round < FINAL_RETRIES; round++) {
         await site.until(async () => Object.values(await queue.counts()).every((it) => it === 0));
         await queue.retryFailed();
       }
+      // A letter stays open once a trim has deleted the records behind its job's first one.
+      const [earliest] = await client.admin().listOffsets(prices.name, "earliest");
+      const start = earliest?.offset ?? 0;
+      for (const { record } of (await client.deadLetters(`${prices.name}-dead`)).open) {
+        const { version } = record.json() as Price;
+        if (this.#runs.some((run) => run.version === version && run.offset + 1 < start)) {
+          outlived.add(version);
+        }
+      }
     });
     const lost = [...this.#accepted].filter(
       ([id, version]) =>
+        !outlived.has(version) &&
         !this.#runs.some((it) => it.id === id && it.version >= version && it.isDone),
     );
     return [
