@@ -65,7 +65,7 @@ export class EpochEnds {
     this.#send = send;
   }
 
-  static inOwnCluster(nodes: NodeRequests): EpochEnds {
+  static inOwnCluster(nodes: Pick<NodeRequests, "request">): EpochEnds {
     const options = { channel: "control", timeoutMs: TIMEOUT_MS } as const;
     return new EpochEnds(
       async (nodeId, request) => (await nodes.request(nodeId, "fetch", request, options)).body,

@@ -3,7 +3,8 @@
 
 import type { ClusterMetadata } from "@millrace/controller";
 import type { KeptPosition } from "@millrace/groups";
-import type { LeaderEpoch } from "@millrace/protocol";
+import { type LeaderEpoch, MillraceError, type NodeId } from "@millrace/protocol";
+import type { Clock } from "@millrace/runtime";
 import type { Extensions } from "../extensions.js";
 import type { FreshMetadata } from "../nodes/fresh-metadata.js";
 import type { NodeRequests } from "../nodes/node-requests.js";
@@ -15,12 +16,14 @@ import {
   leadersIn,
   type PartitionEpoch,
 } from "./epoch-ends.js";
+import { SilentPeers } from "./silent-peers.js";
 
 interface Services {
   readonly controller: Pick<ClusterMetadata, "image">;
   readonly extensions: Extensions;
   readonly freshMetadata: FreshMetadata;
   readonly nodes: NodeRequests;
+  readonly runtime: { readonly clock: Clock };
 }
 
 export interface NewPosition extends PartitionName {
@@ -34,12 +37,17 @@ export class KeptPositions {
   readonly #ended: EpochEnds;
   /** How far the logs had come in their present epochs. That is no end of those epochs. */
   readonly #reached: EpochEnds;
+  readonly #silent: SilentPeers<NodeId | "controller">;
   readonly #leaderOf: LeaderOf = (place) => leadersIn(this.#broker.controller.image)(place);
 
   constructor(broker: Services) {
     this.#broker = broker;
     this.#ended = EpochEnds.inOwnCluster(broker.nodes);
-    this.#reached = EpochEnds.inOwnCluster(broker.nodes);
+    this.#silent = new SilentPeers(broker.runtime.clock);
+    this.#reached = EpochEnds.inOwnCluster({
+      request: (nodeId, ...rest) =>
+        this.#silent.ask(nodeId, () => broker.nodes.request(nodeId, ...rest)),
+    });
   }
 
   /**
@@ -57,8 +65,7 @@ export class KeptPositions {
     }
     await this.#reached.ask(doubtful, this.#leaderOf);
     const ends = new Map(doubtful.map((place) => [place, this.#reached.get(place)]));
-    const isCurrent =
-      [...ends.values()].includes(undefined) && (await this.#broker.freshMetadata.confirm());
+    const isCurrent = [...ends.values()].includes(undefined) && (await this.#isMetadataCurrent());
     const epochs = new Map(places.map((place) => [partitionKey(place), place.epoch]));
     for (const [place, end] of ends) {
       if (end === undefined) {
@@ -89,6 +96,16 @@ export class KeptPositions {
       ? undefined
       : this.#broker.extensions.truncateProgress?.(position, end);
   };
+
+  #isMetadataCurrent(): Promise<boolean> {
+    const confirm = async (): Promise<boolean> => {
+      if (await this.#broker.freshMetadata.confirm()) {
+        return true;
+      }
+      throw new MillraceError("REQUEST_TIMED_OUT");
+    };
+    return this.#silent.ask("controller", confirm).catch(() => false);
+  }
 
   #presentEpoch({ partition, topicId }: PartitionName): LeaderEpoch {
     const topic = this.#broker.controller.image.topicsById.get(topicId);

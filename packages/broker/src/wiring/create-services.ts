@@ -213,7 +213,7 @@ export function createServices(
     pushes: new Pushes({ controller, runtime }),
     producerIds: new ProducerIds(controller),
     groups,
-    keptPositions: new KeptPositions({ controller, extensions, freshMetadata, nodes }),
+    keptPositions: new KeptPositions({ controller, extensions, freshMetadata, nodes, runtime }),
     shards,
     cuts: new LocalCuts(runtime.clock, partitions, () => extensions.schedule?.schedulers() ?? []),
     extensions,
