@@ -277,7 +277,9 @@ export class QueueHistory {
 
   async #readStarts(): Promise<number[]> {
     const starts: number[] = [];
-    for (const partition of this.#unseenFrom.keys()) {
+    const searched = [...this.#unseenFrom.keys()];
+    // A caller that may not search the topic can still learn where it starts.
+    for (const partition of searched.length > 0 ? searched : await partitionsOf(this.#source)) {
       starts[partition] = await logStartOf(this.#source, partition);
     }
     return starts;

@@ -72,3 +72,27 @@ it("leaves a superseded job failed, also if another group has failed on its reco
   expect(await open()).toBe(0);
   await Promise.all([worker.close(), audit.close()]);
 });
+
+it("sends a job that has outlived later records only with --superseded", async () => {
+  const { client } = keyed;
+  const queue = client.queue(defineQueue("stock", { retry: { attempts: 1 } }));
+  const stored = [];
+  const worker = queue.worker();
+  void worker.run(({ data, offset }) =>
+    offset === 0 ? Promise.reject(new Error("down")) : stored.push(data),
+  );
+  const run = (command) => millrace([...command.split(" "), "--bootstrap", keyed.broker.url]);
+  for (const [data, state] of Object.entries({ old: "failed", new: "done" })) {
+    await queue.add(data, { id: "sku", unique: true });
+    await expect.poll(async () => (await queue.job("sku")).state).toBe(state);
+  }
+  await client.admin().deleteRecords("stock", [{ partition: 0, beforeOffset: 2 }]);
+
+  const replayed = await run("dead replay stock-dead --yes --json");
+  expect(replayed.stderr).toContain("dead replay stock-dead --superseded");
+  expect(JSON.parse(replayed.stdout)).toMatchObject({ sent: 0 });
+  await run("dead drop stock-dead --only-superseded --yes");
+  expect((await run("dead replay stock-dead --superseded --yes")).code).toBe(0);
+  await expect.poll(() => stored).toEqual(["new", "old"]);
+  await worker.close();
+});

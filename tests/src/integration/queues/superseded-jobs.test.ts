@@ -162,9 +162,12 @@ it("sends a job whose own record is the last deleted one", () =>
     expect([await retry([]), state.stored]).toEqual([1, ["old"]]);
   }));
 
-it("sends the job and warns after a refusal", () =>
+it.each([
+  ["sends the job and warns", false, /^Cannot tell.*"sku"/],
+  ["leaves an outlived letter open", true, /^Leaving.*deleted.*"sku"/],
+])("%s after a refusal", (_, isTrimmed, warning) =>
   simulated(async (scene) => {
-    const { add, retry, state } = shop(scene);
+    const { add, retry, state, trim } = shop(scene);
     state.failing = ["old"];
     await add("old");
     await add("new");
@@ -174,9 +177,13 @@ it("sends the job and warns after a refusal", () =>
       api === "searchRecords"
         ? Promise.reject(new MillraceError("TOPIC_AUTHORIZATION_FAILED"))
         : request(target, api, ...rest);
-    expect(await retry([])).toBe(1);
-    expect(scene.warnings.at(-1)).toMatch(/^Cannot tell.*"sku"/);
-  }));
+    if (isTrimmed) {
+      await trim();
+    }
+    expect(await retry([])).toBe(isTrimmed ? 0 : 1);
+    expect(scene.warnings.at(-1)).toMatch(warning);
+  }),
+);
 
 it("sends the job and warns if it may not ask how the newer job has ended", () =>
   simulated(async (scene) => {
