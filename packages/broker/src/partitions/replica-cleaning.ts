@@ -2,7 +2,7 @@
 // cleaner removes a tombstone or a marker only when none of them has what it ends (ADR 56).
 
 import type { ClusterMetadata, PartitionImage } from "@millrace/controller";
-import type { NodeId, RequestOf, ResponseOf } from "@millrace/protocol";
+import type { NodeId, PartitionHold, RequestOf, ResponseOf } from "@millrace/protocol";
 import type { OtherReplicas } from "@millrace/storage";
 import { isCompacted, type Log, type LogManager } from "@millrace/storage";
 import type { NodeRequests } from "../nodes/node-requests.js";
@@ -24,6 +24,8 @@ export interface HeldTombstones {
   survey(nowMs: number): Promise<void>;
   /** Returns the offset from which the partition's tombstones stay; infinity if none must. */
   heldFrom(partition: Partition): number;
+  /** Returns the position that keeps tombstones beyond their time. */
+  holdOf(partition: Partition): PartitionHold | undefined;
 }
 
 export interface ReplicaCleaningOptions {

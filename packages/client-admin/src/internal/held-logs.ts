@@ -28,9 +28,12 @@ function holderText({ holder, jobId, kind }: PartitionHold): string {
 
 /** Returns a phrase such as "held from offset 120 by the group export: 3 GiB, until 2027-02-18". */
 export function holdText(hold: PartitionHold, sizeText: (bytes: number) => string): string {
-  const { heldBytes, offset, untilMs } = hold;
+  const { heldBytes, isOfTombstones, offset, untilMs } = hold;
+  const kept = isOfTombstones
+    ? "tombstones beyond delete.retention.ms"
+    : `${sizeText(heldBytes)} beyond retention.ms`;
   const end = untilMs === null ? "it is finished" : new Date(untilMs).toISOString().slice(0, 10);
-  return `held from offset ${offset} by ${holderText(hold)}: ${sizeText(heldBytes)} beyond retention.ms, until ${end}`;
+  return `held from offset ${offset} by ${holderText(hold)}: ${kept}, until ${end}`;
 }
 
 function remedyOf({ holder, jobId, kind, offset, partition, topic }: HeldLog): string {
@@ -63,11 +66,11 @@ export function heldLogProblems({ nodes }: ClusterTraffic): WorkProblem[] {
     if (held === undefined) {
       return [];
     }
-    const otherBytes = bytesText(sumOf(others.map((it) => it.heldBytes)));
+    const otherBytes = sumOf(others.map((it) => it.heldBytes));
     const more =
       others.length === 0
         ? ""
-        : ` So are ${otherBytes} in ${counted(others.length, "other partition")}.`;
+        : ` So are ${otherBytes > 0 ? bytesText(otherBytes) : "tombstones"} in ${counted(others.length, "other partition")}.`;
     const message = `The log of ${nameOf(held)} is ${holdText(held, bytesText)}.${more} ${remedyOf(held)}`;
     return { kind: "held-log", name: held.holder || held.topic, message };
   });

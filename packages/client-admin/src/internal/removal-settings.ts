@@ -131,6 +131,15 @@ async function offsetsByAge(
   return new Map(found.map(({ offset, partition }) => [partition, offset]));
 }
 
+/** Returns the limits that wait for readers until they are set, so that the topic has far older records. */
+const waitingLimits = ({ partitions }: TopicDescription): string[] =>
+  partitions.flatMap(({ hold }) => {
+    if (hold?.isOfTombstones) {
+      return "delete.retention.ms";
+    }
+    return hold && hold.kind !== "jobs" ? "retention.ms" : [];
+  });
+
 /** Returns nothing if the topic keeps as much as before. */
 async function lossesBy(
   planner: Planner,
@@ -147,10 +156,8 @@ async function lossesBy(
     const inherited = await valuesOf(planner, undefined, ["log.retention.ms"], {});
     after.set("retention.ms", inherited.before.get("log.retention.ms") ?? "0");
   }
-  // A limit that no user has chosen waits for readers, so the topic may have far older records.
-  const isHeld = topic.partitions.some(({ hold }) => hold && hold.kind !== "jobs");
-  if (isHeld && changed.has("retention.ms")) {
-    before.set("retention.ms", "-1");
+  for (const key of waitingLimits(topic).filter((it) => changed.has(it))) {
+    before.set(key, "-1");
   }
   const scattered = scatteredLoss(before, after);
   const ageMs = stricterLimit(before, after, "retention.ms");

@@ -292,6 +292,9 @@ describe("a group", () => {
           await scene.sleep(5_000);
         }
         expect(await keys()).toContain("gone");
+        expect((await scene.cli("topics describe orders")).text).toContain(
+          "held from offset 1 by the group export: tombstones beyond delete.retention.ms",
+        );
         await exported(client);
         await days(2);
         await days(2);

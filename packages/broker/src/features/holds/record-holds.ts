@@ -116,6 +116,7 @@ export class RecordHolds implements Holds {
       heldBytes,
       kind,
       untilMs: isFirm(lowest) ? null : arrivedAtMs + UNREAD_MS_MAX,
+      isOfTombstones: false,
     };
   }
 

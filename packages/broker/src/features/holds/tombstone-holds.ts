@@ -1,14 +1,17 @@
 // Keeps the tombstones that a group has not read. The leader reports its log as compacted only up to
 // the lowest holder, and no replica removes a tombstone beyond that (ADR 56).
 
-import type { Offset } from "@millrace/protocol";
+import type { Offset, PartitionHold } from "@millrace/protocol";
+import { deletionTime } from "@millrace/runtime";
 import { isCompacted } from "@millrace/storage";
 import type { Partition } from "../../partitions/partition.js";
 import type { HeldTombstones } from "../../partitions/replica-cleaning.js";
 import type { HoldBounds, Release } from "./bounds.js";
 import { type HoldRules, UNREAD_MS_MAX } from "./rules.js";
 import type { HoldsBroker } from "./services.js";
-import type { HoldSurvey } from "./survey.js";
+import type { Holder, HoldSurvey } from "./survey.js";
+
+const DAY_MS = 86_400_000;
 
 interface Parts {
   readonly bounds: HoldBounds;
@@ -21,6 +24,7 @@ export class TombstoneHolds implements HeldTombstones {
   readonly #parts: Parts;
   /** No holder needs a tombstone before this offset. A later group cannot have read what it deletes. */
   readonly #freeTo = new WeakMap<Partition, Offset>();
+  readonly #lowest = new WeakMap<Partition, Holder | undefined>();
 
   constructor(broker: HoldsBroker, parts: Parts) {
     this.#broker = broker;
@@ -34,6 +38,24 @@ export class TombstoneHolds implements HeldTombstones {
     return mayHold && this.#parts.rules.keeps(topic, "delete.retention.ms").groups
       ? freeTo
       : Number.POSITIVE_INFINITY;
+  }
+
+  holdOf(partition: Partition): PartitionHold | undefined {
+    const { logs, runtime } = this.#broker;
+    const [lowest, from] = [this.#lowest.get(partition), this.heldFrom(partition)];
+    const nowMs = deletionTime(runtime.clock);
+    const wasOverdueAt = (timeMs: number): boolean =>
+      logs.cleaner.overdueOffset(partition.log, timeMs) > from;
+    if (lowest === undefined || !wasOverdueAt(nowMs)) {
+      return undefined;
+    }
+    let sinceMs = nowMs;
+    while (sinceMs > nowMs - UNREAD_MS_MAX && wasOverdueAt(sinceMs - DAY_MS)) {
+      sinceMs -= DAY_MS;
+    }
+    const { groupId: holder, kind, offset } = lowest;
+    const untilMs = Math.floor(sinceMs + UNREAD_MS_MAX);
+    return { holder, offset, jobId: null, heldBytes: 0, kind, untilMs, isOfTombstones: true };
   }
 
   async survey(nowMs: number): Promise<void> {
@@ -50,6 +72,7 @@ export class TombstoneHolds implements HeldTombstones {
         this.#freeTo.get(partition) ?? 0,
       );
       this.#freeTo.set(partition, freeTo);
+      this.#lowest.set(partition, lowest);
       const overdue = Math.min(
         end,
         logs.cleaner.overdueOffset(partition.log, nowMs - UNREAD_MS_MAX),

@@ -100,7 +100,9 @@ export async function shownHold(
   access: Access,
 ): Promise<PartitionHold | undefined> {
   const showsJob = access.may("read", "topic", partition.topic);
-  const hold = await extensions.holds?.holdOf(partition, showsJob);
+  const hold =
+    (await extensions.holds?.holdOf(partition, showsJob)) ??
+    extensions.tombstoneHolds?.holdOf(partition);
   return hold?.holder && !access.shows("group", hold.holder)
     ? { ...hold, holder: "", jobId: null }
     : hold;

@@ -1,6 +1,16 @@
 // Holds: the stored positions that keep retention from deleting records (ADR 64).
 
-import { array, type Infer, map, nullable, oneOf, optional, text, tuple } from "../../schema.js";
+import {
+  array,
+  boolean,
+  type Infer,
+  map,
+  nullable,
+  oneOf,
+  optional,
+  text,
+  tuple,
+} from "../../schema.js";
 import { count, int32, safeInteger, topicId } from "../fields.js";
 import { offsetProgressBytes } from "../groups/groups.js";
 
@@ -55,6 +65,8 @@ export const holdFields = {
   kind: optional(holdKind, "jobs"),
   /** When the hold ends at the latest; null if it is firm. */
   untilMs: optional(nullable(safeInteger), null),
+  /** It keeps tombstones beyond `delete.retention.ms`, whose bytes are not counted. */
+  isOfTombstones: optional(boolean, false),
 };
 
 export const partitionHold = tuple(holdFields);

@@ -15,7 +15,7 @@ const roundWith = (own) => ({
   topics: () => [{ topic: copy, entry: { divergence: null, sourceTopicId: "there" } }],
   progressOf: (topicId: string) => (topicId === "here" ? { topicId, endOffset: 5 } : undefined),
 });
-const view = { topics: new Map([["orders", { topicId: "there" }]]) };
+const view = { topics: new Map([["orders", { topicId: "there", partitions: [] }]]) };
 
 it("names a group whose id is too long here, after it has copied the others", async () => {
   const groupOf = (groupId: string, topic = "orders") => ({
