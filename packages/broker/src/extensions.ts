@@ -20,7 +20,7 @@ export type BatchAdmission = (
 
 type QueuePosition = NonNullable<RequestOf<"queueState">["position"]>;
 
-/** What the object store keeps for a partition's holders. */
+/** The chunks that the object store keeps for a partition's holders. */
 export interface StoreHold {
   readonly heldBytes: number;
   /** The end of the chunks that are too old for a group to keep. */

@@ -10,7 +10,7 @@ const MIB = 2 ** 20;
 /** The young generation has three semi-spaces. V8 gives each at most this, and a 32nd of the old one. */
 const SEMI_SPACE_BYTES_MAX = 64 * MIB;
 
-/** What the process knows about its memory. */
+/** The figures that the process has about its memory. */
 export interface MemoryFacts {
   readonly machineBytes: number;
   /** Node's `constrainedMemory`: the lower of the control group's soft and hard limit, or 0. */

@@ -17,7 +17,7 @@ export interface LogRange {
   readonly endOffset: Offset;
 }
 
-/** What `positions()` returns beside an offset. With all three, a consumer notices if the offset has come to mean another record. */
+/** The fields that `positions()` returns beside an offset. With all three, a consumer notices if the offset has come to mean another record. */
 export interface PositionHistory {
   /** The id of the topic that the offset belongs to. It detects a recreated topic. */
   readonly topicId?: TopicId | undefined;

@@ -1,4 +1,4 @@
-// What the metadata records about holds (ADR 64): those that have ended, and the topics that refuse
+// The metadata's tables about holds (ADR 64): the holds that have ended, and the topics that refuse
 // records because a firm hold fills a disk. Release 0.10.0 ignores these tables.
 
 import { type Infer, integer, map, oneOf, pasteable, type TopicId, text } from "@millrace/protocol";

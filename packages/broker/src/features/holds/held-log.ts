@@ -62,7 +62,7 @@ export class HeldLog {
     const { lastStableOffset: highWatermark, log } = this.partition;
     const { config, logStartOffset } = log;
     const retentionMs = ageMs ?? config.retentionMs;
-    // What `retention.bytes` deletes is not held, and ends no hold.
+    // Records that `retention.bytes` deletes end no hold.
     const rules = { retentionMs, retentionBytes: -1, highWatermark, logStartOffset, keptOffset };
     return log.forecastRetention({ ...rules, nowMs: this.#nowMs });
   }

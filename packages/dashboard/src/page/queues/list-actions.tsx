@@ -101,9 +101,8 @@ function ListDialog<J extends Listed>({
 }: Selection<J> & { readonly action: Action; readonly onClose: () => void }): JSX.Element {
   const { groupId, state, text, total } = selection;
   // The brokers change all waiting or retrying jobs without a list of them.
-  const [isSweep] = useState(
-    text === "" && (state === "waiting" || state === "retrying") && total > LISTED_MAX,
-  );
+  const [isLong] = useState(total > LISTED_MAX);
+  const isSweep = text === "" && (state === "waiting" || state === "retrying") && isLong;
   const { error, jobs, searched } = useMatches(selection, !isSweep);
   const number = isSweep ? total : jobs?.length;
   const change = (): Promise<number> => {

@@ -307,7 +307,7 @@ const memberReport = withOptional<"stated">()(
 const endedHold = tuple({
   /** null: the group's offsets have expired in all topics. */
   topicId: nullable(topicId),
-  /** What has happened, and how the group goes on. */
+  /** The loss, and the command by which the group goes on. */
   message: text(),
   /** The group has missed nothing but tombstones. */
   isOfTombstones: boolean,

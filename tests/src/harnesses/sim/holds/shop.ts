@@ -69,9 +69,11 @@ export class Shop {
     }));
     const from = (await this.#site.endOffsets("orders"))[partition] ?? 0;
     if (isTransactional) {
-      await this.#client.transaction((transaction) =>
-        Promise.all(records.map((it) => transaction.send(it))),
-      );
+      await this.#client.transaction((transaction) => {
+        for (const record of records) {
+          transaction.send(record);
+        }
+      });
     } else {
       await this.#client.producer().send(records);
     }
