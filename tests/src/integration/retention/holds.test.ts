@@ -9,7 +9,7 @@ import { DAY_MS, fillDisks, passDays } from "../../harnesses/sim/holds/calendar.
 import { Shell } from "../../harnesses/sim/operator/shell.js";
 import { Site } from "../../harnesses/sim/site.js";
 import { simulated } from "../sdk/sdk-world.js";
-import { evicted, stateOf, tiered, values } from "../tiering/fixtures.js";
+import { evicted, hostOf, stateOf, tiered, values } from "../tiering/fixtures.js";
 
 await loadMirrors();
 const shell = await Shell.open();
@@ -565,3 +565,35 @@ describe("on three tight disks", () => {
       expect(await scene.startOf()).toBe(30);
     }, three));
 });
+
+it("goes on in other topics while its own coordinator cannot commit", () =>
+  scenario(
+    async ({ admin, client, prod, sleep, world }) => {
+      const { nodeId } = (await prod.client.request("any", "findCoordinator", { groupIds: ["g"] }))
+        .body.coordinators[0];
+      const options = { partitions: 3, replicationFactor: 1, config: { "retention.ms": "20s" } };
+      const leds = [];
+      for (const topic of ["clicks", "charges"]) {
+        await admin.createTopic(topic, options);
+        const { partitions } = await admin.describeTopic(topic);
+        leds.push(partitions.findIndex(({ leaderId }) => leaderId === nodeId));
+        await prod.write(topic, ["1"], leds.at(-1));
+      }
+      await client.queue(charges).ready();
+      const { topicId } = await admin.describeTopic("clicks");
+      const own = hostOf(world, nodeId);
+      for (const host of prod.host.hosts.filter((it) => it !== own)) {
+        host.crash({ powerLoss: true }, 120_000);
+      }
+      const place = { topicId, partition: leds[0], offset: 0, leaderEpoch: -1, metadata: null };
+      const commit = {
+        groupId: "g",
+        memberId: null,
+        partitions: [{ ...place, epoch: -1, progress: null }],
+      };
+      void prod.client.request({ nodeId }, "offsetCommit", commit).catch(() => undefined);
+      await sleep(40_000);
+      expect(prod.host.logs("clicks", leds[0], () => true)).toEqual([new Uint8Array()]);
+    },
+    { nodes: 3 },
+  ));

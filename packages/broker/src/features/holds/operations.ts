@@ -10,9 +10,13 @@ import {
 } from "@millrace/protocol";
 import { groupBy } from "@millrace/runtime";
 import type { NativeOperation } from "../../handlers/base/handler.js";
+import { within } from "../../util/within.js";
 import { hasEnded } from "./ended-holds.js";
 import { type HoldRules, isFirm } from "./rules.js";
 import type { HoldsBroker } from "./services.js";
+
+/** A shard that cannot commit must not hold up the others. A request to the own node has no timeout. */
+const COMMIT_TIMEOUT_MS = 750;
 
 type Holder = ResponseOf<"describeHolds">["holders"][number];
 
@@ -95,14 +99,14 @@ export const describeHolds: NativeOperation<
   authorize: { callers: "nodes" },
   audit: "none",
   quota: "exempt",
-  async handle({ controller, groups, rules }, { partitions }, { caller }) {
+  async handle({ controller, groups, rules, runtime }, { partitions }, { caller }) {
     const indexed = partitions.map((place, index) => ({ ...place, index }));
     const asked = groupBy(indexed, ({ topicId }) => topicId);
     const lowest = new LowestHolders();
     const steps = caller.steps();
     const shards: number[] = [];
     const scan = async (coordinator: GroupCoordinator): Promise<void> => {
-      await coordinator.whenCommitted();
+      await within(runtime.clock, COMMIT_TIMEOUT_MS, coordinator.whenCommitted());
       for (const positions of coordinator.positions((topicId) => asked.has(topicId))) {
         const kind = kindOf(controller.image, rules, positions);
         for (const { index, partition } of (kind && asked.get(positions.topic.topicId)) ?? []) {
@@ -114,7 +118,7 @@ export const describeHolds: NativeOperation<
         await steps.next();
       }
       // A failover could take back an offset that is not committed yet.
-      await coordinator.whenCommitted();
+      await within(runtime.clock, COMMIT_TIMEOUT_MS, coordinator.whenCommitted());
     };
     await Promise.allSettled(
       groups.byShard().map(async ([shard, coordinator]) => {

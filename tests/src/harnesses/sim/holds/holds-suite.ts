@@ -81,6 +81,13 @@ async function play(simulation: Simulation, site: Site, shop: Shop, desk: Shell)
       }
       await simulation.sleep(50_000);
     },
+    async "each broker is away after a week"() {
+      await wait(8);
+      for (const host of site.host.hosts) {
+        host.crash({}, 5_000);
+        await simulation.sleep(20_000);
+      }
+    },
     async "disks fill"() {
       shop.wasTight = true;
       await fillDisks(site, pick([72, 82, 90]));
