@@ -132,7 +132,6 @@ it("takes null for an absent field", () => {
 
 it("prints the mapping's values under the declared names", () => {
   const value = {
-    u: "18446744073709551615",
     s: -7,
     f: 0.1,
     at: "1969-12-31T23:59:59.500Z",
@@ -145,6 +144,9 @@ it("prints the mapping's values under the declared names", () => {
     by_id: { 1: true },
   };
   expect(JSON.parse(toJson(fromJson(JSON.stringify(value)), [0]))).toMatchObject(value);
+  expect(toJson(fromJson('{"u":"18446744073709551615"}'), [0])).toContain(
+    '"u":18446744073709551615',
+  );
 });
 
 it("prints the fields of a value that the mapping cannot express", () => {

@@ -23,9 +23,6 @@ function unquoted(text: string, { kinds }: Scalar, name: string): unknown {
 }
 
 function printed(value: unknown, name: string): unknown {
-  if (typeof value === "bigint") {
-    return Number.isSafeInteger(Number(value)) ? value : String(value);
-  }
   return name === "float" ? shortFloat(value as number) : value;
 }
 

@@ -70,11 +70,10 @@ describe("CSV fields", () => {
       `syntax = "proto3"; message Row {
         int64 id = 1; string zip = 2; double total = 3; bool paid = 4; repeated int32 tags = 5; }`,
     ],
-  ])("get the types of %s", async (format, schema) => {
+  ])("get the types of %s", async (_, schema) => {
     const input = 'id,zip,total,paid,tags\n9007199254740993,01067,12.5,TRUE,"[1,2]"\n';
-    const id = format === "Protobuf" ? '"9007199254740993"' : "9007199254740993";
     expect(await produce(await topicWith(schema), CSV, input)).toBe(
-      `{"id":${id},"zip":"01067","total":12.5,"paid":true,"tags":[1,2]}`,
+      '{"id":9007199254740993,"zip":"01067","total":12.5,"paid":true,"tags":[1,2]}',
     );
   });
 

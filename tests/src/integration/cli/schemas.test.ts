@@ -56,7 +56,7 @@ it.each([
   "encodes and decodes %s, stops at a line that does not match, and copies exactly",
   async (topic, schema) => {
     await topicWith(topic, schema);
-    const line = topic === "protobuf" ? '{"id":"9007199254740993"}' : '{"id":9007199254740993}';
+    const line = '{"id":9007199254740993}';
     const { error } = await run(`produce ${topic}`, `${line}\n{"id":"x"}\n${line}\n`);
     expect(error).toMatchObject({ exitCode: 65, message: expect.stringMatching(/Line 2.*id/) });
     expect(await consume(topic)).toBe(`${line}\n`);
