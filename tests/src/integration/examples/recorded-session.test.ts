@@ -26,6 +26,7 @@ import { RawClient } from "../../support/wire/raw-client.js";
 const file = new URL("../../../../packages/protocol/vectors/session.json", import.meta.url);
 const TOPIC_ID = "0194f3a2-5c1e-7b3a-9d42-0123456789ab";
 const TIME_MS = 1_767_225_600_000;
+const FIXED_FIELDS = { timeMs: TIME_MS, stamps: ["1h72gvl"] };
 const PRODUCER_ID = 4_294_967_296;
 /** Brokers list more APIs, and more with each version. */
 const APIS_SHOWN = 5;
@@ -90,7 +91,7 @@ class Recorder {
       ? Object.fromEntries(
           Object.entries(value).map(([name, item]) => [
             name,
-            name === "timeMs" ? TIME_MS : this.#fix(item),
+            name in FIXED_FIELDS ? FIXED_FIELDS[name] : this.#fix(item),
           ]),
         )
       : value;

@@ -84,7 +84,7 @@ async function play(simulation: Simulation, site: Site, shop: Shop, desk: Shell)
     async "each broker is away after a week"() {
       await wait(8);
       for (const host of site.host.hosts) {
-        host.crash({}, 5_000);
+        host.crash({ powerLoss: true }, 8_000);
         await simulation.sleep(20_000);
       }
     },
