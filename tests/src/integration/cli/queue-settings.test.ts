@@ -22,7 +22,9 @@ it("sets and resets each setting with its declared command", async () => {
       const words = command("mails", text).split(" ").slice(1);
       const { code, stdout } = await millrace([...words, "--json", "-b", broker.url]);
       expect(code, words.join(" ")).toBe(0);
-      expect(JSON.parse(stdout)[name]).toEqual(parse(text));
+      // Off is not the default of `keepUnfinished`, so it is shown.
+      const expected = name === "keepUnfinished" ? text === "true" : parse(text);
+      expect(JSON.parse(stdout)[name]).toEqual(expected);
     }
   }
 });

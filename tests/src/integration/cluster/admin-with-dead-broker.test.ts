@@ -81,6 +81,7 @@ it("answers every admin call after the controller is killed", async () => {
     alterGroupOffsets: () => admin.alterGroupOffsets("g00", [position]),
     removeGroupMembers: () =>
       refused(admin.removeGroupMembers("g00", [{ memberId: "none" }]), "UNKNOWN_MEMBER_ID"),
+    deleteGroupOffsets: () => admin.deleteGroupOffsets("g00", "t"),
     deleteGroup: () => Promise.all(groups.map((group) => admin.deleteGroup(group))),
     deadLetters: async () => {
       const letters = await client.deadLetters("t");

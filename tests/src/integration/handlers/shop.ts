@@ -3,6 +3,7 @@
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { Simulation } from "@millrace/runtime/sim";
 import { Millrace, type MillraceOptions } from "millrace";
+import { punctualMachine } from "../../harnesses/sim/everything/machines.js";
 import { UserProcess } from "../../harnesses/sim/handlers/user-process.js";
 import { Site } from "../../harnesses/sim/site.js";
 
@@ -52,7 +53,7 @@ export class Shop {
 
   /** Starts a process that has Node's async contexts. */
   app(options: Partial<MillraceOptions> = {}): App {
-    const machine = this.simulation.node(`app-${++this.#appCount}`);
+    const machine = punctualMachine(this.simulation, `app-${++this.#appCount}`);
     const process = new UserProcess(machine, { contexts: createNodeRuntime().contexts });
     const { runtime } = process;
     return {

@@ -22,8 +22,15 @@ describe.each(["ws", "kafka"])("the copy of a topic over %s://", (scheme) => {
     withSites(async ({ us }) => {
       await us.admin.mirrors.create("orders", { from });
       const keys = ["cleanup.policy", "retention.bytes", "retention.ms"];
-      const { entries } = await us.admin.describeConfig({ topic: "orders" }, { keys });
-      expect(entries.map(({ source }) => source)).toEqual(["topic", "topic", "topic"]);
+      const sources = async () =>
+        (await us.admin.describeConfig({ topic: "orders" }, { keys })).entries.map(
+          ({ source }) => source,
+        );
+      // An own value would count as chosen, and end the holds after a promotion.
+      expect(await sources()).toEqual(["topic", "topic", "default"]);
+      await us.admin.alterConfig("cluster", { set: { "log.retention.ms": 1 } });
+      await us.until(async () => (await sources()).at(-1) === "topic");
+      expect(await settings(us, "orders")).toMatchObject({ "retention.ms": "604800000" });
     }));
 
   it("is tiered like its source where a store exists", () =>

@@ -63,8 +63,9 @@ async function readKeys(client, options): Promise<string[]> {
 }
 
 describe("a group", () => {
-  it("is warned once when it returns after the tombstone has gone", () =>
-    simulate(async ({ connect, deleteAda, warnings }) => {
+  it("is warned once when it returns after a chosen retention of the tombstone", () =>
+    simulate(async ({ connect, deleteAda, site, warnings }) => {
+      await site.admin.alterConfig({ topic: "users" }, { set: { "delete.retention.ms": "1d" } });
       await readKeys(connect(), { group: "search" });
       await deleteAda(2);
       expect(await readKeys(connect(), { group: "search" })).toEqual(["bob", "eve"]);

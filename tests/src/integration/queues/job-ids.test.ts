@@ -216,7 +216,7 @@ describe("an outcome", () => {
 });
 
 describe("retentionMs", () => {
-  it("applies to a new topic and its dead letters", async () => {
+  it("applies to a new topic, and not to its dead letters, which stay while they are open", async () => {
     const { client, queue, untilState } = await scene({ retentionMs: "30d" });
     void queue.work(() => undefined);
     await untilState((await queue.add({})).jobId, "done");
@@ -226,7 +226,7 @@ describe("retentionMs", () => {
     const retentions = configs.map(
       ({ entries }) => entries.find(({ key }) => key === "retention.ms").value,
     );
-    expect(retentions.map(Number)).toEqual([2_592_000_000, 2_592_000_000]);
+    expect(retentions.map(Number)).toEqual([2_592_000_000, 604_800_000]);
     expect(() => defineQueue("reports", { retentionMs: 30 })).toThrow(/retentionMs/);
   });
 });

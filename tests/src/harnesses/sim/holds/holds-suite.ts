@@ -84,6 +84,8 @@ async function play(simulation: Simulation, site: Site, shop: Shop, desk: Shell)
     async "each broker is away after a week"() {
       await wait(8);
       for (const host of site.host.hosts) {
+        // After a restart, one broker may lead the logs and all their coordinators.
+        await site.admin.electLeaders("preferred");
         host.crash({ powerLoss: true }, 8_000);
         await simulation.sleep(20_000);
       }
