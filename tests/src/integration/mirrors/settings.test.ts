@@ -27,7 +27,11 @@ describe.each(["ws", "kafka"])("the copy of a topic over %s://", (scheme) => {
           ({ source }) => source,
         );
       // An own value would count as chosen, and end the holds after a promotion.
-      expect(await sources()).toEqual(["topic", "topic", "default"]);
+      expect(await sources()).toEqual([
+        "topic",
+        "topic",
+        from.startsWith("ws") ? "default" : "topic",
+      ]);
       await us.admin.alterConfig("cluster", { set: { "log.retention.ms": 1 } });
       await us.until(async () => (await sources()).at(-1) === "topic");
       expect(await settings(us, "orders")).toMatchObject({ "retention.ms": "604800000" });

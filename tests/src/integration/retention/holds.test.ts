@@ -209,6 +209,27 @@ describe("a group", () => {
       expect([await scene.startOf(), await exported(client, { group: "kafka" })]).toEqual([2, []]);
     }));
 
+  it("holds while its coordinator is away", () =>
+    scenario(
+      async (scene) => {
+        const { admin, prod, sleep, world } = scene;
+        await withUnread(scene, ["a"]);
+        await scene.days(8);
+        const request = { groupIds: ["export"] };
+        const [{ nodeId }] = (await prod.client.request("any", "findCoordinator", request)).body
+          .coordinators;
+        const others = (await admin.describeCluster()).brokers
+          .map((it) => it.nodeId)
+          .filter((id) => id !== nodeId);
+        await admin.alterPartitionReassignments("orders", [{ partition: 0, replicas: others }]);
+        await sleep(20_000);
+        prod.machines[prod.host.hosts.indexOf(hostOf(world, nodeId))].pause(8_000);
+        await sleep(40_000);
+        expect(await exported(scene.client)).toEqual(["a"]);
+      },
+      { nodes: 3 },
+    ));
+
   it("still holds what a trim has left", () =>
     scenario(async (scene) => {
       await withUnread(scene, ["a", "b"]);

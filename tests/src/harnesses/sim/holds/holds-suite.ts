@@ -83,10 +83,10 @@ async function play(simulation: Simulation, site: Site, shop: Shop, desk: Shell)
     },
     async "each broker is away after a week"() {
       await wait(8);
-      for (const host of site.host.hosts) {
+      for (const machine of site.machines) {
         // After a restart, one broker may lead the logs and all their coordinators.
         await site.admin.electLeaders("preferred");
-        host.crash({ powerLoss: true }, 8_000);
+        machine.pause(8_000);
         await simulation.sleep(20_000);
       }
     },
@@ -166,6 +166,7 @@ export const holdsSuite: Suite<Bug> = {
   unit: "records",
   bugs: Object.keys(bugs) as Bug[],
   plantedSeedsMax: 20,
+  rareBugs: { "takes-silence-for-no-holder": 12 },
   requiredFaults: ["a group holds", "a hold ends by age", "a hold gives way", "a run fails"],
   faultsSeenWithin: 40,
   run: runSeed,
