@@ -63,9 +63,9 @@ export interface QueueOptions<In, Out, ResultIn = unknown, ResultOut = ResultIn>
   /** How long results last at least, from the job's end. It applies as `retentionMs` does. Default: a day. */
   readonly keepMs?: Duration | undefined;
   /**
-   * How long the topic keeps its jobs, finished or not. `ready()` and a starting worker raise a shorter
+   * How long the topic keeps its finished jobs. `ready()` and a starting worker raise a shorter
    * retention, unless an operator has set it on the topic. -1 means no limit. Default: the broker's, a
-   * week. Dead letters are kept for this time or for the broker's, whichever is longer.
+   * week. Open dead letters stay until they are retried or removed.
    */
   readonly retentionMs?: Duration | undefined;
   /**
