@@ -15,6 +15,7 @@ import {
   withDefault,
 } from "@millrace/client-core";
 import {
+  firstRecordHeader,
   isMillraceError,
   JOB_TOKEN_HEADER,
   MillraceError,
@@ -28,7 +29,6 @@ import {
 } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { Budget, counted } from "@millrace/runtime";
-import { firstRecordHeader } from "../job-age.js";
 import { type DeadLetter, originalHeaders } from "../processing/dead-letters.js";
 import { carriedJobId } from "../queue/job-names.js";
 import type { DeadLetterMarks, LockOptions, Span, Spans } from "./dead-letter-marks.js";
@@ -43,13 +43,7 @@ import {
   subjectOf,
 } from "./dead-letter-source.js";
 import type { FoundLetter } from "./find-letters.js";
-import {
-  firstRecordOf,
-  hasGeneratedId,
-  hasOwnId,
-  jobIdOfLetter,
-  withJobId,
-} from "./job-letters.js";
+import { firstRecordOf, hasGeneratedId, jobIdOfLetter, withJobId } from "./job-letters.js";
 import type { Source } from "./replay-evidence.js";
 
 export type { FailedRecord };
@@ -143,7 +137,7 @@ export function recordOf(
       : withJobId(originalHeaders(record), jobId);
   const hasJobId = own.some(({ key }) => key === RECORD_ID_HEADER || key === JOB_TOKEN_HEADER);
   const mark = hasJobId && origin?.topic === topic ? [replayOriginHeader(origin)] : [];
-  const first = jobId !== undefined && hasOwnId(letter) ? firstRecordOf(letter) : undefined;
+  const first = firstRecordOf(letter);
   const age = first?.topic === topic ? [firstRecordHeader(first)] : [];
   const headers = [...own, ...age, ...mark, ...target];
   return { topic, key: record.key, value: record.value, headers };

@@ -9,6 +9,7 @@ import {
   JOB_TOKEN_HEADER,
   type JobRecord,
   jobIdAt,
+  parseFirstRecord,
   parseJobRecord,
   RECORD_ID_HEADER,
   REPLAY_FIRST_HEADER,
@@ -16,7 +17,6 @@ import {
 } from "@millrace/protocol";
 import { printable } from "@millrace/runtime";
 import { sharedLink } from "../groups/coordinator-link.js";
-import { parseFirstRecord } from "../job-age.js";
 import { carriedJobId } from "../queue/job-names.js";
 import type { FailedRecord } from "./failed-record.js";
 import type { Source } from "./replay-evidence.js";

@@ -7,6 +7,7 @@ import {
   JOB_ERROR_HEADER,
   JOB_RECORD_HEADER,
   type Offset,
+  parseFirstRecord,
   parseJobRecord,
   RECORD_COPY_HEADER,
   REPLAY_FIRST_HEADER,
@@ -17,7 +18,7 @@ import {
   SEARCHED_NAMES_MAX,
 } from "@millrace/protocol";
 import { groupBy } from "@millrace/runtime";
-import { type JobPlace, parseFirstRecord, placeName } from "../job-age.js";
+import { type JobPlace, placeName } from "../job-age.js";
 import { type FoundRecord, logStartOf, partitionsOf, search, searchAll } from "./find-letters.js";
 import type { Source } from "./replay-evidence.js";
 import { undefinedIfRefused } from "./replay-history.js";

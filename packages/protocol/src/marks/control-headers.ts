@@ -66,7 +66,7 @@ export const SCHEDULE_TIME_HEADER = "__schedule.at";
 export const REPLAY_TARGET_HEADER = "__dlq.replay.for";
 /** Names the failed record of a replay, so that a job keeps its id when its data is corrected. */
 export const REPLAY_ORIGIN_HEADER = "__dlq.replay.of";
-/** Names the first record of a job that is retried. The retry's dead letter and its result inherit it. */
+/** Names the record that failed first, in every replay to its topic. The replay's dead letter and its result inherit it. */
 export const REPLAY_FIRST_HEADER = "__dlq.replay.first";
 /** Ties the target to the replay's key and value. */
 export const REPLAY_SEAL_HEADER = "__dlq.replay.seal";

@@ -1,6 +1,7 @@
 // Whatever a consumer can read fits into its dead-letter topic and back, and is sent back once.
 
 import { randomBytes } from "node:crypto";
+import { firstRecordIn } from "@millrace/protocol";
 import { createTestBroker, type TestBroker } from "@millrace/testing";
 import { type ConsumerOptions, deadLetterHeaders, originalOf, type RunOptions } from "millrace";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -186,6 +187,29 @@ describe("dead replay", () => {
     };
     expect([await firstOf("a"), await firstOf("b")]).toEqual(["bad", "good"]);
   });
+
+  it.each([[[]], [["--all-groups"]]])(
+    "names the first record through three replays with %j",
+    async (flags) => {
+      work();
+      const { offset, partition, timestamp } = await send("bad");
+      for (const _ of [1, 2, 3]) {
+        await expect.poll(() => open().catch(() => []), soon).toHaveLength(1);
+        await dead("replay", "jobs-dead", "--yes", ...flags);
+      }
+      await using consumer = client.consumer({
+        topics: "jobs",
+        from: "earliest",
+        onReplay: "deliver",
+      });
+      const named = [];
+      for await (const { headers } of consumer.records({ until: "end" })) {
+        named.push(firstRecordIn(headers, "jobs"));
+      }
+      const first = { topic: "jobs", partition, offset, timestamp };
+      expect(named).toEqual([undefined, first, first, first]);
+    },
+  );
 
   it("hides no record to which a handler has copied the address", async () => {
     await writeLetters("mix", ["a"]);

@@ -82,7 +82,9 @@ it.each(["", "gone"])(
     expect([(await replays()).length, await openCount()]).toEqual([0, 8]);
     const [letter] = (await keyed.client.deadLetters(dead)).open;
     expect(() => originalOf(letter, topic)).toThrow(/allGroups/);
-    expect(originalOf(letter, topic, { allGroups: true }).headers).toEqual([]);
+    expect(originalOf(letter, topic, { allGroups: true }).headers).toMatchObject([
+      { key: "__dlq.replay.first" },
+    ]);
     expect(originalOf(letter, "elsewhere").headers).toEqual([]);
     expect(await replay("--all-groups")).toMatchObject({ code: 0 });
     expect([(await replays()).length, await openCount()]).toEqual([8, 0]);

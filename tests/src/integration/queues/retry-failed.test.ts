@@ -157,7 +157,9 @@ it.each([{}, { group: "charges" }])("keeps a generated id in originalOf with %o"
     await scene.sleep(5_000);
     mend();
     const [job, plain] = (await client.deadLetters(DEAD)).open;
-    expect(originalOf(plain, "charges", { allGroups: true }).headers).toEqual([]);
+    expect(originalOf(plain, "charges", { allGroups: true }).headers).toMatchObject([
+      { key: "__dlq.replay.first" },
+    ]);
     expect(originalOf(job, "elsewhere").headers).toEqual([]);
     await client.producer().send({ ...originalOf(job, "charges", options), value: "2" });
     expect(await doneWith("jobId")).toEqual([jobId]);
