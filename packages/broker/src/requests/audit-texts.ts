@@ -1,7 +1,7 @@
 // The texts of audit entries. They contain no secrets: a setting's value appears only for a known
-// topic key, because users also send keys and passwords by mistake.
+// key, because users also send keys and passwords by mistake.
 
-import type { MetadataImage } from "@millrace/controller";
+import { brokerConfigKeys, clusterSettingKeys, type MetadataImage } from "@millrace/controller";
 import { type AclRule, rightText } from "@millrace/protocol";
 import { topicConfigKeys } from "@millrace/storage";
 
@@ -25,7 +25,9 @@ export function settingsText(resource: string, settings: readonly Setting[]): st
   const words = settings.map(({ key, value }) =>
     value === null
       ? `${key} deleted`
-      : Object.hasOwn(topicConfigKeys, key)
+      : [topicConfigKeys, clusterSettingKeys, brokerConfigKeys].some((keys) =>
+            Object.hasOwn(keys, key),
+          )
         ? `${key}=${value}`
         : `${key}=...`,
   );

@@ -49,7 +49,7 @@ export const listBackups: NativeOperation<"listBackups", Services> = {
 
 export const startBackup: NativeOperation<"startBackup", Services> = {
   authorize: onCluster("alter"),
-  audit: ({ isFull }) => [isFull ? "backup full" : "backup"],
+  audit: ({ isFull }) => [isFull ? "full backup requested" : "backup requested"],
   quota: "time",
   async handle(broker, { isFull }) {
     void demandBackups(broker);
