@@ -1,6 +1,7 @@
 // Bundles the page into dist/page, with compressed copies beside the files: a broker has better things to do.
 
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
 import { brotliCompressSync, constants, gzipSync } from "node:zlib";
 import { defineConfig } from "vite";
@@ -72,6 +73,17 @@ const laterCodecs = {
     id.endsWith("browser-compute.js") ? code.replace(CODEC_IMPORT, laterFunctions) : undefined,
 };
 
+/** Names the other chunks in the page, which fetches them after its first paint. */
+const laterChunks = {
+  name: "later-chunks",
+  transformIndexHtml(_, { bundle }) {
+    const names = Object.values(bundle)
+      .filter(({ isEntry, type }) => type === "chunk" && !isEntry)
+      .map(({ fileName }) => basename(fileName, ".js"));
+    return [{ tag: "meta", attrs: { name: "later", content: names.join(" ") }, injectTo: "head" }];
+  },
+};
+
 /** All that the first page imports statically, which is smaller in one file than in several. */
 const first = { name: "first", tags: ["$initial"] };
 /** The other half of the client: for views with records. It loads dead letters and transactions later. */
@@ -84,12 +96,14 @@ export default defineConfig({
   root: fileURLToPath(new URL("src/page/", import.meta.url)),
   // Relative: the page also works behind a proxy that adds a path.
   base: "./",
-  plugins: [laterAdmins, laterCodecs, compressedCopies],
+  plugins: [laterAdmins, laterCodecs, laterChunks, compressedCopies],
   build: {
     outDir,
     emptyOutDir: true,
     // The content policy allows neither inline scripts nor `data:`.
     assetsInlineLimit: 0,
+    // A view whose styles cannot be fetched would not open.
+    cssCodeSplit: false,
     modulePreload: { polyfill: false },
     rolldownOptions: {
       // The first page lists every chunk, so their names are short.

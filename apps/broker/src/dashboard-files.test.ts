@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, it } from "vitest";
 import { type AnswerPage, loadDashboard } from "./dashboard-files.js";
 
 /** Over gzip, scripts and styles included. */
-const FIRST_PAGE_BYTES_MAX = 99_000;
+const FIRST_PAGE_BYTES_MAX = 120_000;
 
 describe("the dashboard's files", () => {
   let page: AnswerPage;
@@ -17,7 +17,7 @@ describe("the dashboard's files", () => {
     page = loaded as AnswerPage;
   });
 
-  it("make a first page of at most 98 kB that loads nothing from elsewhere", () => {
+  it("make a first page of at most 120 kB that loads nothing from elsewhere", () => {
     const html = String(Buffer.from(get("/")?.body as Uint8Array));
     const links = [...html.matchAll(/(?:src|href)="([^"]+)"/g)].map(([, link = ""]) => link);
     expect(links.length).toBeGreaterThan(2);

@@ -150,6 +150,11 @@ export const parseBefore = assuming(dayAssumption("today"), (text: string): Befo
 
 export type Before = number | Exclude<StartPosition, { readonly offset: number }>;
 
+/** The end of a range. A time of day is on the same day as in `parseFrom`. */
+export const parseUntil = assuming(dayAssumption("today"), (text: string): number =>
+  asArgument(() => parseMoment(text, Date.now())),
+);
+
 /** A moment in the past. A time of day means its last occurrence. */
 export const parsePastMoment = assuming(dayAssumption("last"), (text: string): number =>
   asArgument(() => parseMoment(text, Date.now(), "last")),

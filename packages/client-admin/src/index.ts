@@ -103,6 +103,7 @@ export type {
   ScheduledRecord,
   ScheduledRecords,
 } from "./features/scheduled.js";
+export { findScheduled } from "./features/scheduled.js";
 export type { DeliveryTime, ScheduledName } from "./features/scheduled-changes.js";
 export { changeRecordOrJob } from "./features/scheduled-changes.js";
 export type {
@@ -144,6 +145,7 @@ export {
 } from "./internal/cluster-figures.js";
 export { type ConnectedClient, connectedClients } from "./internal/connected-clients.js";
 export type { DeadLetterCount } from "./internal/dead-letter-counts.js";
+export { isFailing } from "./internal/failing-mirrors.js";
 export {
   type GroupHealth,
   missingTopicsOf,

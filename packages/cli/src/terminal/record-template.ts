@@ -1,15 +1,13 @@
 // How `consume` prints a record: its value, a template in the manner of kcat, or JSON. Pure.
 
-import { encodeRecordLine, type StoredRecord } from "@millrace/client-core";
+import type { PrintableRecord } from "@millrace/client-core";
+import { encodeRecordLine } from "@millrace/client-core";
 import { usageError } from "../cli-error.js";
 import { unescapeText } from "../parse.js";
 import { formatTimestamp } from "./numbers.js";
 import { escapeControls, escapeKeepingLayout } from "./text.js";
 
-export interface PrintableRecord extends StoredRecord {
-  /** The JSON text of a registered key or value. */
-  readonly decoded?: { readonly key: string | undefined; readonly value: string | undefined };
-}
+export type { PrintableRecord };
 
 export interface RecordFormat {
   /** The whole text to write for a record, its end of line included. */
@@ -108,19 +106,6 @@ function compileTemplate(template: string, options: RecordFormatOptions): Record
 /** Escapes a character that could drive a terminal, in a form that is still JSON. */
 const jsonEscape = (character: string): string => escapeControls(character).replace("\\x", "\\u00");
 
-/** `key` and `value` keep the stored bytes, so that `produce` copies a record exactly. */
-function jsonLineOf(record: PrintableRecord): string {
-  const line = encodeRecordLine(record);
-  if (record.decoded === undefined) {
-    return line;
-  }
-  // The texts are joined, because parsing them would round 64-bit numbers.
-  const members = Object.entries(record.decoded).flatMap(([part, json]) =>
-    json === undefined ? [] : `"${part}":${json.replace(/[\r\n\t]/g, " ")}`,
-  );
-  return `${line.slice(0, -1)},"decoded":{${members.join(",")}}}`;
-}
-
 const namedTemplates: Readonly<Record<string, string>> = {
   value: "%v\\n",
   "key-value": "%k\\t%v\\n",
@@ -136,7 +121,7 @@ export function compileRecordFormat(format: string, options: RecordFormatOptions
     return {
       encoding: "utf8",
       print: (record) => {
-        const line = jsonLineOf(record);
+        const line = encodeRecordLine(record);
         return `${options.escapesControls ? line.replace(/[^ -~]/g, jsonEscape) : line}\n`;
       },
     };

@@ -73,9 +73,22 @@ export function jsonRecord(record: StoredRecord): Readonly<Record<keyof StoredRe
   };
 }
 
-/** Returns the line of a record, without a line feed. */
-export function encodeRecordLine(record: StoredRecord): string {
-  return JSON.stringify(jsonRecord(record));
+/** A record with the JSON text of its registered key or value. */
+export interface PrintableRecord extends StoredRecord {
+  readonly decoded?: { readonly key: string | undefined; readonly value: string | undefined };
+}
+
+/**
+ * Returns the line of a record, without a line feed. `key` and `value` keep the stored bytes, so
+ * that `produce` copies a record exactly.
+ */
+export function encodeRecordLine(record: PrintableRecord): string {
+  const line = JSON.stringify(jsonRecord(record));
+  // The texts are joined, because parsing them would round 64-bit numbers.
+  const members = Object.entries(record.decoded ?? {}).flatMap(([part, json]) =>
+    json === undefined ? [] : `"${part}":${json.replace(/[\r\n\t]/g, " ")}`,
+  );
+  return members.length === 0 ? line : `${line.slice(0, -1)},"decoded":{${members.join(",")}}}`;
 }
 
 const malformed = (message: string): InputError => new InputError("malformed", message);

@@ -2,17 +2,18 @@
 
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { brokerUrl, isLoginNeeded, lostSince, userName } from "./data/cluster.js";
-import { isUtc, time } from "./data/format.js";
+import { isLoginNeeded, userName } from "./data/cluster.js";
+import { isUtc } from "./data/format.js";
 import { keysOf } from "./data/keys.js";
 import { go, link, route } from "./data/router.js";
 import { store, stored } from "./data/stored.js";
 import { Button, Empty, Notes } from "./ui/bits.js";
 import { Icon, type IconName, Logo } from "./ui/icons.js";
 import { later } from "./ui/later.js";
+import { PageState } from "./ui/page-state.js";
 import { Overview } from "./views/overview/overview.js";
 
-/** These views load on first use, so that the first page stays small. */
+/** These views load after the first paint, so that the first page stays small. */
 const AccessView = later(async () => (await import("./access/access.js")).AccessView);
 const ClusterView = later(async () => (await import("./cluster/cluster-tabs.js")).ClusterView);
 const StreamsView = later(async () => (await import("./streams/streams.js")).StreamsView);
@@ -115,7 +116,7 @@ export function App(): JSX.Element {
   return (
     <>
       <Bar onJump={() => setDialog("jump")} onHelp={() => setDialog("help")} />
-      <Lost />
+      {!isLoginNeeded.value && <PageState />}
       <main>{isLoginNeeded.value ? <Login /> : <View />}</main>
       {dialog === "jump" ? <Jump onClose={() => setDialog(undefined)} /> : null}
       {dialog === "help" ? <Help onClose={() => setDialog(undefined)} /> : null}
@@ -175,17 +176,6 @@ function Bar({
         {userName.value === undefined || isLoginNeeded.value ? null : <Account />}
       </div>
     </header>
-  );
-}
-
-function Lost(): JSX.Element | null {
-  const since = lostSince.value;
-  return since === undefined ? null : (
-    <p class="lost" role="alert">
-      <Icon name="warn" />
-      {brokerUrl} does not answer since {time(since).slice(0, -4)}. What you see is from before.
-      Trying again…
-    </p>
   );
 }
 

@@ -14,3 +14,12 @@ if (root !== null) {
   root.replaceChildren();
   render(<App />, root);
 }
+
+// The broker may be gone when a view is first needed, so its code is fetched soon. It runs on first use.
+setTimeout(() => {
+  const files = document.querySelector<HTMLMetaElement>("meta[name=later]")?.content ?? "";
+  for (const file of files.split(" ").filter(Boolean)) {
+    const link = { rel: "modulepreload", fetchPriority: "low", href: `./assets/${file}.js` };
+    document.head.append(Object.assign(document.createElement("link"), link));
+  }
+}, 500);

@@ -9,7 +9,7 @@ import { usageError } from "../../cli-error.js";
 import { withClient } from "../../client.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import { parseFrom, parsePartitions, parsePositiveCount } from "../../parse.js";
+import { parseFrom, parsePartitions, parsePositiveCount, parseUntil } from "../../parse.js";
 import { jsonLine } from "../../terminal/json.js";
 import { formatCount } from "../../terminal/numbers.js";
 import { Progress } from "../../terminal/progress.js";
@@ -159,6 +159,7 @@ async function consume(
 const examples = [
   "millrace consume orders --until-end",
   "millrace consume orders --from 10m --partition 0,2",
+  "millrace consume orders --from 10:00 --until 10:05",
   "millrace consume orders --group billing",
   "millrace consume orders payments --format '%t %v\\n'",
   "millrace consume accounts --key acct-17",
@@ -167,6 +168,15 @@ const examples = [
   "millrace consume orders --until-end --out ./orders --json",
   "millrace consume orders --json | jq .value",
 ];
+
+const untilOption = (): Option =>
+  new Option(
+    "--until <time>",
+    "as --until-end, but stop each partition before its first record from this time on",
+  )
+    .argParser(parseUntil)
+    .implies({ untilEnd: true })
+    .conflicts("queue");
 
 export const consumeCommand: Definition = (command) =>
   command
@@ -207,6 +217,7 @@ export const consumeCommand: Definition = (command) =>
     )
     .option("-n, --max <n>", "stop after this many records", parsePositiveCount)
     .option("--until-end", "stop at the end of the topic as it is now; starts at earliest")
+    .addOption(untilOption())
     .option(
       "--accept-unconfirmed-end",
       "with --until-end, succeed even if the broker cannot confirm that it still leads",

@@ -24,6 +24,8 @@ export interface ReadOptions {
   readonly isolation?: "committed" | "uncommitted";
   readonly max?: number;
   readonly untilEnd?: boolean;
+  /** In milliseconds since 1970. It implies `untilEnd`. */
+  readonly until?: number;
   readonly acceptUnconfirmedEnd?: boolean;
   readonly skipCorrupt?: boolean;
   readonly raw?: boolean;
@@ -79,7 +81,8 @@ async function readInto(
 ): Promise<void> {
   const { signal } = context;
   const quota = new RecordQuota(options.max);
-  const until = options.untilEnd ? "end" : undefined;
+  const end = options.untilEnd ? "end" : undefined;
+  const until = options.until === undefined ? end : { timestamp: options.until };
   let tellsOfReplays = options.group === undefined && options.replays !== true;
   for await (const batch of consumer.batches({ signal, until })) {
     const records = [...quota.take(batch)];

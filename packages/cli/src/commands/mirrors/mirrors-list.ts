@@ -1,6 +1,6 @@
 // `millrace mirrors list`: each mirror's topics with their lag, and its problems.
 
-import type { MirrorDescription } from "@millrace/client-admin";
+import { isFailing, type MirrorDescription } from "@millrace/client-admin";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { jsonText } from "../../terminal/json.js";
@@ -26,7 +26,8 @@ const columns: readonly Column<Row>[] = [
   { title: "Topic", value: ({ topic }) => topic?.name ?? "-" },
   {
     title: "State",
-    value: ({ mirror }) => mirror.state + (mirror.problems.length > 0 ? ", failing" : ""),
+    value: ({ mirror, topic }) =>
+      mirror.state + (isFailing(mirror, topic?.name) ? ", failing" : ""),
   },
   { title: "Lag", value: ({ topic }) => lagText(topic?.lagRecords), align: "right" },
   { title: "Seconds", value: ({ topic }) => lagText(topic?.lagMs, 1000), align: "right" },

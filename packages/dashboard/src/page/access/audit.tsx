@@ -1,18 +1,19 @@
 // The newest events of the audit log.
 
-import { type AuditEvent, type ConsumerRecord, isMillraceError } from "millrace";
+import type { AuditEvent, ConsumerRecord } from "millrace";
 import type { JSX } from "preact";
 import { admin } from "../data/cluster.js";
+import { isGone } from "../data/errors.js";
 import { fullTime, time } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { link } from "../data/router.js";
+import { failureTexts, isComplete } from "../records/coverage.js";
 import { useRecords } from "../records/use-records.js";
-import { Button, Empty, State } from "../ui/bits.js";
+import { Button, Empty, Missing, Problem, State } from "../ui/bits.js";
 import { type Column, Table } from "../ui/table.js";
-import { Missing } from "./parts.js";
 
 const TOPIC = "__audit";
-const newest = { from: "", partition: "", key: "", search: "" };
+const newest = { from: "", to: "", partition: "", key: "", search: "" };
 
 interface Row extends AuditEvent {
   readonly record: ConsumerRecord;
@@ -29,7 +30,9 @@ const columns: readonly Column<Row>[] = [
   {
     title: "Outcome",
     cell: ({ error }) => (
-      <State tone={error === "NONE" ? "good" : "bad"}>{error === "NONE" ? "done" : error}</State>
+      <State tone={error === "NONE" ? "good" : "bad"}>
+        {error === "NONE" ? "accepted" : error}
+      </State>
     ),
   },
   { title: "From", class: "minor", cell: ({ address }) => address.replace(/:\d+$/, "") },
@@ -59,7 +62,7 @@ async function maySeeAudit(): Promise<boolean> {
 }
 
 export function AuditTable(): JSX.Element {
-  const { data, error } = usePolling(maySeeAudit, 0);
+  const { data, error } = usePolling(maySeeAudit, 5_000);
   if (data === undefined) {
     return <Missing what="the audit" error={error} />;
   }
@@ -75,13 +78,12 @@ export function AuditTable(): JSX.Element {
 }
 
 function Events(): JSX.Element {
-  const { error, more, search } = useRecords(TOPIC, 1, newest);
-  const isUnknown = isMillraceError(error) && error.code === "UNKNOWN_TOPIC_OR_PARTITION";
+  const { error, more, search } = useRecords(TOPIC, 1, newest, { follows: true });
   const rows = (search?.found ?? []).map((record) => ({
     ...(record.json() as AuditEvent),
     record,
   }));
-  if (isUnknown || (rows.length === 0 && search?.status === "done")) {
+  if (isGone(error) || (rows.length === 0 && search && isComplete(search))) {
     return (
       <Empty title="Nothing is written down yet">
         <p>
@@ -91,10 +93,12 @@ function Events(): JSX.Element {
       </Empty>
     );
   }
+  const failure = error ?? failureTexts(search?.failures ?? [])[0];
   return rows.length === 0 ? (
-    <Missing what="the audit" error={error} />
+    <Missing what="the audit" error={failure} />
   ) : (
     <>
+      <Problem error={failure} />
       <Table
         class="tall"
         label="Audit"

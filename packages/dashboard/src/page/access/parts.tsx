@@ -1,29 +1,10 @@
-// The shared parts of this view: an error as a sentence, and a confirmation before a deletion.
+// The shared parts of this view: a column of buttons, a new password, and a confirmation before a deletion.
 
-import { isMillraceError } from "millrace";
 import type { ComponentChildren, JSX } from "preact";
-import { reason } from "../data/cluster.js";
-import { Button, Empty, Pending } from "../ui/bits.js";
+import { Button } from "../ui/bits.js";
 import { Dialog, Form, TextField } from "../ui/dialog.js";
 import type { Column } from "../ui/table.js";
 import { Command } from "../views/command.js";
-
-/** Stands where `what` would, while it is not there. */
-export function Missing({
-  what,
-  error,
-}: {
-  readonly what: string;
-  readonly error: unknown;
-}): JSX.Element {
-  return isMillraceError(error) && error.code.endsWith("AUTHORIZATION_FAILED") ? (
-    <Empty title={`You may not see ${what}`}>
-      <p>{reason(error)}</p>
-    </Empty>
-  ) : (
-    <Pending error={error} />
-  );
-}
 
 /** The last column of a table, with a button that acts on its row. `nameOf` names that row. */
 export const actionColumn = <Row,>(

@@ -7,11 +7,11 @@ import { admin } from "../data/cluster.js";
 import { bytes, count } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { pasteable } from "../data/shared.js";
-import { Button, Empty } from "../ui/bits.js";
+import { Button, Empty, Missing } from "../ui/bits.js";
 import { Dialog, Form, TextField } from "../ui/dialog.js";
 import { type Column, Table } from "../ui/table.js";
 import { Command } from "../views/command.js";
-import { actionColumn, Missing } from "./parts.js";
+import { actionColumn } from "./parts.js";
 
 const rate = (value: number): string => `${bytes(value)}/s`;
 
@@ -45,7 +45,7 @@ const nameOf = (quota: QuotaDescription): string => `the quota for ${whom(quota)
 const nobody: QuotaDescription = { user: null, clientId: null, limits: {} };
 
 export function QuotasTable(): JSX.Element {
-  const { data, error, reload } = usePolling(() => admin.quotas.list(), 5_000);
+  const { data, error } = usePolling(() => admin.quotas.list(), 5_000);
   const [changed, setChanged] = useState<QuotaDescription>();
   if (data === undefined) {
     return <Missing what="quotas" error={error} />;
@@ -60,7 +60,7 @@ export function QuotasTable(): JSX.Element {
       </div>
       {data.length === 0 ? (
         <Empty title="No quotas">
-          <p>Who has used more than a quota allows is served more slowly.</p>
+          <p>A client that exceeds its quota is served more slowly.</p>
         </Empty>
       ) : (
         <Table
@@ -71,7 +71,7 @@ export function QuotasTable(): JSX.Element {
         />
       )}
       {changed === undefined ? null : (
-        <SetQuota quota={changed} onClose={() => setChanged(undefined)} onChange={reload} />
+        <SetQuota quota={changed} onClose={() => setChanged(undefined)} />
       )}
     </>
   );
@@ -93,11 +93,9 @@ const wholeNumber = { inputMode: "numeric", pattern: "\\d*" } as const;
 function SetQuota({
   quota,
   onClose,
-  onChange,
 }: {
   readonly quota: QuotaDescription;
   readonly onClose: () => void;
-  readonly onChange: () => void;
 }): JSX.Element {
   const isNew = quota === nobody;
   const [user, setUser] = useState(quota.user ?? "");
@@ -116,7 +114,6 @@ function SetQuota({
       const entity = { user: user || undefined, clientId: clientId || undefined };
       await admin.quotas.alter(entity, limits);
     }
-    onChange();
     onClose();
   };
   const target = [

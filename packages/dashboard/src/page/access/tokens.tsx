@@ -2,20 +2,22 @@
 
 import { type CreatedToken, rightText, type TokenListing } from "millrace";
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
+import { useHold } from "../data/actions.js";
 import { admin } from "../data/cluster.js";
 import { duration, fullTime, plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
+import { storedSession } from "../data/session.js";
 import { pasteable } from "../data/shared.js";
 import { confirmPassword } from "../login/password-prompt.js";
-import { Button, Empty, Snippet } from "../ui/bits.js";
+import { Button, Empty, Missing, Problem, Snippet } from "../ui/bits.js";
 import { Dialog, Field, Form, TextField } from "../ui/dialog.js";
 import { Select } from "../ui/select.js";
 import { type Column, Table } from "../ui/table.js";
 import { Command } from "../views/command.js";
-import { actionColumn, ConfirmRemoval, Missing, type Removal } from "./parts.js";
+import { actionColumn, ConfirmRemoval, type Removal } from "./parts.js";
 import { RightFields } from "./right-fields.js";
-import { rightOf, type TypedRight } from "./rights.js";
+import { type Right, rightOf, type TypedRight } from "./rights.js";
 
 const rightsOf = ({ rights }: TokenListing): string =>
   rights === null ? "all that its owner may" : rights.map(rightText).join(", ") || "nothing";
@@ -26,7 +28,14 @@ const columnsFor = (revoke: (token: TokenListing) => void): readonly Column<Toke
     class: "wide",
     cell: (token) => <span title={rightsOf(token)}>{rightsOf(token)}</span>,
   },
-  { title: "Owner", cell: ({ owner }) => owner },
+  {
+    title: "Owner",
+    cell: ({ owner, tokenId }) => (
+      <>
+        {owner} {tokenId === storedSession()?.tokenId && <em>this login</em>}
+      </>
+    ),
+  },
   { title: "Token", class: "data minor", cell: ({ tokenId }) => tokenId },
   {
     title: "Ends",
@@ -38,7 +47,7 @@ const columnsFor = (revoke: (token: TokenListing) => void): readonly Column<Toke
 ];
 
 export function TokensView(): JSX.Element {
-  const { data, error, reload } = usePolling(() => admin.tokens.list(), 5_000);
+  const { data, error } = usePolling(() => admin.tokens.list(), 5_000);
   const [isCreating, setCreating] = useState(false);
   const [created, setCreated] = useState<CreatedToken>();
   const [removal, setRemoval] = useState<Removal>();
@@ -50,11 +59,13 @@ export function TokensView(): JSX.Element {
       title: "Revoke this token?",
       action: "Revoke it",
       command: pasteable`millrace tokens revoke ${tokenId}`,
-      effect: `The token stops working for ${owner}, and its connections are closed.`,
+      effect:
+        tokenId === storedSession()?.tokenId
+          ? "This browser's stored login uses this token, and ends with it."
+          : `The token stops working for ${owner}, and its connections are closed.`,
       run: async () => {
         await confirmPassword();
         await admin.tokens.revoke(tokenId);
-        reload();
       },
     });
   return (
@@ -65,15 +76,7 @@ export function TokensView(): JSX.Element {
           Create a token…
         </Button>
       </div>
-      {created === undefined ? null : (
-        <section role="status">
-          <p>
-            <b>Copy this token now: it is shown this once.</b> It acts for {created.owner} until{" "}
-            {fullTime(created.expiresAtMs)}.
-          </p>
-          <Snippet label="the token" code={created.token} />
-        </section>
-      )}
+      {created && <NewToken key={created.tokenId} created={created} listed={data} />}
       {data.length === 0 ? (
         <Empty title="No tokens">
           <p>
@@ -91,19 +94,51 @@ export function TokensView(): JSX.Element {
         />
       )}
       {isCreating ? (
-        <CreateToken
-          onClose={() => setCreating(false)}
-          onCreated={(token) => {
-            setCreated(token);
-            reload();
-          }}
-        />
+        <CreateToken onClose={() => setCreating(false)} onCreated={setCreated} />
       ) : null}
       {removal === undefined ? null : (
         <ConfirmRemoval removal={removal} onClose={() => setRemoval(undefined)} />
       )}
     </>
   );
+}
+
+function NewToken(props: {
+  readonly created: CreatedToken;
+  readonly listed: readonly TokenListing[];
+}): JSX.Element {
+  const { expiresAtMs, owner, token, tokenId } = props.created;
+  const isListed = props.listed.some((each) => each.tokenId === tokenId);
+  // The list lacks the token also until its first renewal.
+  const wasListed = useRef(false);
+  wasListed.current ||= isListed;
+  useHold();
+  return wasListed.current && !isListed ? (
+    <p role="status">The new token was revoked, or has expired.</p>
+  ) : (
+    <section role="status">
+      <p>
+        <b>Copy this token now: it is shown this once.</b> It acts for {owner} until{" "}
+        {fullTime(expiresAtMs)}.
+      </p>
+      <Snippet label="the token" code={token} />
+    </section>
+  );
+}
+
+/** A token may do no more than its owner. A pattern is checked with its shortest name. */
+function MissingRight({
+  owner,
+  right,
+}: {
+  readonly owner: string;
+  readonly right: Right;
+}): JSX.Element {
+  const { name, operation, resourceType } = right;
+  const question = { principal: owner || null, operation, resourceType, name };
+  const { data } = usePolling(() => admin.acls.check(question), 0, question);
+  const warning = `The owner lacks the right ${rightText(right)}, so the token cannot use it either.`;
+  return <Problem error={data?.isAllowed === false ? warning : undefined} />;
 }
 
 const HOUR_MS = 3_600_000;
@@ -171,6 +206,7 @@ function CreateToken({
           It may do only one thing, and not all that its owner may
         </label>
         {isNarrow ? <RightFields typed={typed} onChange={setTyped} /> : null}
+        {right && <MissingRight owner={owner} right={right} />}
         <Command text={command} />
       </Form>
     </Dialog>

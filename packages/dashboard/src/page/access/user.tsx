@@ -8,11 +8,11 @@ import { usePolling } from "../data/polling.js";
 import { go, link } from "../data/router.js";
 import { aclCommand, pasteable } from "../data/shared.js";
 import { confirmPassword } from "../login/password-prompt.js";
-import { Button, Choices, notify, Problem, State } from "../ui/bits.js";
+import { Button, Choices, Missing, notify, Problem, State } from "../ui/bits.js";
 import { Dialog, Form } from "../ui/dialog.js";
 import { type Column, Table } from "../ui/table.js";
 import { Command } from "../views/command.js";
-import { actionColumn, ConfirmRemoval, Missing, NewPassword, type Removal } from "./parts.js";
+import { actionColumn, ConfirmRemoval, NewPassword, type Removal } from "./parts.js";
 import { loginOf, readPrincipals } from "./principals.js";
 import { RightFields } from "./right-fields.js";
 import { type Right, rightOf, type TypedRight } from "./rights.js";
@@ -31,7 +31,7 @@ const columnsFor = (remove: (rule: AclRule) => void): readonly Column<AclRule>[]
 ];
 
 export function UserView({ name }: { readonly name: string }): JSX.Element {
-  const { data, error, reload } = usePolling(readPrincipals, 5_000);
+  const { data, error } = usePolling(readPrincipals, 5_000);
   const [removal, setRemoval] = useState<Removal>();
   const [isChanging, setChanging] = useState(false);
   if (data === undefined) {
@@ -47,7 +47,6 @@ export function UserView({ name }: { readonly name: string }): JSX.Element {
       run: async () => {
         await confirmPassword();
         await admin.acls.remove([rule]);
-        reload();
       },
     });
   const deleteUser = (): void =>
@@ -83,7 +82,7 @@ export function UserView({ name }: { readonly name: string }): JSX.Element {
           </>
         ) : null}
       </div>
-      <AskAndAdd name={name} rules={rules} onChange={reload} />
+      <AskAndAdd name={name} />
       <h2>Rules</h2>
       {rules.length === 0 ? (
         <p class="quiet">There is no rule for {name} yet.</p>
@@ -137,15 +136,7 @@ function ChangePassword({
 }
 
 /** The same three fields ask whether the user may, and make the rule that changes it. */
-function AskAndAdd({
-  name,
-  rules,
-  onChange,
-}: {
-  readonly name: string;
-  readonly rules: readonly AclRule[];
-  readonly onChange: () => void;
-}): JSX.Element {
+function AskAndAdd({ name }: { readonly name: string }): JSX.Element {
   const [typed, setTyped] = useState<TypedRight>({
     operation: "read",
     resourceType: "topic",
@@ -158,7 +149,6 @@ function AskAndAdd({
     if (rule !== undefined) {
       await confirmPassword();
       await admin.acls.add([rule]);
-      onChange();
     }
   };
   return (
@@ -167,7 +157,7 @@ function AskAndAdd({
         <h2>What may {name} do?</h2>
         <Form action="Add this ACL" disabled={rule === undefined} onSubmit={add}>
           <RightFields typed={typed} onChange={setTyped} />
-          <Verdict name={name} right={right} rules={rules} />
+          <Verdict name={name} right={right} />
           <div class="foot">
             A new rule can
             <Choices
@@ -188,11 +178,9 @@ function AskAndAdd({
 function Verdict({
   name,
   right,
-  rules,
 }: {
   readonly name: string;
   readonly right: Right | undefined;
-  readonly rules: readonly AclRule[];
 }): JSX.Element {
   const isOne = right !== undefined && right.patternType === "literal" && right.name !== "*";
   const { data, error } = usePolling(
@@ -205,8 +193,8 @@ function Verdict({
             name: right.name,
           })
         : undefined,
-    0,
-    JSON.stringify([right, rules]),
+    5_000,
+    right,
   );
   if (error !== undefined) {
     return <Problem error={error} />;

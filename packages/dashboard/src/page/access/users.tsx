@@ -9,12 +9,12 @@ import { usePolling } from "../data/polling.js";
 import { go, link, route } from "../data/router.js";
 import { pasteable } from "../data/shared.js";
 import { confirmPassword } from "../login/password-prompt.js";
-import { Button, Empty, notify, State } from "../ui/bits.js";
+import { Button, Empty, Missing, notify, State } from "../ui/bits.js";
 import { Dialog, Form, TextField } from "../ui/dialog.js";
 import { NameFilter } from "../ui/navigation.js";
 import { type Column, type Sort, sorted, Table } from "../ui/table.js";
 import { Command } from "../views/command.js";
-import { Missing, NewPassword } from "./parts.js";
+import { NewPassword } from "./parts.js";
 import { loginOf, type Principal, readPrincipals } from "./principals.js";
 
 const linkTo = (name: string): string => link(["access", "users", name]);

@@ -3,13 +3,13 @@
 import type { BackupStatus } from "millrace";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { Missing } from "../access/parts.js";
+import { act } from "../data/actions.js";
 import { admin, cluster } from "../data/cluster.js";
 import { ago, bytes, count, fullTime, plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { link, route, setQuery } from "../data/router.js";
 import type { ResponseOf } from "../data/shared.js";
-import { Button, Empty, notify, Problem, Snippet, State } from "../ui/bits.js";
+import { Button, Empty, Missing, notify, Problem, Snippet, State } from "../ui/bits.js";
 import { Select } from "../ui/select.js";
 import { type Column, Table } from "../ui/table.js";
 import { RestoreDialog, type RestoreSource } from "./restore-dialog.js";
@@ -90,7 +90,6 @@ function Contents({
   }
   return (
     <>
-      <Problem error={error} />
       <div class="head">
         <Select
           label="Backup"
@@ -111,13 +110,20 @@ function Contents({
   );
 }
 
+interface BackupRequest {
+  readonly isBusy?: boolean;
+  readonly error?: unknown;
+  /** The last complete backup at the failure. A later one ends the error. */
+  readonly lastBackupMs?: number | null;
+}
+
 export function BackupsView(): JSX.Element {
-  const { data, error, reload } = usePolling(
+  const { data, error } = usePolling(
     () => Promise.all([admin.backups.status(), admin.listTopics()]),
     3_000,
   );
   const [source, setSource] = useState<RestoreSource>();
-  const [request, setRequest] = useState<{ isBusy?: boolean; error?: unknown }>({});
+  const [request, setRequest] = useState<BackupRequest>({});
   if (data === undefined) {
     return <Missing what="the backups" error={error} />;
   }
@@ -139,12 +145,11 @@ export function BackupsView(): JSX.Element {
   const backUp = async (): Promise<void> => {
     setRequest({ isBusy: true });
     try {
-      await admin.backups.create();
+      await act(() => admin.backups.create());
       setRequest({});
       notify("The backup is complete.");
-      reload();
     } catch (failure) {
-      setRequest({ error: failure });
+      setRequest({ error: failure, lastBackupMs: status.timeMs });
     }
   };
   return (
@@ -159,7 +164,11 @@ export function BackupsView(): JSX.Element {
           {request.isBusy === true ? "Backing up…" : "Back up now"}
         </Button>
       </div>
-      <Problem error={error ?? status.problem ?? request.error} />
+      <Problem
+        error={
+          status.problem ?? (request.lastBackupMs === status.timeMs ? request.error : undefined)
+        }
+      />
       <Contents status={status} existing={existing} onRestore={setSource} />
       {source === undefined ? null : (
         <RestoreDialog source={source} existing={existing} onClose={() => setSource(undefined)} />

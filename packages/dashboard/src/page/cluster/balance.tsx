@@ -9,12 +9,11 @@ import type {
 } from "millrace";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { Missing } from "../access/parts.js";
 import { admin } from "../data/cluster.js";
 import { bytes, count, plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { link } from "../data/router.js";
-import { Button, Problem, State } from "../ui/bits.js";
+import { Button, Missing, State } from "../ui/bits.js";
 import { Dialog, Form } from "../ui/dialog.js";
 import { type Column, Table } from "../ui/table.js";
 import { Command } from "../views/command.js";
@@ -169,7 +168,6 @@ export function BalanceView(): JSX.Element {
           </Button>
         ) : null}
       </div>
-      <Problem error={error} />
       {waitReason === null ? null : <p>Moves wait: {waitReason}</p>}
       <Table
         label="Load"

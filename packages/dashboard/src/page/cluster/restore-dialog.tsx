@@ -2,8 +2,8 @@
 
 import type { RestoredTopic, RestoreProgress } from "millrace";
 import type { JSX } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
-import { admin, reason } from "../data/cluster.js";
+import { useState } from "preact/hooks";
+import { admin } from "../data/cluster.js";
 import { bytes, fullTime } from "../data/format.js";
 import { go, link } from "../data/router.js";
 import { pasteable } from "../data/shared.js";
@@ -21,7 +21,7 @@ const Progress = ({ doneBytes, problem, totalBytes }: RestoreProgress): JSX.Elem
   <>
     <p class="foot">
       <progress max={Math.max(1, totalBytes)} value={doneBytes} aria-label="Restored so far" />
-      {bytes(doneBytes)} of {bytes(totalBytes)}. The restore continues if you close this window.
+      {bytes(doneBytes)} of {bytes(totalBytes)}
     </p>
     <Problem error={problem ?? undefined} />
   </>
@@ -52,27 +52,19 @@ export function RestoreDialog({
   const [typedName, setName] = useState<string>();
   const [progress, setProgress] = useState<RestoreProgress>();
   const [restored, setRestored] = useState<RestoredTopic>();
-  const isOpen = useRef(true);
-  useEffect(
-    () => () => {
-      isOpen.current = false;
-    },
-    [],
-  );
   const name = typedName ?? (existing.has(topic) ? `${topic}-restored` : topic);
-  const restore = async (): Promise<void> => {
+  const isTaken = progress === undefined && existing.has(name);
+  const restore = async (closed: AbortSignal): Promise<void> => {
+    // The restore makes its topic exist, which must not change the suggested name.
+    setName(name);
     try {
       const result = await admin.restoreTopic(topic, { as: name, atMs, onProgress: setProgress });
       setRestored(result);
-      if (!isOpen.current) {
+      if (closed.aborted) {
         notify([`${name} is restored.`, ...result.warnings].join(" "), link(["topics", name]));
       }
-    } catch (error) {
+    } finally {
       setProgress(undefined);
-      if (isOpen.current) {
-        throw error;
-      }
-      notify(reason(error));
     }
   };
   const at = atMs === undefined ? [] : ["--at", new Date(atMs).toISOString()];
@@ -81,7 +73,7 @@ export function RestoreDialog({
   return (
     <Dialog title="Restore a topic" onClose={onClose}>
       {restored === undefined ? (
-        <Form action="Restore" disabled={topic === "" || name === ""} onSubmit={restore}>
+        <Form action="Restore" disabled={topic === "" || name === "" || isTaken} onSubmit={restore}>
           <TextField
             label="Topic"
             hint={`It returns with its settings and group offsets, from ${origin}.`}
@@ -91,7 +83,11 @@ export function RestoreDialog({
           />
           <TextField
             label="Restore as"
-            hint="A restore never changes an existing topic."
+            hint={
+              isTaken
+                ? `${name} exists. Choose another name.`
+                : "A restore never changes an existing topic."
+            }
             spellcheck={false}
             value={name}
             onChange={setName}

@@ -82,30 +82,6 @@ export async function switchTo(next: ClusterClient): Promise<void> {
   await former.close();
 }
 
-/** Since when the broker does not answer; undefined: it does. */
-export const lostSince = signal<number | undefined>(undefined);
-
-/** Looks at what became of a request: is the broker there? */
-export async function watched<T>(work: Promise<T>): Promise<T> {
-  try {
-    const result = await work;
-    lostSince.value = undefined;
-    return result;
-  } catch (error) {
-    const isAway =
-      isMillraceError(error) &&
-      ["CONNECTION_FAILED", "NETWORK_EXCEPTION", "REQUEST_TIMED_OUT"].includes(error.code);
-    if (isAway) {
-      lostSince.value ??= Date.now();
-    }
-    const isUnauthenticated =
-      isMillraceError(error) &&
-      ["UNSUPPORTED_SASL_MECHANISM", "SASL_AUTHENTICATION_FAILED"].includes(error.code);
-    isLoginNeeded.value ||= isUnauthenticated;
-    throw error;
-  }
-}
-
 /** Returns an error's message for display. */
 export function reason(error: unknown): string {
   if (isMillraceError(error)) {

@@ -1,66 +1,91 @@
-// Polls while the page is visible: a hidden tab sends no requests.
+// The one way in which views load data. A hidden tab sends no requests.
 
-import { useEffect, useRef, useState } from "preact/hooks";
-import { watched } from "./cluster.js";
+import { signal } from "@preact/signals";
+import { QueryCache, QueryClient, useQuery } from "@tanstack/preact-query";
+import { useRef, useState } from "preact/hooks";
+import { isLoginNeeded } from "./cluster.js";
+import { isGone, isRefusal, isUnauthenticated } from "./errors.js";
+
+/** A failed request is repeated after this time, also where a response would never be. */
+const FAILED_EVERY_MS = 3_000;
+/** Each refusal enters the audit log. */
+const REFUSED_EVERY_MS = 60_000;
+
+/** The broker's word that the earlier data no longer exists for this user. */
+const voidsData = (error: unknown): boolean => isRefusal(error) || isGone(error);
+
+/** The oldest data on the page whose renewal has failed. */
+export const outdated = signal<{ readonly atMs: number; readonly error: unknown } | undefined>(
+  undefined,
+);
+
+const queryCache = new QueryCache({
+  onError(error) {
+    isLoginNeeded.value ||= isUnauthenticated(error);
+  },
+});
+
+queryCache.subscribe(() => {
+  const [oldest] = queryCache
+    .findAll({ type: "active" })
+    .map(({ state }) => state)
+    .filter(({ data, error }) => data !== undefined && error !== null && !voidsData(error))
+    .sort((one, other) => one.dataUpdatedAt - other.dataUpdatedAt);
+  if (oldest?.error !== outdated.peek()?.error) {
+    outdated.value = oldest && { atMs: oldest.dataUpdatedAt, error: oldest.error };
+  }
+});
+
+export const queries = new QueryClient({
+  queryCache,
+  defaultOptions: {
+    // The client retries by itself, and a broker on this machine needs no network.
+    queries: { retry: false, networkMode: "always", gcTime: 0, structuralSharing: false },
+  },
+});
+
+let lastId = 0;
 
 export interface Polled<T> {
   readonly data: T | undefined;
-  /** The error of the last request; the data may be from an earlier one. */
+  /** The error of the last request. If `data` is from an earlier one, the page's frame says so. */
   readonly error: unknown;
   reload(): void;
 }
 
 /**
- * `load` is called at once, when `key` changes, and `everyMs` after each response; 0: only when
- * asked to.
+ * Calls `load` at once, when `key` changes, after each action, and `everyMs` after each response.
+ * @param load its signal aborts when the result is no longer needed
+ * @param everyMs 0 for data that does not change by itself
+ * @param key any value that JSON can express
  */
 export function usePolling<T>(
-  load: () => Promise<T>,
+  load: (signal: AbortSignal) => Promise<T>,
   everyMs: number,
   key: unknown = "",
 ): Polled<T> {
-  const [state, setState] = useState<{ key: unknown; data?: T; error?: unknown }>({ key });
-  const [round, setRound] = useState(0);
-  const latest = useRef(load);
-  latest.current = load;
-  useEffect(() => {
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    let isOver = false;
-    const ask = async (): Promise<void> => {
-      clearTimeout(timer);
-      if (!document.hidden) {
-        try {
-          const data = await watched(latest.current());
-          if (!isOver) {
-            setState({ key, data });
-          }
-        } catch (error) {
-          if (!isOver) {
-            setState((before) => (before.key === key ? { ...before, error } : { key, error }));
-          }
+  const [id] = useState(() => ++lastId);
+  const { data, error, errorUpdatedAt, refetch } = useQuery(
+    {
+      queryKey: [id, key],
+      // The library takes no undefined as a result.
+      queryFn: async ({ signal: stop }) => ({ value: await load(stop) }),
+      refetchInterval({ state }) {
+        if (state.error === null) {
+          return everyMs;
         }
-      }
-      if (!isOver && everyMs > 0) {
-        timer = setTimeout(() => void ask(), everyMs);
-      }
-    };
-    const onVisible = (): void => {
-      if (!document.hidden) {
-        void ask();
-      }
-    };
-    void ask();
-    document.addEventListener("visibilitychange", onVisible);
-    return () => {
-      isOver = true;
-      clearTimeout(timer);
-      document.removeEventListener("visibilitychange", onVisible);
-    };
-  }, [key, everyMs, round]);
-  const isCurrent = state.key === key;
+        return isRefusal(state.error) ? REFUSED_EVERY_MS : FAILED_EVERY_MS;
+      },
+    },
+    queries,
+  );
+  // The library forgets the error of a query without data while it tries again.
+  const failure = useRef<unknown>(undefined);
+  failure.current =
+    error ?? (data === undefined && errorUpdatedAt > 0 ? failure.current : undefined);
   return {
-    data: isCurrent ? state.data : undefined,
-    error: isCurrent ? state.error : undefined,
-    reload: () => setRound((before) => before + 1),
+    data: voidsData(error) ? undefined : data?.value,
+    error: failure.current,
+    reload: () => void refetch(),
   };
 }

@@ -6,6 +6,7 @@ export {
   connectedClients,
   type GroupHealth,
   hasLogin,
+  isFailing,
   type PartitionLag,
   type QueueActivity,
   type Removal,
@@ -15,8 +16,10 @@ export {
   trafficProblems,
 } from "@millrace/client-admin";
 export {
+  base64Of,
   encodeRecordLine,
   jsonBytes,
+  type PrintableRecord,
   parseOffset,
   plainSetting,
 } from "@millrace/client-core";

@@ -15,6 +15,7 @@ export function Login(): JSX.Element {
       <h1>Log in</h1>
       <Form
         action="Log in"
+        waitText="Waiting for the broker…"
         disabled={username === "" || password === ""}
         onSubmit={() => logIn(username, password, stays)}
       >

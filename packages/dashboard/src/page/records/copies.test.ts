@@ -1,7 +1,7 @@
 import { decodeRecordLine } from "@millrace/client-core";
 import type { ConsumerRecord } from "millrace";
 import { expect, test } from "vitest";
-import { asCommand, asCsv, asJsonLines } from "./copies.js";
+import { asCommand, asCsvRows, asJsonLines, CSV_HEAD } from "./copies.js";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const record = {
@@ -15,8 +15,8 @@ const record = {
 } as unknown as ConsumerRecord;
 
 test("a spreadsheet gets text, never a formula", () => {
-  expect(asCsv([record]).split("\r\n")[1]).toBe(
-    `1970-01-01T00:00:00.000Z,1,7,"'=1+1","say ""hi""","[{""key"":""raw"",""value"":{""base64"":""AP8=""}}]",text,text`,
+  expect(asCsvRows([record]).trimEnd()).toBe(
+    `1970-01-01T00:00:00.000Z,1,7,"'=1+1","say ""hi""","[{""key"":""raw"",""value"":{""base64"":""AP8=""}}]",text,text,,`,
   );
 });
 
@@ -35,24 +35,34 @@ test("JSON lines restore the records, in log order", () => {
 });
 
 test("CSV has a byte-order mark, and tells null, empty text, numbers and bytes apart", () => {
-  const values = [null, bytes(""), bytes("-5"), bytes("-5+1"), new Uint8Array([0, 255])];
-  const csv = asCsv(
-    values.map(
-      (value) => ({ ...record, key: null, headers: [], value }) as unknown as ConsumerRecord,
-    ),
-  );
+  const values = [
+    null,
+    bytes(""),
+    bytes("-5"),
+    bytes("-5+1"),
+    new Uint8Array([0, 255]),
+    new Uint8Array([0, 1]),
+  ];
+  const csv =
+    CSV_HEAD +
+    asCsvRows(
+      values.map(
+        (value) => ({ ...record, key: null, headers: [], value }) as unknown as ConsumerRecord,
+      ),
+    );
   expect(csv.startsWith("\ufefftime,")).toBe(true);
   expect(
     csv
       .trimEnd()
       .split("\r\n")
       .slice(1)
-      .map((row) => row.split(",").slice(4).join()),
+      .map((row) => row.split(",").slice(4, 8).join()),
   ).toEqual([
     ",,null,null",
     '"",,null,text',
     '"-5",,null,text',
     `"'-5+1",,null,text`,
     '"AP8=",,null,base64',
+    '"AAE=",,null,base64',
   ]);
 });

@@ -1,14 +1,20 @@
 // A record in the words of other places: JSON, the command line, code, a spreadsheet.
 
 import type { ConsumerRecord } from "millrace";
-import { encodeRecordLine, jsonBytes, pasteable } from "../data/shared.js";
+import {
+  base64Of,
+  encodeRecordLine,
+  jsonBytes,
+  type PrintableRecord,
+  pasteable,
+} from "../data/shared.js";
 import { decimalOf } from "./decimals.js";
 
 /**
  * Returns the lines of `millrace consume --json`. They are in log order, whatever the table's order
  * is, so that `millrace produce` restores each key's records in their sequence.
  */
-export const asJsonLines = (records: readonly ConsumerRecord[]): string =>
+export const asJsonLines = (records: readonly PrintableRecord[]): string =>
   records
     .toSorted((one, other) => one.partition - other.partition || one.offset - other.offset)
     .map((record) => `${encodeRecordLine(record)}\n`)
@@ -18,9 +24,11 @@ export function asCommand({ offset, partition, topic }: ConsumerRecord, url: str
   return pasteable`millrace consume ${topic} --partition ${partition} --from offset:${offset} --max 1 --bootstrap ${url}`;
 }
 
-const csvHead = "time,partition,offset,key,value,headers,key_format,value_format";
-/** Excel reads a file as UTF-8 only when it starts with this mark. */
-const BYTE_ORDER_MARK = "\ufeff";
+/** Excel reads a file as UTF-8 only when it starts with a byte order mark. */
+export const CSV_HEAD =
+  "\ufefftime,partition,offset,key,value,headers,key_format,value_format,key_decoded,value_decoded\r\n";
+// biome-ignore lint/suspicious/noControlCharactersInRegex: spreadsheets drop them.
+const controls = /[\u0000-\u0008\u000b\u000c\u000e-\u001f\u007f]/;
 
 /**
  * A spreadsheet takes cells that begin with these as formulas: a quote in front makes them text.
@@ -32,14 +40,16 @@ function cell(text: string): string {
 
 /** Returns the cell, and the format that tells null from empty text, and text from bytes. */
 function bytesCell(bytes: Uint8Array | null): readonly [cell: string, format: string] {
-  const json = jsonBytes(bytes);
-  if (json === null) {
+  if (bytes === null) {
     return ["", "null"];
   }
-  return typeof json === "string" ? [cell(json), "text"] : [cell(json.base64), "base64"];
+  const json = jsonBytes(bytes);
+  return typeof json === "string" && !controls.test(json)
+    ? [cell(json), "text"]
+    : [cell(base64Of(bytes)), "base64"];
 }
 
-export function asCsv(records: readonly ConsumerRecord[]): string {
+export function asCsvRows(records: readonly PrintableRecord[]): string {
   const rows = records.map((record) => {
     const { offset, partition, timestamp } = record;
     const [key, keyFormat] = bytesCell(record.key);
@@ -48,14 +58,15 @@ export function asCsv(records: readonly ConsumerRecord[]): string {
     // `toJSON` returns null for a timestamp beyond the range of dates.
     const time = timestamp < 0 ? "" : (new Date(timestamp).toJSON() ?? timestamp);
     const headerCell = headers.length === 0 ? "" : cell(JSON.stringify(headers));
-    return [time, partition, offset, key, value, headerCell, keyFormat, valueFormat].join(",");
+    const decoded = [record.decoded?.key, record.decoded?.value].map((json) => json && cell(json));
+    return `${[time, partition, offset, key, value, headerCell, keyFormat, valueFormat, ...decoded].join(",")}\r\n`;
   });
-  return `${BYTE_ORDER_MARK}${[csvHead, ...rows].join("\r\n")}\r\n`;
+  return rows.join("");
 }
 
 /** Gives the browser a file to save. */
-export function save(name: string, type: string, text: string): void {
-  const url = URL.createObjectURL(new Blob([text], { type }));
+export function save(name: string, type: string, parts: BlobPart[]): void {
+  const url = URL.createObjectURL(new Blob(parts, { type }));
   const anchor = document.createElement("a");
   anchor.href = url;
   anchor.download = name;

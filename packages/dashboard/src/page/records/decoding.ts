@@ -28,6 +28,10 @@ export function textOf(bytes: Uint8Array): string | undefined {
   }
 }
 
+/** Many single bytes are valid CBOR by chance. */
+const likelyCbor = (bytes: Uint8Array): string | undefined =>
+  bytes.length > 1 ? cborText(bytes) : undefined;
+
 export function formatOf(bytes: Uint8Array | null): Format {
   if (bytes === null) {
     return "Null";
@@ -38,7 +42,7 @@ export function formatOf(bytes: Uint8Array | null): Format {
       ? "JSON"
       : "Text";
   }
-  return cborText(bytes) === undefined ? "Hex" : "CBOR";
+  return likelyCbor(bytes) === undefined ? "Hex" : "CBOR";
 }
 
 /** As tokens, the way a format reads; the plain text for the others. */
@@ -71,7 +75,7 @@ export function hexDump(bytes: Uint8Array): string {
 }
 
 /** Returns binary data in CBOR's diagnostic notation if it is CBOR, else as `0x00ff`. */
-export const binaryText = (bytes: Uint8Array): string => cborText(bytes) ?? `0x${hex(bytes)}`;
+export const binaryText = (bytes: Uint8Array): string => likelyCbor(bytes) ?? `0x${hex(bytes)}`;
 
 export interface Preview {
   readonly text: string;

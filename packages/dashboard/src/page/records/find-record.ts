@@ -27,8 +27,8 @@ export async function findRecord(topic: string, partition: number, offset: numbe
     topic,
     ranges: [{ partition, from: offset, to: offset + 1 }],
     prepare: loadSchemas,
-    onRecord: (record) => {
-      found = { record: record.copy() };
+    onBatch: ([record]) => {
+      found = record ? { record: record.copy() } : found;
     },
   });
   if (failures.length > 0) {

@@ -16,6 +16,8 @@ import { go, link, route, setQuery } from "../data/router.js";
 import { loadSchemas } from "../schemas/decoded-records.js";
 import { Button, CopyButton, Empty, Pending, Problem } from "../ui/bits.js";
 import { Table } from "../ui/table.js";
+import { hex } from "./cbor-text.js";
+import { formsOfKey } from "./key-forms.js";
 import { keyIn } from "./key-link.js";
 import { placeOf, RecordPanel } from "./record-panel.js";
 import { columns } from "./records.js";
@@ -30,6 +32,23 @@ const timeoutMs = 10_000;
 interface Page extends KeyHistory<ConsumerRecord> {
   /** The key's last record, if it is on a later page. */
   readonly newest: Versioned<ConsumerRecord> | undefined;
+  /** Other stored keys that read the same, for example with an earlier schema. */
+  readonly otherForms: readonly (string | Uint8Array)[];
+}
+
+/** Resolves to the forms of the key that have records, or else to the key itself. */
+async function storedForms(
+  topic: string,
+  key: string | Uint8Array,
+): Promise<(string | Uint8Array)[]> {
+  const forms = typeof key === "string" ? await formsOfKey(topic, key) : [];
+  const latest = await Promise.all(
+    (forms.length > 1 ? forms : []).map((form) =>
+      keyOn(cluster(), topic, form).latest({ timeoutMs }),
+    ),
+  );
+  const stored = forms.filter((_, index) => latest[index]?.record !== undefined);
+  return stored.length > 0 ? stored : [key];
 }
 
 async function readPage(
@@ -37,11 +56,16 @@ async function readPage(
   key: string | Uint8Array,
   { after, before }: Pick<KeyReadOptions, "after" | "before">,
 ): Promise<Page> {
-  const log = keyOn(cluster(), topic, key);
+  const [form = key, ...otherForms] = await storedForms(topic, key);
+  const log = keyOn(cluster(), topic, form);
   const range = after === undefined ? { before, last: PAGE } : { after, limit: PAGE };
   const page = await log.read({ ...range, timeoutMs });
   await loadSchemas(page.records);
-  return { ...page, newest: page.hasMore ? (await log.latest({ timeoutMs })).record : undefined };
+  return {
+    ...page,
+    otherForms,
+    newest: page.hasMore ? (await log.latest({ timeoutMs })).record : undefined,
+  };
 }
 
 export function KeyHistoryView({ topic }: { readonly topic: string }): JSX.Element {
@@ -61,8 +85,8 @@ export function KeyHistoryView({ topic }: { readonly topic: string }): JSX.Eleme
       {key === undefined ? (
         <Empty title="Name a key">
           <p>
-            Its newest records appear here. For a key that is not text, open one of its records and
-            choose “History of this key”.
+            Its newest records appear here. Type a binary key as <code>0x00ff</code>, and a key with
+            a schema as JSON.
           </p>
         </Empty>
       ) : (
@@ -106,7 +130,17 @@ function History({
   const open = data.records.find((record) => placeOf(record) === at);
   return (
     <>
-      <Problem error={error} />
+      {data.otherForms.map((form, index) => (
+        <p key={index}>
+          <a
+            href={link(["topics", topic, "key"], {
+              hex: `0x${hex(typeof form === "string" ? new TextEncoder().encode(form) : form)}`,
+            })}
+          >
+            A key with other bytes reads the same, and has a history of its own.
+          </a>
+        </p>
+      ))}
       {data.mayBeIncomplete ? (
         <p class="quiet">
           Retention, a trim, compaction or a repair can have removed records of this key.
@@ -131,7 +165,15 @@ function History({
         ) : (
           <Empty
             title={`This key has no ${(after ?? before ?? OLDEST) === OLDEST ? "" : "further "}records`}
-          />
+          >
+            {typeof recordKey === "string" && (
+              <p>
+                <a href={link(["topics", topic], { key: recordKey })}>
+                  Search all records for a key that reads like this
+                </a>
+              </p>
+            )}
+          </Empty>
         )}
         {open && (
           <RecordPanel record={open} onClose={() => setQuery({ at: "" })} onSendAgain={undefined} />

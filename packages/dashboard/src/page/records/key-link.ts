@@ -8,10 +8,14 @@ export function linkToKey(topic: string, key: Uint8Array): string {
   return link(["topics", topic, "key"], /^[^\p{Cc}\ufffd]+$/u.test(text) ? { key: text } : { hex });
 }
 
-/** Returns undefined if the address names no key. */
-export function keyIn(query: URLSearchParams): string | Uint8Array | undefined {
-  const [, digits] = /^0x((?:[0-9a-f]{2})*)$/i.exec(query.get("hex") ?? "") ?? [];
+/** Returns undefined unless the text has the form `0x00ff`. */
+export function bytesOfHex(text: string): Uint8Array | undefined {
+  const [, digits] = /^0x((?:[0-9a-f]{2})*)$/i.exec(text) ?? [];
   return digits === undefined
-    ? (query.get("key") ?? undefined)
+    ? undefined
     : Uint8Array.from(digits.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
 }
+
+/** Returns undefined if the address names no key. */
+export const keyIn = (query: URLSearchParams): string | Uint8Array | undefined =>
+  bytesOfHex(query.get("hex") ?? "") ?? query.get("key") ?? undefined;

@@ -12,8 +12,6 @@ export interface LiveState {
   readonly isHeld?: boolean;
   /** The partitions that cannot be read at the moment. */
   readonly failures: readonly ReadFailure[];
-  /** True once the tab was hidden: records of that time were not read. */
-  readonly hasGap: boolean;
   readonly error?: unknown;
 }
 
@@ -24,7 +22,6 @@ const PAINT_INTERVAL_MS = 250;
 export interface LiveOptions {
   readonly client: RecordSource;
   readonly topic: string;
-  readonly partitions: readonly number[];
   /** Awaited for each batch before its records are looked at. */
   readonly prepare?: ((records: Iterable<ConsumerRecord>) => Promise<void>) | undefined;
   readonly matches: (record: ConsumerRecord) => boolean;
@@ -33,27 +30,41 @@ export interface LiveOptions {
   readonly onState: (state: LiveState) => void;
 }
 
-/** Reads until the returned function is called. While the page is hidden it reads nothing. */
-export function watchLive(options: LiveOptions): () => void {
+export interface LiveWatch {
+  /** Adds partitions. The first call begins at their ends, and later ones at their starts. */
+  include(partitions: readonly number[]): void;
+  stop(): void;
+}
+
+export function watchLive(options: LiveOptions): LiveWatch {
   const { isHeld, onState } = options;
   let found: ConsumerRecord[] = [];
   let shown = found;
   let seen = 0;
   let isDirty = true;
   let rate = 0;
-  let status: Pick<LiveState, "failures" | "hasGap" | "error"> = { failures: [], hasGap: false };
+  let status: Pick<LiveState, "failures" | "error"> = { failures: [] };
   const update = (change: Partial<typeof status>): void => {
     status = { ...status, ...change };
     isDirty = true;
   };
-  let stop: AbortController | undefined;
-  const begin = (): void => {
-    stop?.abort();
-    stop = new AbortController();
-    update({ failures: [], error: undefined });
-    follow(options, stop.signal, {
-      onFailures: (failures) => update({ failures }),
-      onRecords: (fresh, count) => {
+  const stop = new AbortController();
+  const followed = new Set<number>();
+  const include = (wanted: readonly number[]): void => {
+    const from = followed.size === 0 ? "latest" : "earliest";
+    const partitions = wanted.filter((partition) => !followed.has(partition));
+    if (partitions.length === 0) {
+      return;
+    }
+    for (const partition of partitions) {
+      followed.add(partition);
+    }
+    follow(options, { from, partitions }, stop.signal, {
+      onFailures(own) {
+        const others = status.failures.filter(({ partition }) => !partitions.includes(partition));
+        update({ failures: [...others, ...own] });
+      },
+      onRecords(fresh, count) {
         seen += count;
         found = [...fresh, ...found].slice(0, KEPT);
         isDirty = true;
@@ -71,20 +82,12 @@ export function watchLive(options: LiveOptions): () => void {
       onState({ ...status, found: shown, perSecond: rate, isHeld: isStill });
     }
   }, PAINT_INTERVAL_MS);
-  const onVisibility = (): void => {
-    if (document.hidden) {
-      stop?.abort();
-      update({ hasGap: true });
-    } else {
-      begin();
-    }
-  };
-  document.addEventListener("visibilitychange", onVisibility);
-  begin();
-  return () => {
-    stop?.abort();
-    clearInterval(paint);
-    document.removeEventListener("visibilitychange", onVisibility);
+  return {
+    include,
+    stop() {
+      stop.abort();
+      clearInterval(paint);
+    },
   };
 }
 
@@ -95,13 +98,17 @@ interface Listeners {
 }
 
 async function follow(
-  { client, matches, partitions, prepare, topic }: LiveOptions,
+  { client, matches, prepare, topic }: LiveOptions,
+  {
+    from,
+    partitions,
+  }: { readonly from: "earliest" | "latest"; readonly partitions: readonly number[] },
   signal: AbortSignal,
   { onFailures, onRecords }: Listeners,
 ): Promise<void> {
   const consumer = client.consumer({
     partitions: partitions.map((partition) => ({ topic, partition })),
-    from: "latest",
+    from,
     onCorrupt: "skip",
     // The page shows a few records of many: checking all of them would be most of its work.
     checkCrcs: false,

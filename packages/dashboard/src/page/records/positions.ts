@@ -28,12 +28,20 @@ export function parseFrom(text: string): From {
     const error = "Expected an offset: a whole number such as 1041.";
     return offset < 0 ? { kind: "invalid", error } : { kind: "offset", offset };
   }
+  return parseTime(text);
+}
+
+export function parseTime(text: string): From & { readonly kind: "time" | "invalid" } {
   try {
     return { kind: "time", atMs: typedMoment(text, isUtc.value) };
   } catch (error) {
     return { kind: "invalid", error: reason(error) };
   }
 }
+
+/** Returns a time in a form that means the same moment in every zone and on every day. Other texts stay. */
+export const pinned = (text: string, position: From): string =>
+  position.kind === "time" ? (new Date(position.atMs).toJSON() ?? text) : text;
 
 /** Reads a count with an optional sign. Returns undefined for any other text. */
 export function typedInteger(text: string): number | undefined {
@@ -58,6 +66,7 @@ export async function rangesOf(
   topic: string,
   partitions: readonly number[],
   from: From,
+  untilMs?: number,
 ): Promise<Ranges> {
   const metadata = await cluster().metadata.topic(topic);
   const byLeader = new Map<number | undefined, number[]>();
@@ -70,7 +79,7 @@ export async function rangesOf(
   const failures: ReadFailure[] = [];
   const lists = await Promise.all(
     [...byLeader.values()].map((led) =>
-      askLeader(topic, led, from).catch((error: unknown) => {
+      askLeader(topic, led, from, untilMs).catch((error: unknown) => {
         failures.push(...led.map((partition) => ({ partition, reason: reason(error) })));
         return [];
       }),
@@ -83,17 +92,21 @@ async function askLeader(
   topic: string,
   partitions: readonly number[],
   from: From,
+  untilMs: number | undefined,
 ): Promise<readonly Range[]> {
   const ask = (at: Parameters<typeof admin.listOffsets>[1]) =>
     admin.listOffsets(topic, at, { partitions, timeoutMs: OFFSETS_TIMEOUT_MS });
-  const [starts, ends, times] = await Promise.all([
+  const askTime = (atMs: number) => ask({ timestamp: Math.max(0, Math.round(atMs)) });
+  const [starts, ends, times, bounds] = await Promise.all([
     ask("earliest"),
     ask("latest"),
-    from.kind === "time" ? ask({ timestamp: Math.max(0, Math.round(from.atMs)) }) : undefined,
+    from.kind === "time" ? askTime(from.atMs) : undefined,
+    untilMs === undefined ? undefined : askTime(untilMs),
   ]);
   return partitions.map((partition, index) => {
     const start = starts[index]?.offset ?? 0;
-    const to = ends[index]?.offset ?? start;
+    const end = ends[index]?.offset ?? start;
+    const to = Math.min(end, bounds?.[index]?.offset ?? end);
     const wanted = from.kind === "offset" ? from.offset : (times?.[index]?.offset ?? (times && to));
     return { partition, from: Math.min(to, Math.max(start, wanted ?? start)), to };
   });

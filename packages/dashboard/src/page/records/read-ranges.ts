@@ -32,7 +32,7 @@ export interface ReadOptions {
   readonly signal?: AbortSignal;
   /** Awaited for each batch before its records are looked at. */
   readonly prepare?: ((records: Iterable<ConsumerRecord>) => Promise<void>) | undefined;
-  readonly onRecord: (record: ConsumerRecord) => void;
+  readonly onBatch: (records: readonly ConsumerRecord[]) => void;
 }
 
 /** Ranges up to this length are fetched in small responses. */
@@ -48,7 +48,7 @@ const SILENCE_MS_MAX = 30_000;
  * only when the consumer's position has passed its end.
  */
 export async function readRanges(options: ReadOptions): Promise<RangeReading> {
-  const { client, onRecord, ranges, signal, topic } = options;
+  const { client, onBatch, ranges, signal, topic } = options;
   const isShort = ranges.every(({ from, to }) => to - from <= SHORT_RANGE);
   const consumer = client.consumer({
     partitions: ranges.map(({ from, partition }) => ({ topic, partition, offset: from })),
@@ -64,9 +64,7 @@ export async function readRanges(options: ReadOptions): Promise<RangeReading> {
     for await (const batch of consumer.batches({ signal: stop, until })) {
       const records = [...batch];
       await options.prepare?.(records);
-      for (const record of records) {
-        onRecord(record);
-      }
+      onBatch(records);
       progress.lastBatchMs = Date.now();
     }
     return progress;

@@ -6,6 +6,7 @@ import { brokerUrl } from "../data/cluster.js";
 import { count, fullTime } from "../data/format.js";
 import { link } from "../data/router.js";
 import { encodeRecordLine } from "../data/shared.js";
+import { printableRecord } from "../schemas/decoded-records.js";
 import { PartView } from "../schemas/part-view.js";
 import { Button, CopyButton } from "../ui/bits.js";
 import { BytesPreview } from "./bytes-preview.js";
@@ -54,7 +55,10 @@ export function RecordPanel({
             Send a copy…
           </Button>
         )}
-        <CopyButton label="Copy the record as JSON" text={() => encodeRecordLine(record)}>
+        <CopyButton
+          label="Copy the record as JSON"
+          text={() => encodeRecordLine(printableRecord(record))}
+        >
           JSON
         </CopyButton>
         <CopyButton label="Copy a command that reads it" text={() => asCommand(record, brokerUrl)}>

@@ -177,7 +177,8 @@ export class RecordSearch {
         found.push(record.copy());
       }
     };
-    const reading = await readRanges({ client, topic, ranges, signal, prepare, onRecord });
+    const onBatch = (records: readonly ConsumerRecord[]): void => records.forEach(onRecord);
+    const reading = await readRanges({ client, topic, ranges, signal, prepare, onBatch });
     if (signal.aborted) {
       return;
     }

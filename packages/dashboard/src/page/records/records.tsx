@@ -99,9 +99,10 @@ export function RecordsView({
   );
   return (
     <>
-      <Toolbar query={query} from={records.from} partitionCount={partitionCount} onSend={send} />
-      <Problem error={records.error} />
+      <Toolbar query={query} records={records} partitionCount={partitionCount} onSend={send} />
+      <Problem error={records.error ?? linked.error} />
       <ReadFailures records={records} />
+      <MissingFields records={records} />
       <div class={`records ${open === undefined ? "" : "with-panel"}`}>
         {found.length > 0 ? (
           <Table
@@ -126,7 +127,7 @@ export function RecordsView({
           topic={topic}
           record={sending.record}
           onClose={() => setSending(undefined)}
-          onSent={records.live === undefined ? records.retry : undefined}
+          onSent={() => void records.retry()}
         />
       )}
     </>
@@ -140,7 +141,7 @@ function NothingFound({
   readonly records: Records;
   readonly isFiltered: boolean;
 }): JSX.Element | null {
-  const { error, from, live, search } = records;
+  const { error, from, live, search, to } = records;
   if (error !== undefined) {
     return null;
   }
@@ -165,13 +166,13 @@ function NothingFound({
     );
   }
   const partitions = partitionList(search.completePartitions);
-  const isWholeLog = from.kind === "latest" || from.kind === "earliest";
+  const isWholeLog = (from.kind === "latest" || from.kind === "earliest") && to === undefined;
   if (search.totalRecords > 0) {
     return (
       <Empty title={isFiltered ? "No record matches" : "No committed records here"}>
         <p>
           The search read {plural(search.readRecords, "record")} in {partitions},{" "}
-          {isWholeLog ? "from start to end" : "from the chosen position to the end"}.
+          {isWholeLog ? "from start to end" : "in the chosen range"}.
         </p>
       </Empty>
     );
@@ -181,15 +182,28 @@ function NothingFound({
       <p>There is no committed record in {partitions}.</p>
     </Empty>
   ) : (
-    <Empty title="No records from this position on">
-      <p>Earlier records of {partitions} were not read. Choose “Newest” to see them.</p>
+    <Empty title="No records in this range">
+      <p>The other records of {partitions} were not read.</p>
     </Empty>
+  );
+}
+
+/** A comparison falls back to a search for its text, which a misspelt field must not hide. */
+function MissingFields({ records }: { readonly records: Records }): JSX.Element | null {
+  const names = records.search?.status === "reading" ? [] : records.missingFields();
+  return names.length === 0 ? null : (
+    <p role="status">
+      No record that was read has the field “{names.join("” or “")}”, so the comparison was searched
+      as text.
+      {names.some((name) => /time|date/i.test(name)) &&
+        " For the records' own times, use “From a time” and “Until”."}
+    </p>
   );
 }
 
 function ReadFailures({ records }: { readonly records: Records }): JSX.Element | null {
   const texts = failureTexts((records.search ?? records.live)?.failures ?? []);
-  const advice = `Check the brokers under “Cluster”. This browser must reach each of them at its advertised address (--advertise).`;
+  const advice = `Check the brokers under “Cluster”. This browser must reach each of them at its advertised address.`;
   const more = texts.length > 3 ? ["More partitions failed."] : [];
   return texts.length === 0 ? null : (
     <Problem error={[...texts.slice(0, 3), ...more, advice].join(" ")} />
@@ -218,7 +232,6 @@ function Foot({
           {live.isHeld === true
             ? "held while you read further down"
             : `the newest ${count(found.length)} are here`}
-          {live.hasGap ? "; records that arrived while the tab was hidden are missing" : ""}
         </p>
       ) : null}
       {search === undefined ? null : <Progress search={search} records={records} />}
@@ -255,6 +268,11 @@ function Progress({
           Load more
         </Button>
       ) : null}
+      {records.hasChanged && (
+        <Button icon="again" look="link" onClick={records.retry}>
+          The topic has changed: read again
+        </Button>
+      )}
       {status === "failed" || search.failures.length > 0 ? (
         <Button look="link" onClick={records.retry}>
           Retry

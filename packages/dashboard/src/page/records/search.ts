@@ -2,7 +2,7 @@
 // The page evaluates it; the broker reads no values.
 
 import type { ConsumerRecord } from "millrace";
-import { cborAsJson } from "./cbor-text.js";
+import { cborAsJson, hex } from "./cbor-text.js";
 import { compareDecimals, compareTexts, type Decimal, decimalOf } from "./decimals.js";
 import { binaryText, textOf } from "./decoding.js";
 import { type FieldValue, fieldsAt, stringOf } from "./json-fields.js";
@@ -14,6 +14,11 @@ export type SearchedRecord = Pick<
 >;
 
 export type Matcher = (record: SearchedRecord) => boolean;
+
+export interface SearchMatcher extends Matcher {
+  /** The compared fields that were looked for, and that no record has had so far. */
+  missingFields(): string[];
+}
 
 interface Comparison {
   readonly path: string;
@@ -46,9 +51,12 @@ const unquoted = (text: string): string => (onlyQuoted.test(text) ? inner(text) 
  * Compiles a search. A field is `key`, `value`, `partition`, `offset`, `header.NAME`, or a path
  * into a JSON or CBOR value: `customer.city`, `items.0.price`, `"first name"`.
  */
-export function matcherOf(search: string): Matcher {
+export function matcherOf(search: string): SearchMatcher {
   const terms = [...search.matchAll(termShape)].map(termOf);
-  return (record) => {
+  const isPresent = new Map<string, boolean>();
+  const missingFields = (): string[] =>
+    [...isPresent].flatMap(([path, isThere]) => (isThere ? [] : path));
+  const matches: Matcher = (record) => {
     let tokens: readonly Token[] | undefined;
     const valueTokens = (): readonly Token[] => {
       tokens ??= tokensOfValue(record.value);
@@ -56,16 +64,22 @@ export function matcherOf(search: string): Matcher {
     };
     return terms.every(({ comparison, word }) => {
       const values = comparison ? fieldsOf(record, comparison.path, valueTokens) : [];
+      if (comparison && !isPresent.get(comparison.path)) {
+        isPresent.set(comparison.path, values.length > 0);
+      }
       return comparison && values.length > 0
         ? satisfies(values, comparison)
         : contains(record, word);
     });
   };
+  return Object.assign(matches, { missingFields });
 }
 
-/** Matches one key exactly: as text, or as the table shows a binary key. */
+/** Matches one key exactly: as text, as `0x00ff`, or as the table shows it. */
 export function keyMatcherOf(key: string): Matcher {
-  return (record) => record.key !== null && textsOf(record.key).includes(key);
+  const digits = /^0x([\da-f]+)$/i.exec(key)?.[1]?.toLowerCase();
+  return ({ key: own }) =>
+    own !== null && (textsOf(own).includes(key) || (digits !== undefined && hex(own) === digits));
 }
 
 function termOf([whole, name, operator = "=", compared = ""]: RegExpMatchArray): Term {

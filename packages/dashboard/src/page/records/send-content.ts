@@ -23,6 +23,8 @@ export interface Typed {
   readonly text: string;
   /** Undefined: the topic's schema if it has one, else text. */
   readonly encoding: Encoding | undefined;
+  /** The name of a Protobuf message. */
+  readonly message?: string;
 }
 
 export const NO_KEY: Typed = { text: "", encoding: "null" };
@@ -111,9 +113,14 @@ export async function contentOf(
   const content: Content = { key: null, value: null, headers };
   for (const part of parts) {
     const typed = form[part];
-    const encoder = encoders[part];
+    const { message } = typed;
+    const latest = encoders[part];
+    const encoder =
+      latest && message
+        ? await loadPartEncoder(registry(), latest.version, { part, message })
+        : latest;
     const before = original && typedOf(original, part);
-    if (original && before?.text === typed.text && before.encoding === typed.encoding) {
+    if (original && before?.text === typed.text && before.encoding === typed.encoding && !message) {
       const ids = original.headers.filter(({ key }) => key === idHeaderName(part));
       content[part] = original[part];
       content.headers = [...(content.headers ?? []), ...ids];

@@ -41,12 +41,12 @@ export function SendDialog({
   const [headers, setHeaders] = useState(headerText(record));
   const [partition, setPartition] = useState("");
   const { data: encoders, error } = usePolling(() => loadEncoders(topic), 0, topic);
-  const send = async (): Promise<void> => {
-    const sent = await sharedProducer().send({
-      topic,
-      ...(await contentOf({ key, value, headers }, record, encoders ?? {})),
-      ...(partition === "" ? {} : { partition: Number(partition) }),
-    });
+  const send = async (signal: AbortSignal): Promise<void> => {
+    const content = await contentOf({ key, value, headers }, record, encoders ?? {});
+    const sent = await sharedProducer().send(
+      { topic, ...content, ...(partition === "" ? {} : { partition: Number(partition) }) },
+      { signal },
+    );
     onClose();
     onSent?.();
     notify(
@@ -57,7 +57,12 @@ export function SendDialog({
   return (
     <Dialog wide title={`Send a record to ${topic}`} onClose={onClose}>
       <Problem error={error} />
-      <Form action="Send" disabled={encoders === undefined && error === undefined} onSubmit={send}>
+      <Form
+        action="Send"
+        waitText="The broker has not stored the record yet. Closing this window stops the attempt."
+        disabled={encoders === undefined}
+        onSubmit={send}
+      >
         <BytesField label="Key" rows={1} typed={key} encoder={encoders?.key} onChange={setKey} />
         <BytesField
           label="Value"
@@ -114,23 +119,37 @@ function BytesField({
           label={`The ${label.toLowerCase()} is`}
           choices={encodingsOf(encoder)}
           chosen={encoding}
-          onChoose={(each) => onChange({ text, encoding: each })}
+          onChoose={(each) => onChange({ ...typed, encoding: each })}
         />
       </span>
       <textarea
         id={`send-${label}`}
         rows={rows}
         spellcheck={false}
-        disabled={encoding === "null"}
         placeholder={encoding === "null" ? (label === "Key" ? "no key" : "a tombstone") : ""}
         value={encoding === "null" ? "" : text}
-        onInput={(event) => onChange({ text: event.currentTarget.value, encoding: typed.encoding })}
+        onInput={(event) =>
+          onChange({
+            ...typed,
+            text: event.currentTarget.value,
+            encoding: encoding === "null" ? undefined : typed.encoding,
+          })
+        }
       />
       {encoding === "schema" && encoder !== undefined ? (
         <small>
           JSON, sent with version {encoder.version.version} of {encoder.version.subject}.
         </small>
       ) : null}
+      {encoding === "schema" && encoder?.source.schemaType === "PROTOBUF" && (
+        <input
+          aria-label={`The ${label.toLowerCase()}'s Protobuf message`}
+          placeholder="Protobuf message. Default: the schema's first"
+          spellcheck={false}
+          value={typed.message ?? ""}
+          onInput={(event) => onChange({ ...typed, message: event.currentTarget.value })}
+        />
+      )}
     </div>
   );
 }

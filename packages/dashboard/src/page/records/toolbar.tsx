@@ -3,16 +3,19 @@
 
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { fullTime } from "../data/format.js";
+import { fullTime, time } from "../data/format.js";
 import { setQuery } from "../data/router.js";
 import { Button } from "../ui/bits.js";
 import { DatePicker } from "../ui/date-picker.js";
 import { Icon } from "../ui/icons.js";
 import { Select } from "../ui/select.js";
-import type { From } from "./positions.js";
+import { type From, parseFrom, parseTime, pinned } from "./positions.js";
+import type { Records } from "./use-records.js";
 
 export interface RecordQuery {
   readonly from: string;
+  /** A time before which the search ends. */
+  readonly to: string;
   readonly partition: string;
   readonly key: string;
   readonly search: string;
@@ -20,6 +23,7 @@ export interface RecordQuery {
 
 export const readQuery = (query: URLSearchParams): RecordQuery => ({
   from: query.get("from") ?? "",
+  to: query.get("to") ?? "",
   partition: query.get("p") ?? "",
   key: query.get("key") ?? "",
   search: query.get("q") ?? "",
@@ -51,16 +55,20 @@ function positionOf(from: string): string {
 
 export function Toolbar({
   query,
-  from,
+  records: { from, to },
   partitionCount,
   onSend,
 }: {
   readonly query: RecordQuery;
-  readonly from: From;
+  readonly records: Pick<Records, "from" | "to">;
   readonly partitionCount: number;
   readonly onSend: (() => void) | undefined;
 }): JSX.Element {
   const position = positionOf(query.from);
+  // The address may have a time such as "1h", which would mean other records in a copied link.
+  useEffect(() => {
+    setQuery({ from: pinned(query.from, from), to: to && pinned(query.to, to) });
+  }, [from, to]);
   const choose = (value: string): void =>
     setQuery({ from: value === "time" ? "1h" : value === "offset" ? "offset:0" : value, at: "" });
   return (
@@ -69,23 +77,33 @@ export function Toolbar({
         <Select label="Show" options={positions} value={position} onChange={choose} />
         <Icon name="down" />
       </span>
-      {position === "time" || position === "offset" ? (
+      {position === "offset" && (
         <LateInput
           class="short"
-          label={position === "time" ? "Time: 10m, 2h, 3d back from now, or a date" : "Offset"}
+          label="Offset"
           value={query.from.replace(/^offset:/, "")}
-          placeholder={position === "time" ? "10m, 2h, 2026-01-31 14:00" : "0"}
-          onChange={(text) =>
-            setQuery({ from: position === "time" ? text : `offset:${text || 0}`, at: "" })
-          }
+          placeholder="0"
+          onChange={(text) => setQuery({ from: `offset:${text || 0}`, at: "" })}
         />
-      ) : null}
-      {position === "time" ? (
-        <DatePicker
-          atMs={from.kind === "time" ? from.atMs : undefined}
-          onPick={(text) => setQuery({ from: text, at: "" })}
+      )}
+      {position === "time" && (
+        <TimeInput
+          name="from"
+          label="Time: 10m, 2h, 3d back from now, or a date"
+          placeholder="10m, 2026-01-31 14:00"
+          value={query.from}
+          position={from}
         />
-      ) : null}
+      )}
+      {position !== "live" && (
+        <TimeInput
+          name="to"
+          label="Until: the time before which the search ends"
+          placeholder="Until"
+          value={query.to}
+          position={to}
+        />
+      )}
       {partitionCount > 1 ? (
         <span class="select">
           <Select
@@ -117,8 +135,47 @@ export function Toolbar({
           Send…
         </Button>
       )}
-      {from.kind === "time" ? <p class="understood">From {fullTime(from.atMs)}</p> : null}
+      {(from.kind === "time" || to?.kind === "time") && (
+        <p class="understood">
+          {from.kind === "time" ? `From ${fullTime(from.atMs)}` : "Records"}
+          {to?.kind === "time" && ` until ${fullTime(to.atMs)}`}
+        </p>
+      )}
     </search>
+  );
+}
+
+/** Keeps the typed text, while the address gets the moment that it means. */
+function TimeInput(props: {
+  readonly name: "from" | "to";
+  readonly label: string;
+  readonly placeholder: string;
+  /** The text in the address, and its meaning. */
+  readonly value: string;
+  readonly position: From | undefined;
+}): JSX.Element {
+  const { name, position, value, ...input } = props;
+  const [typed, setTyped] = useState<{ readonly text: string; readonly value: string }>();
+  const atMs = position?.kind === "time" ? position.atMs : undefined;
+  const change = (text: string): void => {
+    const meant = pinned(text, name === "from" ? parseFrom(text) : parseTime(text));
+    setTyped({ text, value: meant });
+    setQuery({ [name]: meant, at: "" });
+  };
+  const linked = atMs === undefined ? value : time(atMs, 0).replace(/(:00)?\.000$/, "");
+  return (
+    <span class="time-input">
+      <LateInput
+        {...input}
+        value={typed?.value === value ? typed.text : linked}
+        onChange={change}
+      />
+      <DatePicker
+        label={`Pick the ${name === "from" ? "start" : "end"}`}
+        atMs={atMs}
+        onPick={change}
+      />
+    </span>
   );
 }
 

@@ -2,10 +2,11 @@
 
 import { type ConsumerRecord, partitionForKey } from "millrace";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { usePolling } from "../data/polling.js";
 import { client } from "../data/records.js";
 import { loadSchemas, shownRecord } from "../schemas/decoded-records.js";
-import { type LiveState, watchLive } from "./live.js";
-import { type From, parseFrom, rangesOf } from "./positions.js";
+import { type LiveState, type LiveWatch, watchLive } from "./live.js";
+import { type From, parseFrom, parseTime, type Ranges, rangesOf } from "./positions.js";
 import { RecordSearch, type SearchState } from "./record-search.js";
 import { keyMatcherOf, matcherOf } from "./search.js";
 import type { RecordQuery } from "./toolbar.js";
@@ -13,26 +14,39 @@ import type { RecordQuery } from "./toolbar.js";
 /** The records of the first page, and of each "Load more". */
 export const PAGE = 100;
 
-export interface Records {
+const RANGES_EVERY_MS = 3_000;
+
+interface Filter {
+  readonly matches: (record: ConsumerRecord) => boolean;
+  readonly missingFields: () => readonly string[];
+}
+
+export interface Records extends Filter {
   readonly from: From;
+  readonly to: From | undefined;
+  /** The ranges that the search covers. */
+  readonly scope: Ranges | undefined;
+  /** Whether the topic has gained or lost records in those ranges since the search began. */
+  readonly hasChanged: boolean;
   readonly search: SearchState | undefined;
   readonly live: LiveState | undefined;
   readonly error: unknown;
-  /** Looks for as many more. */
+  /** Looks for more. */
   more(): void;
-  /** Reads on until `count` records are found. Resolves to undefined after `stop`, or a failure. */
-  upTo(count: number): Promise<SearchState | undefined>;
   stop(): void;
-  /** Starts the search again. */
-  retry(): void;
+  /** Starts the search again, over the present ranges. */
+  retry(): Promise<void>;
 }
 
-function matcherFor(query: RecordQuery): (record: ConsumerRecord) => boolean {
+function filterOf(query: RecordQuery): Filter {
   const matches = matcherOf(query.search);
   const isKey = keyMatcherOf(query.key);
-  return (record) => {
-    const shown = shownRecord(record);
-    return (query.key === "" || isKey(shown)) && matches(shown);
+  return {
+    missingFields: matches.missingFields,
+    matches(record) {
+      const shown = shownRecord(record);
+      return (query.key === "" || isKey(shown) || isKey(record)) && matches(shown);
+    },
   };
 }
 
@@ -43,82 +57,111 @@ function matcherFor(query: RecordQuery): (record: ConsumerRecord) => boolean {
 const likelyPartitionOf = (key: string, partitionCount: number): number | undefined =>
   key === "" ? undefined : partitionForKey(new TextEncoder().encode(key), partitionCount);
 
-export function useRecords(topic: string, partitionCount: number, query: RecordQuery): Records {
-  const [state, setState] = useState<Pick<Records, "search" | "live" | "error">>(nothing);
-  const running = useRef<RecordSearch | undefined>(undefined);
-  const [attempt, setAttempt] = useState(0);
-  // A time such as "10m" is fixed when it is entered, so the page shows the moment that it read
-  // from. Showing times in another zone keeps the records.
-  const from = useMemo(() => parseFrom(query.from), [query.from, attempt]);
+/** Leaders answer in any order. */
+const textOf = (scope: Ranges | undefined): string =>
+  (scope?.ranges ?? [])
+    .map(({ from, partition, to }) => (from < to ? `${partition} ${from} ${to}` : ""))
+    .filter(Boolean)
+    .sort()
+    .join();
+
+function useLive(
+  topic: string,
+  partitions: readonly number[],
+  filter: Filter | undefined,
+): LiveState | undefined {
+  const [state, setState] = useState<LiveState>();
+  const watch = useRef<LiveWatch>(undefined);
   useEffect(() => {
-    let isOver = false;
-    setState(nothing);
-    running.current = undefined;
-    if (from.kind === "invalid") {
-      setState({ ...nothing, error: from.error });
-      return undefined;
+    setState(undefined);
+    const isHeld = (): boolean => (document.querySelector(".record-table")?.scrollTop ?? 0) > 0;
+    watch.current =
+      filter &&
+      watchLive({ ...filter, client, topic, prepare: loadSchemas, isHeld, onState: setState });
+    return watch.current?.stop;
+  }, [filter]);
+  useEffect(() => watch.current?.include(partitions), [filter, partitions.length]);
+  return filter && state;
+}
+
+/** @param follows whether the search starts again by itself when the topic changes */
+export function useRecords(
+  topic: string,
+  partitionCount: number,
+  query: RecordQuery,
+  { follows = false } = {},
+): Records {
+  const name = [topic, ...Object.values(query)];
+  const from = useMemo(() => parseFrom(query.from), [query.from]);
+  const isLive = from.kind === "live";
+  const to = useMemo(
+    () => (query.to === "" || isLive ? undefined : parseTime(query.to)),
+    [query.to, isLive],
+  );
+  const filter = useMemo(() => filterOf(query), name);
+  const partitions =
+    query.partition === ""
+      ? Array.from({ length: partitionCount }, (_, index) => index)
+      : [Number(query.partition)];
+  const [mistake] = [from, to].flatMap((each) => (each?.kind === "invalid" ? each.error : []));
+  const live = useLive(topic, partitions, isLive ? filter : undefined);
+  const readScope = async (): Promise<Ranges | undefined> =>
+    isLive || mistake
+      ? undefined
+      : await rangesOf(topic, partitions, from, to?.kind === "time" ? to.atMs : undefined);
+  const present = usePolling(readScope, RANGES_EVERY_MS, name);
+  // Rows must not move under the reader, so the search keeps the ranges of its start.
+  const [begun, setBegun] = useState<{ readonly filter: Filter; readonly scope: Ranges }>();
+  const scope = begun?.filter === filter ? begun.scope : undefined;
+  const [found, setFound] = useState<{ readonly filter: Filter; readonly search: SearchState }>();
+  const search = found?.filter === filter ? found.search : undefined;
+  const hasChanged =
+    scope !== undefined &&
+    present.data?.failures.length === 0 &&
+    textOf(present.data) !== textOf(scope);
+  const begin = (ranges: Ranges | undefined): void => ranges && setBegun({ filter, scope: ranges });
+  const isIdle = search?.status !== "reading";
+  useEffect(() => {
+    if (scope === undefined || (hasChanged && isIdle && (follows || search?.totalRecords === 0))) {
+      begin(present.data);
     }
-    const partitions =
-      query.partition === ""
-        ? Array.from({ length: partitionCount }, (_, index) => index)
-        : [Number(query.partition)];
-    const matches = matcherFor(query);
-    if (from.kind === "live") {
-      const onState = (live: LiveState): void => setState({ ...nothing, live, error: live.error });
-      const isHeld = (): boolean => (document.querySelector(".record-table")?.scrollTop ?? 0) > 0;
-      return watchLive({
+  }, [present.data]);
+  const running = useRef<RecordSearch>(undefined);
+  useEffect(() => {
+    const own =
+      scope &&
+      new RecordSearch({
+        ...scope,
+        ...filter,
         client,
         topic,
-        partitions,
+        likelyPartition: likelyPartitionOf(query.key, partitionCount),
+        newestFirst: from.kind === "latest",
         prepare: loadSchemas,
-        matches,
-        isHeld,
-        onState,
+        onState(state) {
+          // A repeated search shows the earlier rows until it has its own.
+          const isEarly = follows && search !== undefined && state.status === "reading";
+          if (running.current === own && !isEarly) {
+            setFound({ filter, search: state });
+          }
+        },
       });
-    }
-    rangesOf(topic, partitions, from).then(
-      (ranges) => {
-        if (!isOver) {
-          const newestFirst = from.kind === "latest";
-          const onState = (search: SearchState): void => {
-            if (!isOver) {
-              setState({ ...nothing, search, error: search.error });
-            }
-          };
-          const search = new RecordSearch({
-            ...ranges,
-            client,
-            topic,
-            likelyPartition: likelyPartitionOf(query.key, partitionCount),
-            newestFirst,
-            prepare: loadSchemas,
-            matches,
-            onState,
-          });
-          running.current = search;
-          void search.find(PAGE);
-        }
-      },
-      (error: unknown) => {
-        if (!isOver) {
-          setState({ ...nothing, error });
-        }
-      },
-    );
-    return () => {
-      isOver = true;
-      running.current?.stop();
-    };
-  }, [topic, partitionCount, from, ...Object.values(query)]);
-  const upTo: Records["upTo"] = async (count) => await running.current?.find(count);
+    running.current = own;
+    void own?.find(Math.max(PAGE, (follows && search?.found.length) || 0));
+    return () => own?.stop();
+  }, [scope]);
   return {
-    ...state,
+    ...filter,
     from,
-    more: () => void upTo((state.search?.found.length ?? 0) + PAGE * 5),
-    upTo,
-    retry: () => setAttempt(attempt + 1),
+    to,
+    scope,
+    hasChanged,
+    search,
+    live,
+    error: mistake ?? (live ?? search)?.error ?? (present.data ? undefined : present.error),
+    more: () => void running.current?.find((search?.found.length ?? 0) + PAGE * 5),
+    // The polling reports a failure.
+    retry: () => readScope().then(begin, () => undefined),
     stop: () => running.current?.stop(),
   };
 }
-
-const nothing = { search: undefined, live: undefined, error: undefined };

@@ -3,6 +3,7 @@
 import { type DecodedPart, RecordDecoder, type RecordPart } from "@millrace/client-schemas";
 import type { ConsumerRecord } from "millrace";
 import { cluster } from "../data/cluster.js";
+import type { PrintableRecord } from "../data/shared.js";
 import type { SearchedRecord } from "../records/search.js";
 import { callOptions, registry } from "./registry.js";
 
@@ -29,6 +30,25 @@ export const decodedPart = (record: ConsumerRecord, part: RecordPart): DecodedPa
 export function shownBytes(record: ConsumerRecord, part: RecordPart): Uint8Array | null {
   const decoded = decodedPart(record, part);
   return decoded !== undefined && "json" in decoded ? encoder.encode(decoded.json) : record[part];
+}
+
+/** Returns the record as `millrace consume --json` prints it. */
+export function printableRecord(record: ConsumerRecord): PrintableRecord {
+  const [decodedKey, decodedValue] = (["key", "value"] as const).map((part) => {
+    const decoded = decodedPart(record, part);
+    return decoded !== undefined && "json" in decoded ? decoded.json : undefined;
+  });
+  const { topic, partition, offset, timestamp, key, value, headers } = record;
+  return {
+    topic,
+    partition,
+    offset,
+    timestamp,
+    key,
+    value,
+    headers,
+    decoded: { key: decodedKey, value: decodedValue },
+  };
 }
 
 /** Returns the record as the page shows it. A part is decoded when a search first reads it. */

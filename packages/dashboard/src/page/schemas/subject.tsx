@@ -6,7 +6,7 @@ import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { usePolling } from "../data/polling.js";
 import { route, setQuery } from "../data/router.js";
-import { Button, CopyButton, Problem, Waiting } from "../ui/bits.js";
+import { Button, CopyButton, Pending } from "../ui/bits.js";
 import { Dialog, Field, Form } from "../ui/dialog.js";
 import { Select } from "../ui/select.js";
 import { diffLines } from "./line-diff.js";
@@ -35,12 +35,9 @@ async function load(subject: string, query: URLSearchParams): Promise<Subject> {
 
 export function SubjectView({ subject }: { readonly subject: string }): JSX.Element {
   const { query } = route.value;
-  const { data, error, reload } = usePolling(() => load(subject, query), 10_000, query.toString());
+  const { data, error } = usePolling(() => load(subject, query), 10_000, query.toString());
   const [isChanging, setChanging] = useState(false);
-  const closeDialog = (): void => {
-    setChanging(false);
-    reload();
-  };
+  const closeDialog = (): void => setChanging(false);
   return (
     <>
       <div class="head">
@@ -62,8 +59,7 @@ export function SubjectView({ subject }: { readonly subject: string }): JSX.Elem
           </>
         )}
       </div>
-      <Problem error={error} />
-      {data === undefined ? error === undefined && <Waiting /> : <Diff {...data} />}
+      {data === undefined ? <Pending error={error} /> : <Diff {...data} />}
       {isChanging && data !== undefined ? (
         <LevelDialog subject={subject} level={data.level} onClose={closeDialog} />
       ) : null}

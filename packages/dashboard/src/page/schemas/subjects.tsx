@@ -5,7 +5,7 @@ import { reason } from "../data/cluster.js";
 import { count, plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { go, link, route } from "../data/router.js";
-import { Empty, Problem, Snippet, Waiting } from "../ui/bits.js";
+import { Empty, Pending, Snippet } from "../ui/bits.js";
 import { NameFilter } from "../ui/navigation.js";
 import { type Column, Table } from "../ui/table.js";
 import { callOptions, registry } from "./registry.js";
@@ -54,9 +54,8 @@ export function SubjectsView(): JSX.Element {
         <NameFilter of="subjects" />
         <span class="fill">{subjects === undefined ? "" : plural(subjects.length, "subject")}</span>
       </div>
-      <Problem error={error} />
       {subjects === undefined ? (
-        error === undefined && <Waiting />
+        <Pending error={error} />
       ) : subjects.length > 0 ? (
         <Table
           label="Subjects"

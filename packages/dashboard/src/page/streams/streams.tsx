@@ -6,13 +6,12 @@ import {
   listApplications,
 } from "@millrace/streams/internal";
 import type { JSX } from "preact";
-import { Missing } from "../access/parts.js";
 import { cluster } from "../data/cluster.js";
 import { count, plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { go, link } from "../data/router.js";
 import { useWork } from "../data/use-work.js";
-import { Empty, Problem, Snippet, State } from "../ui/bits.js";
+import { Empty, Missing, Snippet, State } from "../ui/bits.js";
 import { type Column, Table } from "../ui/table.js";
 import { LagChart } from "../views/groups/lag-chart.js";
 import { Topology } from "./topology.js";
@@ -67,7 +66,6 @@ function Applications(): JSX.Element {
         <h1>Streams</h1>
         <span class="fill">{plural(data.length, "application")}</span>
       </div>
-      <Problem error={error} />
       {data.length > 0 ? (
         <Table
           label="Stream applications"
@@ -110,7 +108,6 @@ function Application({ name }: { readonly name: string }): JSX.Element {
           <a href={link(["groups", name])}>Processes and partitions</a>
         </span>
       </div>
-      <Problem error={error} />
       <Topology application={data} />
       {data.edges === undefined ? (
         <p class="quiet">The outputs appear once the application has started with this release.</p>

@@ -3,7 +3,9 @@
 import { signal } from "@preact/signals";
 import type { ButtonHTMLAttributes, ComponentChildren, JSX } from "preact";
 import { useRef } from "preact/hooks";
+import { act } from "../data/actions.js";
 import { reason } from "../data/cluster.js";
+import { isRefusal } from "../data/errors.js";
 import { Icon, type IconName } from "./icons.js";
 
 type Tone = "good" | "warn" | "bad" | "plain";
@@ -106,6 +108,22 @@ export const Waiting = (): JSX.Element => <p class="waiting">Loading…</p>;
 export const Pending = ({ error }: { readonly error: unknown }): JSX.Element =>
   error === undefined ? <Waiting /> : <Problem error={error} />;
 
+/** As `Pending`, for a whole view. A missing right is no fault, so it gets calm words. */
+export const Missing = ({
+  what,
+  error,
+}: {
+  readonly what: string;
+  readonly error: unknown;
+}): JSX.Element =>
+  isRefusal(error) ? (
+    <Empty title={`You may not see ${what}`}>
+      <p>{reason(error)}</p>
+    </Empty>
+  ) : (
+    <Pending error={error} />
+  );
+
 /** Code to copy. */
 export function Snippet({
   code,
@@ -157,28 +175,46 @@ export function CopyButton({
 interface Note {
   readonly id: number;
   readonly text: string;
-  readonly href: string | undefined;
+  readonly href?: string | undefined;
+  readonly isFailure?: boolean;
 }
 
 const notes = signal<readonly Note[]>([]);
 let lastNote = 0;
 
+function dismiss(id: number): void {
+  notes.value = notes.value.filter((note) => note.id !== id);
+}
+
 /** Says for a few seconds what was done. */
 export function notify(text: string, href?: string): void {
-  lastNote += 1;
-  const note = { id: lastNote, text, href };
-  notes.value = [...notes.value.slice(-2), note];
-  setTimeout(() => {
-    notes.value = notes.value.filter(({ id }) => id !== note.id);
-  }, 6_000);
+  const id = ++lastNote;
+  const kept = notes.value.filter((note) => note.isFailure || note.id >= id - 2);
+  notes.value = [...kept, { id, text, href }];
+  setTimeout(() => dismiss(id), 6_000);
 }
+
+/** Says what has failed, until the user dismisses it. */
+export function notifyFailure(text: string): void {
+  const others = notes.value.filter((note) => note.text !== text);
+  notes.value = [...others.slice(-2), { id: ++lastNote, text, isFailure: true }];
+}
+
+/** Runs a change that has no dialog. @param verb completes "Could not …" */
+export const attempt = (verb: string, change: () => Promise<void>): Promise<void> =>
+  act(change).catch((error: unknown) => notifyFailure(`Could not ${verb}: ${reason(error)}`));
 
 export function Notes(): JSX.Element {
   return (
     <div class="notes" role="status">
-      {notes.value.map(({ href, id, text }) => (
+      {notes.value.map(({ href, id, isFailure, text }) => (
         <p key={id}>
           {text} {href === undefined ? null : <a href={href}>Show it</a>}
+          {isFailure && (
+            <Button look="link" onClick={() => dismiss(id)}>
+              Dismiss
+            </Button>
+          )}
         </p>
       ))}
     </div>

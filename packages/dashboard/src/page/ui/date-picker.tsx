@@ -4,9 +4,11 @@ import type { JSX } from "preact";
 import { wallClock } from "../data/format.js";
 
 export function DatePicker({
+  label = "Pick a date and time",
   atMs,
   onPick,
 }: {
+  readonly label?: string;
   /** The moment that the calendar opens at; undefined: now. */
   readonly atMs: number | undefined;
   /** Gets the choice as text, in the zone that the page displays. */
@@ -16,8 +18,8 @@ export function DatePicker({
     <input
       type="datetime-local"
       class="date-picker"
-      aria-label="Pick a date and time"
-      title="Pick a date and time"
+      aria-label={label}
+      title={label}
       value={atMs === undefined ? "" : wallClock(atMs)}
       onChange={({ currentTarget: { value } }) => {
         if (value !== "") {

@@ -3,10 +3,14 @@
 
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { Button, Problem } from "./bits.js";
+import { act, useHold } from "../data/actions.js";
+import { reason } from "../data/cluster.js";
+import { Button, notifyFailure, Problem } from "./bits.js";
 
-/** The input that gets the focus; otherwise the browser picks the close button. */
-const FIRST_INPUT = ":is(input, textarea, select):not(:disabled)";
+/** The input that gets the focus; otherwise the browser picks the close button. A box may be a consent. */
+const FIRST_INPUT = ":is(input, textarea, select):not(:disabled, [type=checkbox])";
+/** A form says that it waits after this time. */
+const SLOW_MS = 1_500;
 
 export function Dialog({
   title,
@@ -20,6 +24,7 @@ export function Dialog({
   readonly children: ComponentChildren;
 }): JSX.Element {
   const element = useRef<HTMLDialogElement>(null);
+  useHold();
   useEffect(() => {
     element.current?.showModal();
     element.current?.querySelector<HTMLElement>(FIRST_INPUT)?.focus();
@@ -43,29 +48,44 @@ export function Form({
   action,
   look = "main",
   disabled = false,
+  waitText = "This is still running, and goes on if you close this window.",
   onSubmit,
   children,
 }: {
   readonly action: string;
   readonly look?: string;
   readonly disabled?: boolean;
-  readonly onSubmit: () => Promise<void>;
+  /** Shown while a slow action runs. */
+  readonly waitText?: string;
+  /** The signal aborts when the form is closed. */
+  readonly onSubmit: (closed: AbortSignal) => Promise<void>;
   readonly children: ComponentChildren;
 }): JSX.Element {
-  const [state, setState] = useState<{ isBusy: boolean; error?: unknown }>({ isBusy: false });
+  const [state, setState] = useState<{ isBusy: boolean; isSlow?: true; error?: unknown }>({
+    isBusy: false,
+  });
+  const [closing] = useState(() => new AbortController());
+  useEffect(() => () => closing.abort(), [closing]);
   const submit = async (event: Event): Promise<void> => {
     event.preventDefault();
     setState({ isBusy: true });
+    const timer = setTimeout(() => setState({ isBusy: true, isSlow: true }), SLOW_MS);
     try {
-      await onSubmit();
+      await act(() => onSubmit(closing.signal));
       setState({ isBusy: false });
     } catch (error) {
       setState({ isBusy: false, error });
+      if (closing.signal.aborted) {
+        notifyFailure(`${action}: ${reason(error)}`);
+      }
+    } finally {
+      clearTimeout(timer);
     }
   };
   return (
     <form onSubmit={submit}>
       {children}
+      {state.isSlow && <p role="status">{waitText}</p>}
       <Problem error={state.error} />
       <footer>
         <Button type="submit" look={look} disabled={disabled || state.isBusy}>

@@ -60,6 +60,16 @@ export function Table<Row>(props: TableProps<Row>): JSX.Element {
   const box = useRef<HTMLDivElement>(null);
   const window = useWindow(box, rows.length);
   const height = rowHeight();
+  const { keyOf, selected } = props;
+  useEffect(() => {
+    const element = box.current;
+    const top = rows.findIndex((row) => keyOf(row) === selected) * height;
+    if (element !== null && top >= 0) {
+      // The titles cover one row.
+      const least = top + 2 * height - element.clientHeight;
+      element.scrollTop = Math.min(top, Math.max(element.scrollTop, least));
+    }
+  }, [selected]);
   const shown = rows.slice(window.from, window.to);
   return (
     <div class={`table ${props.class ?? ""}`} ref={box}>

@@ -9,7 +9,7 @@ import { usePolling } from "../data/polling.js";
 import { link } from "../data/router.js";
 import { type ConnectedClient, connectedClients } from "../data/shared.js";
 import { clusterWatch } from "../data/stats.js";
-import { Pending, State } from "../ui/bits.js";
+import { Missing, State } from "../ui/bits.js";
 import { type Column, Table } from "../ui/table.js";
 import { ConfigTable } from "./config-table.js";
 
@@ -149,7 +149,7 @@ export function NodesView(): JSX.Element {
     2_000,
   );
   if (data === undefined) {
-    return <Pending error={error} />;
+    return <Missing what="the nodes" error={error} />;
   }
   const clients = connectedClients(data.nodes);
   return (

@@ -12,7 +12,7 @@ import { admin } from "../data/cluster.js";
 import { bytes, duration } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { pasteable, plainSetting, type RemovalPlan } from "../data/shared.js";
-import { Button, notify, Pending, Problem } from "../ui/bits.js";
+import { attempt, Button, notify, Pending, Problem } from "../ui/bits.js";
 import { Dialog, Form, TextField } from "../ui/dialog.js";
 import { Command } from "./command.js";
 import { PlanText, planOf } from "./removal.js";
@@ -54,11 +54,11 @@ const ownFirst = (one: ConfigEntry, other: ConfigEntry): number =>
   (one.key < other.key ? -1 : 1);
 
 export function ConfigTable({ resource }: { readonly resource: ConfigResource }): JSX.Element {
-  const { data, error, reload } = usePolling(
+  const { data, error } = usePolling(
     // A node that is away is said to be, soon.
     () => admin.describeConfig(resource, { timeoutMs: 3_000 }),
-    0,
-    JSON.stringify(resource),
+    5_000,
+    resource,
   );
   const [editing, setEditing] = useState<ConfigEntry>();
   if (data === undefined && isMillraceError(error) && error.code === "BROKER_NOT_AVAILABLE") {
@@ -93,12 +93,7 @@ export function ConfigTable({ resource }: { readonly resource: ConfigResource })
         ))}
       </dl>
       {editing === undefined ? null : (
-        <EditSetting
-          resource={resource}
-          entry={editing}
-          onClose={() => setEditing(undefined)}
-          onChange={reload}
-        />
+        <EditSetting resource={resource} entry={editing} onClose={() => setEditing(undefined)} />
       )}
     </>
   );
@@ -128,12 +123,10 @@ function EditSetting({
   resource,
   entry,
   onClose,
-  onChange,
 }: {
   readonly resource: ConfigResource;
   readonly entry: ConfigEntry;
   readonly onClose: () => void;
-  readonly onChange: () => void;
 }): JSX.Element {
   const [value, setValue] = useState(entry.value ?? "");
   const { command, source } = scopeOf(resource, `${entry.key}=${value}`);
@@ -141,7 +134,6 @@ function EditSetting({
   const apply = async (change: ConfigChange): Promise<void> => {
     await admin.alterConfig(resource, change);
     onClose();
-    onChange();
     notify(`${entry.key} is changed.`);
   };
   const propose = async (change: ConfigChange): Promise<void> => {
@@ -184,10 +176,7 @@ function EditSetting({
         />
         <Command text={command} />
         {entry.source === source ? (
-          <Button
-            look="link"
-            onClick={() => reset().catch((error: unknown) => notify(String(error)))}
-          >
+          <Button look="link" onClick={() => attempt(`reset ${entry.key}`, reset)}>
             Reset to default
             {entry.fallback === undefined ? null : (
               <>: {readable({ ...entry, value: entry.fallback })}</>

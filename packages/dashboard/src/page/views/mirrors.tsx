@@ -6,7 +6,8 @@ import { admin } from "../data/cluster.js";
 import { count, duration, plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { link } from "../data/router.js";
-import { Empty, Problem, Snippet, State, Waiting } from "../ui/bits.js";
+import { isFailing } from "../data/shared.js";
+import { Empty, Missing, Problem, Snippet, State } from "../ui/bits.js";
 import { type Column, Table } from "../ui/table.js";
 
 interface Row {
@@ -22,9 +23,10 @@ const topicLink = (name: string, text = name): JSX.Element => (
 const ifKnown = (value: number | null | undefined, format: (value: number) => string): string =>
   typeof value === "number" ? format(value) : "–";
 
-function stateOf({ mirror: { problems, state } }: Row): JSX.Element {
+function stateOf({ mirror, topic }: Row): JSX.Element {
+  const { state } = mirror;
   const tone = state === "running" ? "good" : state === "promoted" ? "plain" : "warn";
-  return problems.length > 0 ? (
+  return isFailing(mirror, topic?.name) ? (
     <State tone="bad">{state}, failing</State>
   ) : (
     <State tone={tone}>{state}</State>
@@ -67,7 +69,6 @@ export function MirrorsView(): JSX.Element {
         <h1>Mirrors</h1>
         <span class="fill">{mirrors === undefined ? "" : plural(mirrors.length, "mirror")}</span>
       </div>
-      <Problem error={error} />
       {mirrors?.flatMap(({ name, problems }) =>
         problems.map(({ cause, message, subject }) => (
           <Problem
@@ -80,7 +81,7 @@ export function MirrorsView(): JSX.Element {
         notes.map((note) => <p key={`${name} ${note}`}>{`Mirror ${name}: ${note}`}</p>),
       )}
       {rows === undefined ? (
-        error === undefined && <Waiting />
+        <Missing what="the mirrors" error={error} />
       ) : rows.length > 0 ? (
         <Table
           label="Mirrored topics"

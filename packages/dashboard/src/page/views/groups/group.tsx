@@ -136,7 +136,7 @@ export function GroupView({ groupId }: { readonly groupId: string }): JSX.Elemen
           onClick={() => setDialog("delete")}
         />
       </div>
-      <Problem error={error ?? lagError} />
+      <Problem error={lagError} />
       <Problem error={stuck && waitText(groupId, stuck)} />
       <LagChart groups={health === undefined ? [] : [health]} />
       {lags.data === undefined ? (
@@ -162,9 +162,7 @@ export function GroupView({ groupId }: { readonly groupId: string }): JSX.Elemen
           keyOf={({ memberId }) => memberId}
         />
       )}
-      {dialog === "move" ? (
-        <MoveGroup group={group} rows={rows} onClose={close} onMoved={lags.reload} />
-      ) : null}
+      {dialog === "move" ? <MoveGroup group={group} rows={rows} onClose={close} /> : null}
       {dialog === "delete" ? <DeleteGroup group={group} onClose={close} /> : null}
     </>
   );

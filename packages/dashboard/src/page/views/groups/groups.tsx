@@ -2,13 +2,16 @@
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { admin } from "../../data/cluster.js";
+import { isRefusal } from "../../data/errors.js";
 import { count, duration, plural } from "../../data/format.js";
 import { go, link, route } from "../../data/router.js";
 import type { GroupHealth } from "../../data/shared.js";
 import { useWork } from "../../data/use-work.js";
-import { Empty, Problem, Snippet, Waiting } from "../../ui/bits.js";
+import { Empty, Pending, Snippet } from "../../ui/bits.js";
 import { NameFilter } from "../../ui/navigation.js";
 import { type Column, type Sort, sorted, Table } from "../../ui/table.js";
+import { NameList } from "../name-list.js";
 import { isWhole, SilentNodes } from "../silent-nodes.js";
 import { consumerCode } from "../snippets.js";
 import { GroupState } from "./group-state.js";
@@ -73,6 +76,18 @@ export function GroupsTable({ groups }: { readonly groups: readonly GroupHealth[
   );
 }
 
+const GroupNames = (): JSX.Element => (
+  <NameList
+    of="groups"
+    load={() => admin.listGroups()}
+    nameOf={({ groupId }) => groupId}
+    columns={[
+      { title: "State", cell: ({ state }) => <GroupState state={state} stall={null} /> },
+      { title: "Members", isNumber: true, cell: ({ memberCount }) => count(memberCount) },
+    ]}
+  />
+);
+
 export function GroupsView(): JSX.Element {
   const { data, error } = useWork();
   const filter = route.value.query.get("q") ?? "";
@@ -86,12 +101,13 @@ export function GroupsView(): JSX.Element {
         <NameFilter of="groups" />
         <span class="fill">{groups === undefined ? "" : plural(groups.length, "group")}</span>
       </div>
-      <Problem error={error} />
       <SilentNodes traffic={data?.traffic} effect="groups that it coordinates are not listed" />
       {data === undefined || groups === undefined ? (
-        error === undefined ? (
-          <Waiting />
-        ) : null
+        isRefusal(error) ? (
+          <GroupNames />
+        ) : (
+          <Pending error={error} />
+        )
       ) : groups.length > 0 ? (
         <>
           <LagChart groups={groups} />

@@ -51,12 +51,10 @@ export function MoveGroup({
   group: { groupId, members },
   rows,
   onClose,
-  onMoved,
 }: {
   readonly group: GroupDescription;
   readonly rows: readonly GroupLag[];
   readonly onClose: () => void;
-  readonly onMoved: () => void;
 }): JSX.Element {
   const [choice, setChoice] = useState<string>("earliest");
   const [text, setText] = useState("");
@@ -83,7 +81,6 @@ export function MoveGroup({
     }));
     await admin.alterGroupOffsets(groupId, offsets);
     onClose();
-    onMoved();
     notify(`The offsets of ${groupId} were reset in ${plural(moves.length, "partition")}.`);
   };
   const [, , example, valueLabel] = choices.find(([name]) => name === choice) ?? choices[0];
@@ -128,7 +125,7 @@ export function MoveGroup({
         <Problem error={error ?? plan.error} />
         {moves.some(({ isCut }) => isCut) ? (
           <p class="quiet">
-            Where a partition does not reach that far, becomes the log's start or end.
+            A partition that does not reach that far gets the offset of its start or its end.
           </p>
         ) : null}
         <Plan moves={moves} />
@@ -157,7 +154,7 @@ function Plan({ moves }: { readonly moves: readonly GroupMove[] }): JSX.Element 
           </tr>
         </thead>
         <tbody>
-          {moves.slice(0, 200).map((move) => (
+          {moves.map((move) => (
             <tr key={`${move.topic}-${move.partition}`}>
               <td>{move.topic}</td>
               <td class="number">{move.partition}</td>
@@ -168,7 +165,6 @@ function Plan({ moves }: { readonly moves: readonly GroupMove[] }): JSX.Element 
           ))}
         </tbody>
       </table>
-      {moves.length > 200 ? <p>and {count(moves.length - 200)} more</p> : null}
     </div>
   );
 }

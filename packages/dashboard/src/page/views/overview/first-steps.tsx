@@ -6,7 +6,7 @@ import { useEffect } from "preact/hooks";
 import { admin, brokerUrl } from "../../data/cluster.js";
 import { go, link } from "../../data/router.js";
 import { pasteable } from "../../data/shared.js";
-import { Button, CopyButton, notify, Snippet } from "../../ui/bits.js";
+import { attempt, Button, CopyButton, notify, Snippet } from "../../ui/bits.js";
 
 const code = (url: string): string => `import { Millrace } from "millrace";
 
@@ -73,10 +73,7 @@ export function FirstSteps(): JSX.Element {
       <p>
         No topics yet. Send the first record from your program or a terminal: it appears here at
         once.{" "}
-        <Button
-          look="link"
-          onClick={() => sendDemo().catch((error: unknown) => notify(String(error)))}
-        >
+        <Button look="link" onClick={() => attempt("send the records", sendDemo)}>
           Or send demo records
         </Button>
       </p>

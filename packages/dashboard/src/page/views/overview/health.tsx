@@ -2,13 +2,14 @@
 
 import type { ClusterTraffic } from "millrace";
 import type { JSX } from "preact";
+import { useState } from "preact/hooks";
 import { reason } from "../../data/cluster.js";
 import { count, plural } from "../../data/format.js";
 import type { Polled } from "../../data/polling.js";
 import { link } from "../../data/router.js";
 import { clusterFigures, trafficProblems } from "../../data/shared.js";
 import type { Work } from "../../data/work.js";
-import { State } from "../../ui/bits.js";
+import { Button, State } from "../../ui/bits.js";
 import "../../cluster/problems.css";
 
 const PROBLEMS_SHOWN = 8;
@@ -19,9 +20,10 @@ const severities = Object.keys(tones);
 type Shown = Pick<Work["links"][number], "href" | "message" | "severity" | "title">;
 
 function ProblemList({ problems }: { readonly problems: readonly Shown[] }): JSX.Element | null {
+  const [most, setMost] = useState(PROBLEMS_SHOWN);
   return problems.length === 0 ? null : (
     <ul class="problems">
-      {problems.slice(0, PROBLEMS_SHOWN).map(({ href, message, severity, title }) => (
+      {problems.slice(0, most).map(({ href, message, severity, title }) => (
         <li key={message}>
           <State tone={tones[severity]}>{severity}</State>
           <span>
@@ -29,8 +31,27 @@ function ProblemList({ problems }: { readonly problems: readonly Shown[] }): JSX
           </span>
         </li>
       ))}
+      {problems.length > most && (
+        <li>
+          <Button look="link" onClick={() => setMost(Number.POSITIVE_INFINITY)}>
+            Show {count(problems.length - most)} more
+          </Button>
+        </li>
+      )}
     </ul>
   );
+}
+
+function pageOf({
+  message,
+  topic,
+}: ReturnType<typeof trafficProblems>[number]): Pick<Shown, "href" | "title"> {
+  if (topic !== undefined) {
+    return { title: "Partitions", href: link(["topics", topic, "partitions"]) };
+  }
+  return /^Brokers? [\d, ]+: mirror /.test(message)
+    ? { title: "Mirrors", href: link(["mirrors"]) }
+    : { title: "Brokers", href: link(["cluster"]) };
 }
 
 export function Health({
@@ -40,12 +61,7 @@ export function Health({
   readonly stats: ClusterTraffic;
   readonly work: Polled<Work>;
 }): JSX.Element {
-  const ofCluster = trafficProblems(stats).map(({ message, severity, topic }) => ({
-    message,
-    severity,
-    title: topic === undefined ? "Brokers" : "Partitions",
-    href: link(topic === undefined ? ["cluster"] : ["topics", topic, "partitions"]),
-  }));
+  const ofCluster = trafficProblems(stats).map((problem) => ({ ...problem, ...pageOf(problem) }));
   const ofWork: Shown[] = [...(work.data?.links ?? [])];
   if (work.error !== undefined) {
     const message = `Groups and dead letters could not be checked: ${reason(work.error)}`;
@@ -75,13 +91,6 @@ export function Health({
     >
       <h1>{plural(problemCount, "problem")}</h1>
       <ProblemList problems={problems} />
-      {problems.length > PROBLEMS_SHOWN ? (
-        <p>
-          and {count(problems.length - PROBLEMS_SHOWN)} more: see{" "}
-          <a href={link(["groups"])}>Groups</a> and{" "}
-          <a href={link(["dead-letters"])}>Dead letters</a>
-        </p>
-      ) : null}
     </section>
   );
 }

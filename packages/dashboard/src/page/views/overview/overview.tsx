@@ -3,6 +3,7 @@
 import type { ClusterTraffic, TopicTraffic } from "millrace";
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
+import { isRefusal } from "../../data/errors.js";
 import { bytes, count, micros, short } from "../../data/format.js";
 import { usePolling } from "../../data/polling.js";
 import { link } from "../../data/router.js";
@@ -14,7 +15,7 @@ import {
 } from "../../data/shared.js";
 import { clusterWatch } from "../../data/stats.js";
 import { useWork } from "../../data/use-work.js";
-import { Choices, Pending, Problem } from "../../ui/bits.js";
+import { Choices, Empty, Pending } from "../../ui/bits.js";
 import { Chart, Spark } from "../../ui/chart.js";
 import { later } from "../../ui/later.js";
 import { GroupState } from "../groups/group-state.js";
@@ -58,6 +59,17 @@ export function Overview(): JSX.Element {
   const last = useRef<ClusterTraffic>(undefined);
   last.current = data ?? last.current;
   const stats = last.current;
+  if (isRefusal(error)) {
+    return (
+      <Empty title="You may not see the cluster's figures">
+        <p>
+          They take the right <code>describe cluster</code>. You can open your{" "}
+          <a href={link(["topics"])}>topics</a>, <a href={link(["groups"])}>groups</a> and{" "}
+          <a href={link(["queues"])}>queues</a>.
+        </p>
+      </Empty>
+    );
+  }
   if (stats === undefined) {
     return <Pending error={error} />;
   }
@@ -71,7 +83,11 @@ export function Overview(): JSX.Element {
   }
   return (
     <>
-      {error === undefined ? <Health stats={stats} work={work} /> : <Problem error={error} />}
+      {error === undefined ? (
+        <Health stats={stats} work={work} />
+      ) : (
+        <h1>The cluster's health is unknown</h1>
+      )}
       <Numbers stats={stats} />
       <div class="head">
         <h2>Traffic</h2>

@@ -72,16 +72,10 @@ async function readKeyIndex(topic: string): Promise<boolean | undefined> {
   return (await metadata.topic(topic)).hasKeyIndex;
 }
 
-export function PartitionsTable({
-  topic,
-  onChange,
-}: {
-  readonly topic: TopicDescription;
-  readonly onChange: () => void;
-}): JSX.Element {
+export function PartitionsTable({ topic }: { readonly topic: TopicDescription }): JSX.Element {
   const [isAdding, setAdding] = useState(false);
   const { name } = topic;
-  const hasKeyIndex = usePolling(() => readKeyIndex(name), 0, name).data === true;
+  const hasKeyIndex = usePolling(() => readKeyIndex(name), 10_000, name).data === true;
   return (
     <>
       <Table
@@ -102,9 +96,7 @@ export function PartitionsTable({
           </Button>
         </p>
       )}
-      {isAdding ? (
-        <AddPartitions topic={topic} onClose={() => setAdding(false)} onChange={onChange} />
-      ) : null}
+      {isAdding ? <AddPartitions topic={topic} onClose={() => setAdding(false)} /> : null}
     </>
   );
 }
@@ -112,11 +104,9 @@ export function PartitionsTable({
 function AddPartitions({
   topic,
   onClose,
-  onChange,
 }: {
   readonly topic: TopicDescription;
   readonly onClose: () => void;
-  readonly onChange: () => void;
 }): JSX.Element {
   const now = topic.partitions.length;
   const [total, setTotal] = useState(String(now * 2));
@@ -127,7 +117,6 @@ function AddPartitions({
   const add = async (): Promise<void> => {
     await admin.createPartitions(topic.name, Number(total), { allowReordering });
     onClose();
-    onChange();
     notify(`${topic.name} has ${plural(Number(total), "partition")}.`);
   };
   return (

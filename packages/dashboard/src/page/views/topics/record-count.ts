@@ -1,7 +1,8 @@
 // The number of a topic's records, marked where it is only an upper bound.
 
-import { type ClusterTraffic, isMillraceError, type TopicTraffic } from "millrace";
+import type { ClusterTraffic, TopicTraffic } from "millrace";
 import { useRef } from "preact/hooks";
+import { isRefusal } from "../../data/errors.js";
 import { usePolling } from "../../data/polling.js";
 import { clusterWatch } from "../../data/stats.js";
 
@@ -21,6 +22,6 @@ export function useTopicStats(): ClusterTraffic | undefined {
     async () => (isRefused.current ? undefined : await clusterWatch.read({ include: ["topics"] })),
     5_000,
   );
-  isRefused.current ||= isMillraceError(error) && error.code === "CLUSTER_AUTHORIZATION_FAILED";
+  isRefused.current ||= isRefusal(error);
   return data;
 }

@@ -18,17 +18,22 @@ const limitsIn = (entries: readonly ConfigEntry[]): string[] =>
 
 /** Returns a function that gives the text for a topic of the list. */
 export function useCleanup(topics: readonly TopicTraffic[]): (topic: TopicTraffic) => string {
-  const known = useRef(new Map<string, string[] | undefined>()).current;
   const names = topics.slice(0, TOPICS_MAX).map(({ name }) => name);
-  const readMissing = async (): Promise<number> => {
-    const missing = names.filter((name) => !known.has(name)).map((topic) => ({ topic }));
-    const configs = missing.length === 0 ? [] : await readableConfigs(admin, missing);
-    for (const [at, { topic }] of missing.entries()) {
-      known.set(topic, configs[at]?.length ? limitsIn(configs[at]) : undefined);
+  // The earlier texts stay while a filter changes the list.
+  const known = useRef(new Map<string, string[] | undefined>()).current;
+  const read = async (): Promise<void> => {
+    const configs =
+      names.length === 0
+        ? []
+        : await readableConfigs(
+            admin,
+            names.map((topic) => ({ topic })),
+          );
+    for (const [at, name] of names.entries()) {
+      known.set(name, configs[at]?.length ? limitsIn(configs[at]) : undefined);
     }
-    return known.size;
   };
-  usePolling(readMissing, 0, names.toSorted().join());
+  usePolling(read, 30_000, names.toSorted());
   return ({ cleanupPolicy, name }) => {
     const causes = [
       ...(cleanupPolicy.includes("compact") ? ["key"] : []),

@@ -1,15 +1,11 @@
 // One topic: its records first, then what it is made of.
 
-import {
-  type ClusterTraffic,
-  type ConsumerRecord,
-  isMillraceError,
-  type TopicDescription,
-} from "millrace";
+import type { ClusterTraffic, ConsumerRecord, TopicDescription } from "millrace";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { admin, LEADER_TIMEOUT_MS } from "../../data/cluster.js";
-import { ago, bytes, count, plural } from "../../data/format.js";
+import { isGone } from "../../data/errors.js";
+import { ago, bytes, count, fullTime, plural } from "../../data/format.js";
 import { usePolling } from "../../data/polling.js";
 import { go, link } from "../../data/router.js";
 import { pasteable } from "../../data/shared.js";
@@ -47,14 +43,14 @@ export function TopicView({
   readonly rest: readonly string[];
 }): JSX.Element {
   const [tab] = rest;
-  const { data, error, reload } = usePolling(
+  const { data, error } = usePolling(
     () => admin.describeTopic(topic, { timeoutMs: LEADER_TIMEOUT_MS }),
     5_000,
     topic,
   );
   const traffic = useTopicStats();
   const [isDeleting, setDeleting] = useState(false);
-  if (data === undefined || isGone(error)) {
+  if (data === undefined) {
     return error === undefined ? <Waiting /> : <MissingTopic topic={topic} error={error} />;
   }
   const isRecord = tab !== undefined && /^\d+$/.test(tab);
@@ -89,7 +85,7 @@ export function TopicView({
           canSend={data.readOnlyReason === undefined}
         />
       ) : (
-        <Tab key={data.topicId} tab={tab} topic={data} onChange={reload} />
+        <Tab key={data.topicId} tab={tab} topic={data} />
       )}
       {isDeleting ? (
         <DeleteTopic
@@ -105,17 +101,15 @@ export function TopicView({
 function Tab({
   tab,
   topic,
-  onChange,
 }: {
   readonly tab: string | undefined;
   readonly topic: TopicDescription;
-  readonly onChange: () => void;
 }): JSX.Element {
   switch (tab) {
     case "key":
       return <KeyHistory topic={topic.name} />;
     case "partitions":
-      return <PartitionsTable topic={topic} onChange={onChange} />;
+      return <PartitionsTable topic={topic} />;
     case "groups":
       return <TopicGroups topic={topic.name} />;
     case "config":
@@ -150,9 +144,6 @@ function factsOf(
     : "";
   return `${records} in ${counted}${plural(partitions.length, "partition")}, ${bytes(size)}${remote}`;
 }
-
-const isGone = (error: unknown): boolean =>
-  isMillraceError(error) && error.code === "UNKNOWN_TOPIC_OR_PARTITION";
 
 function MissingTopic({
   topic,
@@ -192,7 +183,7 @@ function OneRecord(place: {
   const { canSend, offset, partition, topic } = place;
   const { data, error } = usePolling(
     () => findRecord(topic, partition, offset),
-    0,
+    10_000,
     `${topic} ${partition} ${offset}`,
   );
   const [again, setAgain] = useState<ConsumerRecord>();
@@ -264,7 +255,7 @@ function DeleteTopic({
           <p>
             All its records go with it. Until its backups expire,{" "}
             <code>{pasteable`millrace topics restore ${topic}`}</code> brings back those from before{" "}
-            {new Date(backupMs).toLocaleString()}.
+            {fullTime(backupMs)}.
           </p>
         )}
         <PlannedRemoval removal={{ kind: "deleteTopics", topics: [topic] }} />

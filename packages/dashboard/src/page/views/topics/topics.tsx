@@ -4,16 +4,18 @@ import type { ClusterTraffic, TopicTraffic } from "millrace";
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { admin } from "../../data/cluster.js";
+import { isRefusal } from "../../data/errors.js";
 import { ago, bytes, count, plural, short } from "../../data/format.js";
 import { usePolling } from "../../data/polling.js";
 import { go, link, route, setQuery } from "../../data/router.js";
 import { topicState } from "../../data/shared.js";
 import { clusterWatch } from "../../data/stats.js";
-import { Button, Empty, notify, Problem, State, Waiting } from "../../ui/bits.js";
+import { Button, Empty, notify, Pending, State } from "../../ui/bits.js";
 import { Dialog, Field, Form, TextField } from "../../ui/dialog.js";
 import { NameFilter } from "../../ui/navigation.js";
 import { Select } from "../../ui/select.js";
 import { type Column, type Sort, sorted, Table } from "../../ui/table.js";
+import { NameList } from "../name-list.js";
 import { SilentNodes } from "../silent-nodes.js";
 import { boundOf } from "./record-count.js";
 import { useCleanup } from "./topic-cleanup.js";
@@ -78,6 +80,18 @@ const columnsAt = (
   },
 ];
 
+const TopicNames = (options: { readonly includeInternal: boolean }): JSX.Element => (
+  <NameList
+    of="topics"
+    load={() => admin.listTopics(options)}
+    nameOf={({ name }) => name}
+    columns={[
+      { title: "Partitions", isNumber: true, cell: ({ partitions }) => count(partitions) },
+      { title: "Replicas", isNumber: true, cell: ({ replicationFactor }) => replicationFactor },
+    ]}
+  />
+);
+
 export function TopicsView(): JSX.Element {
   const [size, setSize] = useState(0);
   const { data, error } = usePolling(
@@ -126,12 +140,13 @@ export function TopicsView(): JSX.Element {
           Create…
         </Button>
       </div>
-      <Problem error={error} />
       <SilentNodes traffic={data} effect="records in partitions that it leads are not counted" />
       {data === undefined ? (
-        error === undefined ? (
-          <Waiting />
-        ) : null
+        isRefusal(error) ? (
+          <TopicNames key={withInternal} includeInternal={withInternal} />
+        ) : (
+          <Pending error={error} />
+        )
       ) : rows.length === 0 ? (
         <Empty title={filter === "" ? "No topics yet" : "No topic has this in its name"}>
           {filter === "" ? (
