@@ -44,6 +44,7 @@ export type { ClusterPort } from "./cluster-port.js";
 export { type ClusterTraffic, ClusterWatch, type TopicTraffic } from "./cluster-watch.js";
 // Backups
 export { BackupAdmin, type BackupStatus, type CreateBackupOptions } from "./features/backups.js";
+export { chosenKey, keyOption } from "./features/jobs/chosen-key.js";
 export { countDone } from "./features/jobs/done-count.js";
 export { countJobs, countStates, endOf, findJob, resultOf } from "./features/jobs/job-answers.js";
 export {
@@ -83,6 +84,7 @@ export type {
   JobStatus,
   LimitedKey,
   ListJobsOptions,
+  PauseOptions,
   QueueJob,
   QueueSettings,
   RateLimit,
@@ -92,6 +94,7 @@ export type {
   UnknownJob,
 } from "./features/queue-types.js";
 export type { QueueAdmin } from "./features/queues.js";
+export { keyRateLimit, lockLength } from "./features/queues.js";
 export type {
   RestoredTopic,
   RestoreProgress,

@@ -119,6 +119,7 @@ export {
   SCHEMAS_TOPIC,
 } from "./image/metadata-topic.js";
 export { NEWEST_KNOWN as METADATA_VERSION_MAX, olderBrokers } from "./image/metadata-version.js";
+export { keyWord } from "./image/paused-keys.js";
 export {
   type QueueSettingName,
   type QueueSettingValues,

@@ -41,7 +41,7 @@ export interface AddOptions
    * It needs a queue with one partition.
    */
   readonly unique?: boolean | undefined;
-  /** The job's key, such as its tenant. `maxRunningPerKey` counts by it, and it chooses the partition. */
+  /** The job's key, such as its tenant. The settings for keys count by it, and it chooses the partition. */
   readonly key?: string | Uint8Array | null | undefined;
   /**
    * The longest wait of a debounce, from the first of the jobs that replace each other. It needs

@@ -74,7 +74,9 @@ export async function clearJobs(
   { admin, cluster: client, workers }: QueueParts,
   { groupId, options: { signal } }: JobQuery,
   given: readonly ClearedState[],
-  filter: NonNullable<Parameters<typeof prepareDrop>[1]>,
+  filter: NonNullable<Parameters<typeof prepareDrop>[1]> & {
+    readonly key?: Uint8Array | undefined;
+  },
 ): Promise<number> {
   const topic = groupId;
   if (filter.jobIds !== undefined) {
@@ -85,6 +87,13 @@ export async function clearJobs(
     : undefined;
   const states = given.filter((state) => state !== "failed");
   const removed =
-    states.length === 0 ? 0 : await admin.queues.clear(groupId, { signal, topic, states });
+    states.length === 0
+      ? 0
+      : await admin.queues.clear(groupId, {
+          signal,
+          topic,
+          states,
+          ...(filter.key && { key: filter.key }),
+        });
   return removed + ((await drop?.()) ?? 0);
 }

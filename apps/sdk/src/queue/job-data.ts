@@ -37,7 +37,7 @@ function sendable(value: unknown): unknown {
 /** The JSON and the printed form have the data in place of the stored bytes. */
 function shown(job: JobStatus): object {
   if (!("value" in job)) {
-    return { ...job };
+    return { ...job, ...("key" in job && { key: shownBytes(job.key) }) };
   }
   const { key, value: _, ...rest } = job;
   return { ...rest, key: shownBytes(key) };
@@ -60,7 +60,7 @@ const shownForms: PropertyDescriptorMap = {
 
 /** Returns the state without `data`. Its JSON also leaves out the stored value. */
 export function withoutData<State extends JobStatus>(state: State): State {
-  return "value" in state ? Object.defineProperties({ ...state }, shownForms) : state;
+  return "key" in state ? Object.defineProperties({ ...state }, shownForms) : state;
 }
 
 export async function withData<State extends JobStatus, Data>(
@@ -71,7 +71,7 @@ export async function withData<State extends JobStatus, Data>(
   const job: JobStatus = state;
   if (!("value" in job)) {
     return delayedValue === undefined
-      ? state
+      ? withoutData(state)
       : Object.defineProperties({ ...state, ...decoded(delayedValue, source) }, shownForms);
   }
   if (job.offset < 0) {

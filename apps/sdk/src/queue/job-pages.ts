@@ -2,6 +2,8 @@
 
 import type { DelayedJob, QueueJob } from "@millrace/client-admin";
 import {
+  chosenKey,
+  keyOption,
   type ListedJob,
   type ListPosition,
   listedStates,
@@ -36,6 +38,8 @@ export type ListedState = "delayed" | "waiting" | "running" | "retrying" | "fail
 export interface JobListOptions<State extends ListedState = ListedState> {
   /** The list has only jobs in this state. */
   readonly state: State;
+  /** Only the jobs with this key, which the client finds by a scan of the state. Undefined and null are refused. */
+  readonly key?: string | Uint8Array;
   /** The most jobs of the page, up to 1,000. Default 100. */
   readonly limit?: number | undefined;
   /** The `next` of the previous page. */
@@ -80,6 +84,7 @@ export const listedState: Rule<ListedState> = (value, name) => {
 
 const listOptions = {
   state: listedState,
+  ...keyOption,
   limit: withDefault(integerFrom(1, LISTED_JOBS_MAX), 100),
   after: optional(textOf("the next of the previous page")),
   data: withDefault(trueOrFalse, true),
@@ -124,14 +129,16 @@ export async function readJobPage<Result, Data, State extends ListedState>(
     hints,
     refuseUnknown,
   );
+  const key = chosenKey(options);
   const { parts, results, serdes } = source;
   const query = parts.queryOf({ signal });
   const topic = query.groupId;
   const withResult = state === "done" && results !== undefined;
-  const list = `${topic} ${state} ${withResult}`;
+  const list = `${topic} ${state} ${withResult}${key === undefined ? "" : ` ${key.join()}`}`;
   const listed = await listJobs(query, {
     state,
     topic,
+    key,
     limit: limit + 1,
     endsWithProbe: true,
     after: after === undefined ? undefined : { topic, numbers: numbersOf(list, after) },

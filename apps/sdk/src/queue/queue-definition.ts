@@ -1,6 +1,6 @@
 // A queue as a plain value, which senders and workers share: `defineQueue("emails", { data: Email })`.
 
-import type { RateLimit } from "@millrace/client-admin";
+import { keyRateLimit, lockLength, type RateLimit } from "@millrace/client-admin";
 import type { RetryOptions } from "@millrace/client-consumer";
 import { retryOption } from "@millrace/client-consumer";
 import {
@@ -101,6 +101,16 @@ export interface QueueOptions<In, Out, ResultIn = unknown, ResultOut = ResultIn>
    */
   readonly maxRunningPerKey?: number | null | undefined;
   /**
+   * The most jobs with one `key` that start, such as `"5/s"`, and at least one a minute. It is set and
+   * removed like `maxRunning`. With any setting for keys, the keys take turns.
+   */
+  readonly limitPerKey?: `${number}/${string}` | null | undefined;
+  /**
+   * How long a job stays with a worker whose event loop is blocked, from a second to an hour. A starting
+   * worker sets it, and null returns to the broker's default of 30 s. Default: the queue stays as it is.
+   */
+  readonly lockMs?: Duration | null | undefined;
+  /**
    * Whether jobs start in the order of their `priority`. It needs a queue of one partition. The queue's
    * first use turns it on, and with false a starting worker turns it off. Default: the queue stays as it is.
    */
@@ -126,6 +136,8 @@ export interface QueueDefinition<In = unknown, Out = In, ResultIn = unknown, Res
   readonly limit: RateLimit | null | undefined;
   readonly maxRunning?: number | null | undefined;
   readonly maxRunningPerKey?: number | null | undefined;
+  readonly limitPerKey?: RateLimit | null | undefined;
+  readonly lockMs?: number | null | undefined;
   readonly prioritized?: boolean | undefined;
   readonly partitions: number | undefined;
 }
@@ -182,6 +194,8 @@ const queueOptions = {
   limit: optional(limit),
   maxRunning: optional(runningLimit),
   maxRunningPerKey: optional(runningLimit),
+  limitPerKey: optional((value, name) => keyRateLimit(limit(value, name), name)),
+  lockMs: optional(lockLength),
   prioritized: optional(trueOrFalse),
   partitions: optional(integerFrom(1, INT32_MAX)),
 };
@@ -192,6 +206,7 @@ const hints: OptionHints = {
   concurrency:
     "that is for work(handler, { concurrency }); for all workers together, write maxRunning",
   limiter: 'write limit: "10/s"',
+  lockDuration: "write lockMs",
   priority: "write prioritized: true, and then add(data, { priority })",
   removeOnComplete: "write keepMs for results, and retentionMs for jobs",
   removeOnFail: "write keepFailed: false",
@@ -231,9 +246,11 @@ export function defineQueue<
   if (given.result !== undefined && resultsTopicOf(name).length > TOPIC_LENGTH_MAX) {
     throw refusal("name: a queue with results takes a name of up to 241 characters");
   }
-  const isLimited = Boolean(given.maxRunning || given.maxRunningPerKey);
+  const isLimited = Boolean(given.maxRunning || given.maxRunningPerKey || given.limitPerKey);
   if (isLimited && (given.partitions ?? 1) > 1) {
-    throw refusal("partitions: maxRunning and maxRunningPerKey need a queue of one partition");
+    throw refusal(
+      "partitions: maxRunning, maxRunningPerKey and limitPerKey need a queue of one partition",
+    );
   }
   if (given.prioritized && (given.partitions ?? 1) > 1) {
     throw refusal("partitions: prioritized needs a queue of one partition");

@@ -142,6 +142,10 @@ export const metricsCatalogue = {
   millrace_queue_max_running_per_key: gauge(
     "The most jobs with one key that a queue runs at once, if it has that limit.",
   ),
+  millrace_queue_rate_limit_per_key: gauge(
+    "The most jobs with one key that a queue starts in a second, if it has that limit.",
+  ),
+  millrace_queue_paused_keys: gauge("The paused keys of a queue that has any."),
   millrace_queue_records_total: counter("Records of queues in partitions led here, by outcome."),
   millrace_schedules: gauge("Schedules that this broker keeps."),
   millrace_schedule_runs_total: counter(

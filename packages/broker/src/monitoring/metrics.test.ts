@@ -61,6 +61,8 @@ test("every metric of the catalogue is there from the start, each with its help 
       "queue_rate_limit",
       "queue_max_running",
       "queue_max_running_per_key",
+      "queue_rate_limit_per_key",
+      "queue_paused_keys",
       "scheduled_records",
     );
     // For each topic and reason with such records.

@@ -23,23 +23,41 @@ export interface QueueSettings {
   readonly prioritized?: boolean;
   /** Whether `retention.ms` spares unfinished jobs. If it is absent, the topic with the queue's name spares them. */
   readonly keepUnfinished?: boolean;
+  /** The most jobs with one key that start in any period. It is absent without that limit. */
+  readonly limitPerKey?: { readonly max: number; readonly perMs: number };
+  /** The keys whose jobs do not start. It is absent without any. */
+  readonly pausedKeys?: readonly Uint8Array[];
+  /** How long a job stays with a silent worker. It is absent if the broker's default applies. */
+  readonly lockMs?: number;
 }
 
-/** The limits for `queues.setLimits()`, from 1 to 3,500. Null removes a limit, and undefined keeps it. */
+/** Options of `queues.pause()` and `queues.resume()`. */
+export interface PauseOptions extends CallOptions {
+  /** Only the jobs with this key, of 1 to 255 bytes. Undefined and null are refused. */
+  readonly key?: string | Uint8Array;
+}
+
+/** The limits for `queues.setLimits()`. Null removes a limit, and undefined keeps it. */
 export interface RunningLimits {
-  /** The most jobs that all workers together run at once. */
+  /** The most jobs that all workers together run at once, from 1 to 3,500. */
   readonly maxRunning?: number | null | undefined;
   /** The most jobs with one key that run at once. Jobs without a key are exempt. */
   readonly maxRunningPerKey?: number | null | undefined;
+  /** The most jobs with one key that start in any period, and at least one a minute. */
+  readonly limitPerKey?: RateLimit | null | undefined;
+  /** How long a job stays with a silent worker, from a second to an hour. Null returns to the broker's default. */
+  readonly lockMs?: Duration | null | undefined;
 }
 
-/** A key that has as many running jobs as `maxRunningPerKey` allows. */
+/** A key whose next job cannot start. */
 export interface LimitedKey {
   /** The first 256 bytes of the key. */
   readonly key: Uint8Array;
   readonly running: number;
   /** The jobs that wait for the key, among those that the queue has looked at so far. */
   readonly waiting: number;
+  /** The setting that holds the key back. */
+  readonly reason: "limitPerKey" | "maxRunningPerKey" | "paused";
 }
 
 /** A job to retry or remove. A job of `queues.jobs()` serves, as does the result of `send`. */
@@ -68,6 +86,8 @@ export interface ClearQueueOptions extends RetryAllOptions {
    * of its topic gets it either.
    */
   readonly states?: readonly ("waiting" | "retrying" | "delayed")[] | undefined;
+  /** Only the jobs with this key, which the client finds by a scan. Undefined and null are refused. */
+  readonly key?: string | Uint8Array;
 }
 
 /** The place of a job's record in its topic. */
@@ -116,7 +136,7 @@ export interface QueueJob extends JobPosition {
   readonly error?: string;
   /** When that attempt failed. */
   readonly failedAt?: TimestampMs;
-  /** The job waits because its key is at `maxRunningPerKey`. */
+  /** The job waits because its key is paused, is at a limit, or has had its turn. */
   readonly isHeldBack?: boolean;
   /** The `priority` of its `add`. It is absent for a job without one, which counts as 0. */
   readonly priority?: number;
@@ -146,6 +166,8 @@ export interface DelayedJob {
   readonly recordId: string;
   /** The id for `admin.scheduled`. */
   readonly scheduledId: string;
+  /** The first 256 bytes of the key. */
+  readonly key: Uint8Array | null;
   /** The `priority` of its `add`, if it has one. */
   readonly priority?: number;
   /** Milliseconds since 1970. */

@@ -288,7 +288,7 @@ export class QueueLocks {
       this.#renewalDueMs = Number.POSITIVE_INFINITY;
       client.runtime.logger.warn(
         { topic, partition, offset, group: name.groupId, stalledMs, lockMs },
-        "this process stalled for longer than a record's lock, so another worker may run the record too; check for a handler that blocks the event loop, or raise the broker's group.share.record.lock.duration.ms",
+        "this process stalled for longer than a record's lock, so another worker may run the record too; check for a handler that blocks the event loop, or raise lockMs in the queue's definition (millrace queues limit QUEUE --lock 5m)",
       );
     }
   }

@@ -11,9 +11,19 @@ export function demandUpgradedBrokers(
   image: Pick<MetadataImage, "brokers">,
   subject: string,
 ): void {
-  const older = olderBrokers(image);
-  if (older.length > 0) {
-    const message = `${subject} needs this release on all brokers: first upgrade broker ${older.join(", ")}`;
+  const message = olderBrokersProblem(image, subject);
+  if (message !== undefined) {
     throw new MillraceError("UNSUPPORTED_VERSION", message, { fatal: false });
   }
+}
+
+/** Returns the message of that refusal; undefined if all brokers run this release. */
+export function olderBrokersProblem(
+  image: Pick<MetadataImage, "brokers">,
+  subject: string,
+): string | undefined {
+  const older = olderBrokers(image);
+  return older.length === 0
+    ? undefined
+    : `${subject} needs this release on all brokers: first upgrade broker ${older.join(", ")}`;
 }

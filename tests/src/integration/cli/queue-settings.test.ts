@@ -12,6 +12,9 @@ const examples = {
   maxRunningPerKey: "3",
   prioritized: "true",
   keepUnfinished: "true",
+  limitPerKey: "5/2000",
+  pausedKeys: "acme,-b",
+  lockMs: "90000",
 };
 
 it("sets and resets each setting with its declared command", async () => {
@@ -24,7 +27,9 @@ it("sets and resets each setting with its declared command", async () => {
       expect(code, words.join(" ")).toBe(0);
       // Off is not the default of `keepUnfinished`, so it is shown.
       const expected = name === "keepUnfinished" ? text === "true" : parse(text);
-      expect(JSON.parse(stdout)[name]).toEqual(expected);
+      expect(JSON.parse(stdout)[name]).toEqual(
+        name === "pausedKeys" && text ? text.split(",") : expected,
+      );
     }
   }
 });

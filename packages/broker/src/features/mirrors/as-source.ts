@@ -7,6 +7,7 @@ import {
   type Mirror,
   mirrorsOf,
   queueObjects,
+  queueSettingOf,
   SCHEMAS_TOPIC,
   topicConfig,
 } from "@millrace/controller";
@@ -33,7 +34,7 @@ type Description = ResponseOf<"describeMirrorSource">;
 
 export async function describeSource(
   broker: MirrorBroker,
-  { pattern, withGroups }: RequestOf<"describeMirrorSource">,
+  { pattern, withGroups, withKeySettings = false }: RequestOf<"describeMirrorSource">,
   access: Access,
 ): Promise<Description> {
   const verdictOn = await checkLeaders(broker, pattern);
@@ -66,7 +67,7 @@ export async function describeSource(
       verdictOn(schemasLog) !== "confirmed"
         ? -1
         : schemasLog.highWatermark,
-    groupConfigs: withGroups ? groupConfigs(image, access) : undefined,
+    groupConfigs: withGroups ? groupConfigs(image, access, withKeySettings) : undefined,
     queues: withGroups ? queuesOf(image, access) : undefined,
     keptRetention: kept.size > 0 ? Object.fromEntries(keptRetention) : undefined,
     topics: topics.map((topic) =>
@@ -81,10 +82,21 @@ function checkLeaders(broker: MirrorBroker, pattern: string): Promise<LeaderVerd
   return broker.leaderCheck.confirm(topics.flatMap((topic) => topic?.partitions ?? []));
 }
 
-const groupConfigs = (image: MetadataImage, access: Access): Description["groupConfigs"] =>
+const groupConfigs = (
+  image: MetadataImage,
+  access: Access,
+  withKeySettings: boolean,
+): Description["groupConfigs"] =>
   configuredGroups(image)
     .filter((groupId) => access.shows("group", groupId))
-    .map((groupId) => ({ groupId, config: Object.fromEntries(groupConfig(image, groupId) ?? []) }));
+    .map((groupId) => ({
+      groupId,
+      config: Object.fromEntries(
+        [...(groupConfig(image, groupId) ?? [])].filter(
+          ([key]) => withKeySettings || !queueSettingOf(key)?.needsNewestVersion,
+        ),
+      ),
+    }));
 
 const queuesOf = (image: MetadataImage, access: Access): Description["queues"] =>
   [...queueObjects.all(image)]

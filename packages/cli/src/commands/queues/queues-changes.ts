@@ -16,6 +16,7 @@ import { jsonText } from "../../terminal/json.js";
 import { showRemoval } from "../../terminal/removal.js";
 import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";
+import { parseKey } from "./key-option.js";
 import { onlyTopicOf } from "./only-topic.js";
 import { retryFailed } from "./retry-failed.js";
 
@@ -24,6 +25,7 @@ interface Options extends ClientOptions {
   readonly all?: boolean;
   readonly failed?: boolean;
   readonly yes?: boolean;
+  readonly key?: string;
 }
 
 interface NamedJobs {
@@ -174,17 +176,29 @@ async function retry(
 
 async function clear(context: CommandContext, queue: string, options: Options): Promise<void> {
   const { signal } = context;
-  const { topic } = options;
+  const { key, topic } = options;
   await withAdmin(context, options, async (admin, client) => {
     const all = await admin.describeQueue(queue, { signal });
     const partitions = all.filter((each) => each.topic === (topic ?? each.topic));
     // A delayed record belongs to its topic, which only a defined queue owns.
     const ownsTopic = partitions.every((each) => each.topic === queue);
-    await showRemoval(context, client, { kind: "clearQueue", queue, topic });
-    const question = `Clear the queue ${escapeControls(queue)}?`;
+    if (key === undefined) {
+      await showRemoval(context, client, { kind: "clearQueue", queue, topic });
+    }
+    const subject = key === undefined ? "" : `the jobs with the key ${escapeControls(key)} from `;
+    const question = `Clear ${subject}the queue ${escapeControls(queue)}?`;
     if (await isConfirmed(context, options, question, "changed")) {
       const states = ["waiting", "retrying", ...(ownsTopic ? ["delayed" as const] : [])] as const;
-      reportRemoved(context, options, await admin.queues.clear(queue, { topic, states, signal }));
+      reportRemoved(
+        context,
+        options,
+        await admin.queues.clear(queue, {
+          topic,
+          states,
+          signal,
+          ...(key !== undefined && { key }),
+        }),
+      );
     }
   });
 }
@@ -218,6 +232,7 @@ export const queuesRemoveCommand: Definition = (command) =>
 export const queuesClearCommand: Definition = (command) =>
   command
     .with(addQueue)
+    .option("--key <key>", "only the jobs with this key", parseKey)
     .option("-y, --yes", "do not ask")
-    .examples(["millrace queues clear webhooks"])
+    .examples(["millrace queues clear webhooks", "millrace queues clear webhooks --key acme"])
     .runs(clear);

@@ -31,6 +31,13 @@ async function resetSettings({ queues }: Admin, name: string, signal: AbortSigna
     prioritized: () => queues.setPrioritized(name, false, { signal }),
     keepUnfinished: () => queues.setKeepUnfinished(name, false, { signal }),
     rateLimit: () => queues.setRateLimit(name, null, { signal }),
+    limitPerKey: () => queues.setLimits(name, { limitPerKey: null }, { signal }),
+    lockMs: () => queues.setLimits(name, { lockMs: null }, { signal }),
+    async pausedKeys() {
+      for (const key of settings.pausedKeys ?? []) {
+        await queues.resume(name, { key, signal });
+      }
+    },
     paused: () => queues.resume(name, { signal }),
   };
   const needed = Object.entries(resets).filter(([key]) => settings[key as keyof QueueSettings]);

@@ -10,6 +10,7 @@ import type {
   QueueJob,
 } from "@millrace/client-admin";
 import {
+  chosenKey,
   type JobList,
   type ListedJob,
   listedStates,
@@ -34,10 +35,12 @@ import type { Column } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";
 import { workWatchOf } from "../groups/work-watch.js";
+import { parseKey } from "./key-option.js";
 import { onlyTopicOf } from "./only-topic.js";
 
 interface ListOptions extends ClientOptions, Pick<JobList, "state" | "topic"> {
   readonly max: number;
+  readonly key?: string;
 }
 
 interface JobOptions extends ClientOptions {
@@ -49,8 +52,11 @@ const IDLE_TIMEOUT_MS = 30_000;
 
 const textOf = (bytes: Uint8Array | null): string | null => bytes && Buffer.from(bytes).toString();
 
-const jsonOf = (job: JobStatus): object =>
-  "value" in job ? { ...job, key: textOf(job.key), value: textOf(job.value) } : job;
+const jsonOf = (job: JobStatus): object => ({
+  ...job,
+  ...("key" in job && { key: textOf(job.key) }),
+  ...("value" in job && { value: textOf(job.value) }),
+});
 
 const timeColumn = (
   title: string,
@@ -165,12 +171,14 @@ async function showJobs(
       options: { signal },
     };
     // One job more than `max` shows that the list is cut.
-    return await listJobs(query, { state, topic, limit: max + 1 });
+    return await listJobs(query, { state, topic, key: chosenKey(options), limit: max + 1 });
   });
   const shown = jobs.slice(0, max);
   if (options.json) {
     const rows = shown.map(({ delayedValue, status }) =>
-      delayedValue === undefined ? jsonOf(status) : { ...status, value: textOf(delayedValue) },
+      delayedValue === undefined
+        ? jsonOf(status)
+        : { ...jsonOf(status), value: textOf(delayedValue) },
     );
     terminal.out(jsonText(rows));
   } else if (jobs.length === 0) {
@@ -326,6 +334,7 @@ export const queuesJobsCommand: Definition = (command) =>
       new Option("--state <state>", "the jobs to list").choices(listedStates).default("waiting"),
     )
     .option("--topic <topic>", "only the jobs of this topic")
+    .option("--key <key>", "only the jobs with this key", parseKey)
     .option(
       "-n, --max <n>",
       "show this many jobs, each with its first 256 bytes",

@@ -1,4 +1,4 @@
-// `millrace queues keys`: the keys that have as many running jobs as the queue's limit allows.
+// `millrace queues keys`: the keys that are paused or at a limit.
 
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
@@ -12,12 +12,14 @@ interface Row {
   readonly key: string;
   readonly running: number;
   readonly waiting: number;
+  readonly reason: string;
 }
 
 const columns: readonly Column<Row>[] = [
   { title: "Key", value: ({ key }) => escapeControls(key), isFlexible: true },
   { title: "Running", value: ({ running }) => formatCount(running), align: "right" },
   { title: "Waiting", value: ({ waiting }) => formatCount(waiting), align: "right" },
+  { title: "Reason", value: ({ reason }) => reason },
 ];
 
 async function listKeys(
@@ -26,12 +28,24 @@ async function listKeys(
   options: ClientOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
-  const [keys, { maxRunningPerKey }] = await withAdmin(context, options, ({ queues }) =>
-    Promise.all([queues.limitedKeys(queue, { signal }), queues.settings(queue, { signal })]),
+  const [keys, { limitPerKey, maxRunningPerKey, pausedKeys = [] }] = await withAdmin(
+    context,
+    options,
+    ({ queues }) =>
+      Promise.all([queues.limitedKeys(queue, { signal }), queues.settings(queue, { signal })]),
   );
   const rows = keys.map((each) => ({ ...each, key: Buffer.from(each.key).toString() }));
+  const listed = new Set(rows.map(({ key }) => key));
+  // A leader lists only the keys whose jobs it has held back.
+  for (const key of pausedKeys.map((bytes) => Buffer.from(bytes).toString())) {
+    if (!listed.has(key)) {
+      rows.push({ key, running: 0, waiting: 0, reason: "paused" });
+    }
+  }
   const none =
-    maxRunningPerKey === undefined ? "The queue has no limit per key." : "No key is at its limit.";
+    (maxRunningPerKey ?? limitPerKey) === undefined
+      ? "The queue has no limit per key."
+      : "No key is at its limit.";
   printList(terminal, options, rows, columns, none);
 }
 

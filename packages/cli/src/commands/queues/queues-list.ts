@@ -6,13 +6,14 @@ import type { ClusterClient } from "@millrace/client-core";
 import { reasonOf } from "@millrace/protocol";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
+import { jsonText } from "../../terminal/json.js";
 import { formatCount } from "../../terminal/numbers.js";
 import { printList } from "../../terminal/results.js";
 import type { Column } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";
 import { formatRateLimit } from "./rate-limit.js";
-import { runningLimitTexts } from "./running-limits.js";
+import { furtherLimitTexts, runningLimitTexts, settingsJson } from "./running-limits.js";
 
 interface Row extends QueueSettings {
   readonly queue: string;
@@ -37,6 +38,7 @@ function limitsOf(row: Row): string {
   const texts: Record<Exclude<keyof QueueSettings, "paused">, unknown> = {
     rateLimit: row.rateLimit && formatRateLimit(row.rateLimit),
     ...runningLimitTexts(row),
+    ...furtherLimitTexts(row),
     prioritized: row.prioritized && "by priority",
     keepUnfinished:
       row.keepUnfinished === false
@@ -146,7 +148,11 @@ async function listQueues(context: CommandContext, options: ClientOptions): Prom
       return { ...row, ...(await countFailed(context, client, row)) };
     });
   });
-  printList(terminal, options, rows, columns, "There is no queue. Its first worker creates one.");
+  if (options.json) {
+    terminal.out(jsonText(rows.map(settingsJson)));
+  } else {
+    printList(terminal, options, rows, columns, "There is no queue. Its first worker creates one.");
+  }
 }
 
 export const queuesListCommand: Definition = (command) =>

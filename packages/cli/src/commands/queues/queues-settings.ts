@@ -2,15 +2,22 @@
 
 import type { Admin, QueueAdmin, RateLimit } from "@millrace/client-admin";
 import { isMillraceError } from "@millrace/protocol";
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
 import type { CliCommand, ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
+import { parseDurationMs } from "../../parse.js";
 import { jsonText } from "../../terminal/json.js";
 import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";
+import { collectKey } from "./key-option.js";
 import { formatRateLimit, parseRateLimit } from "./rate-limit.js";
-import { parseRunningLimit, runningLimitTexts } from "./running-limits.js";
+import {
+  furtherLimitTexts,
+  parseRunningLimit,
+  runningLimitTexts,
+  settingsJson,
+} from "./running-limits.js";
 
 type Options = ClientOptions & { readonly new?: boolean };
 
@@ -58,12 +65,13 @@ async function alter(
   });
   const { paused, rateLimit } = settings;
   const running = Object.values(runningLimitTexts(settings)).filter(Boolean).join(", and ");
+  const further = Object.values(furtherLimitTexts(settings)).filter(Boolean).join(", and ");
   const limit =
     rateLimit === null ? "no rate limit" : `a rate limit of ${formatRateLimit(rateLimit)}`;
   terminal.out(
     options.json
-      ? jsonText({ queue, ...settings })
-      : `Queue ${escapeControls(queue)} is ${paused ? "paused" : "active"}, with ${limit}.${running && ` Its limit of running jobs is ${running}.`}${settings.prioritized ? " Its jobs start by priority." : ""}${settings.keepUnfinished ? " It keeps its unfinished jobs." : ""}`,
+      ? jsonText({ queue, ...settingsJson(settings) })
+      : `Queue ${escapeControls(queue)} is ${paused ? "paused" : "active"}, with ${limit}.${running && ` Its limit of running jobs is ${running}.`}${further && ` It has ${further}.`}${settings.prioritized ? " Its jobs start by priority." : ""}${settings.keepUnfinished ? " It keeps its unfinished jobs." : ""}`,
   );
 }
 
@@ -73,21 +81,38 @@ const addQueue = (command: CliCommand): Command =>
     .option("--new", "accept a queue that has had no worker yet")
     .clientOptions();
 
+interface PauseOptions extends Options {
+  readonly key?: readonly string[];
+  readonly allKeys?: boolean;
+}
+
+const setPaused =
+  (verb: "pause" | "resume") =>
+  (context: CommandContext, queue: string, options: PauseOptions): Promise<void> =>
+    alter(context, queue, options, async (queues) => {
+      const { signal } = context;
+      const keys = options.allKeys
+        ? ((await queues.settings(queue, { signal })).pausedKeys ?? [])
+        : options.key;
+      for (const chosen of keys?.map((key) => ({ key })) ?? [{}]) {
+        await queues[verb](queue, { ...chosen, signal });
+      }
+    });
+
 export const queuesPauseCommand: Definition = (command) =>
   command
     .with(addQueue)
-    .examples(["millrace queues pause mailers"])
-    .runs((context, queue: string, options: Options) =>
-      alter(context, queue, options, (queues) => queues.pause(queue, { signal: context.signal })),
-    );
+    .option("--key <key>", "only the jobs with this key; repeatable", collectKey)
+    .examples(["millrace queues pause mailers", "millrace queues pause webhooks --key acme"])
+    .runs(setPaused("pause"));
 
 export const queuesResumeCommand: Definition = (command) =>
   command
     .with(addQueue)
-    .examples(["millrace queues resume mailers"])
-    .runs((context, queue: string, options: Options) =>
-      alter(context, queue, options, (queues) => queues.resume(queue, { signal: context.signal })),
-    );
+    .option("--key <key>", "a paused key instead of the queue; repeatable", collectKey)
+    .addOption(new Option("--all-keys", "all paused keys instead of the queue").conflicts("key"))
+    .examples(["millrace queues resume mailers", "millrace queues resume webhooks --key acme"])
+    .runs(setPaused("resume"));
 
 async function prioritizeQueue(
   context: CommandContext,
@@ -141,6 +166,8 @@ export const queuesKeepUnfinishedCommand: Definition = (command) =>
 interface LimitOptions extends Options {
   readonly maxRunning?: number | "none";
   readonly maxRunningPerKey?: number | "none";
+  readonly perKey?: RateLimit | "none";
+  readonly lock?: number | "none";
 }
 
 const orNull = <Limit>(limit: Limit | "none"): Limit | null => (limit === "none" ? null : limit);
@@ -152,15 +179,19 @@ async function limitQueue(
   options: LimitOptions,
 ): Promise<void> {
   const { signal } = context;
-  const { maxRunning, maxRunningPerKey } = options;
-  const limitsRunning = maxRunning !== undefined || maxRunningPerKey !== undefined;
+  const limits = {
+    maxRunning: orNull(options.maxRunning),
+    maxRunningPerKey: orNull(options.maxRunningPerKey),
+    limitPerKey: orNull(options.perKey),
+    lockMs: orNull(options.lock),
+  };
+  const limitsRunning = Object.values(limits).some((limit) => limit !== undefined);
   if (rate === undefined && !limitsRunning) {
-    throw usageError("Give a rate, --max-running or --max-running-per-key.");
+    throw usageError("Give a rate, --max-running, --max-running-per-key, --per-key or --lock.");
   }
   await alter(context, queue, options, async (queues) => {
     // These go first, because they are refused for a queue with several partitions.
     if (limitsRunning) {
-      const limits = { maxRunning: orNull(maxRunning), maxRunningPerKey: orNull(maxRunningPerKey) };
       await queues.setLimits(queue, limits, { signal });
     }
     if (rate !== undefined) {
@@ -179,8 +210,13 @@ export const queuesLimitCommand: Definition = (command) =>
       "the most jobs with one key that run at once, or none",
       parseRunningLimit,
     )
+    .option("--per-key <rate>", "the jobs with one key per period, or none", parseRateLimit)
+    .option("--lock <duration>", "how long a job stays with a silent worker, or default", (text) =>
+      text === "default" ? "none" : parseDurationMs(text),
+    )
     .examples([
       "millrace queues limit mailers 100/s",
+      "millrace queues limit webhooks --per-key 5/s",
       "millrace queues limit mailers none",
       "millrace queues limit reports --max-running 20 --max-running-per-key 2",
     ])

@@ -2,8 +2,10 @@
 
 import type { QueueSettings } from "@millrace/client-admin";
 import { RUNNING_LIMIT_MAX } from "@millrace/protocol";
+import { counted } from "@millrace/runtime";
 import { InvalidArgumentError } from "commander";
 import { parseCount } from "../../parse.js";
+import { formatRateLimit } from "./rate-limit.js";
 
 export function parseRunningLimit(text: string): number | "none" {
   if (text.trim().toLowerCase() === "none") {
@@ -20,4 +22,17 @@ export function parseRunningLimit(text: string): number | "none" {
 export const runningLimitTexts = ({ maxRunning, maxRunningPerKey }: QueueSettings) => ({
   maxRunning: maxRunning && `${maxRunning} at once`,
   maxRunningPerKey: maxRunningPerKey && `${maxRunningPerKey} per key`,
+});
+
+/** The same for the rate of keys, the paused keys and the lock. */
+export const furtherLimitTexts = ({ limitPerKey, lockMs, pausedKeys }: QueueSettings) => ({
+  limitPerKey: limitPerKey && `${formatRateLimit(limitPerKey)} per key`,
+  pausedKeys: pausedKeys && counted(pausedKeys.length, "paused key"),
+  lockMs: lockMs && `locks of ${lockMs / 1_000} s`,
+});
+
+/** Returns the settings as `--json` prints them. */
+export const settingsJson = <Settings extends QueueSettings>(settings: Settings): object => ({
+  ...settings,
+  pausedKeys: settings.pausedKeys?.map((key) => Buffer.from(key).toString()),
 });

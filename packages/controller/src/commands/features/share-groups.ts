@@ -1,7 +1,7 @@
 // The configurations of share groups.
 
 import type { NodeId } from "@millrace/protocol";
-import { GROUP_ID_LENGTH_MAX } from "@millrace/protocol";
+import { GROUP_ID_LENGTH_MAX, PAUSED_KEYS_MAX } from "@millrace/protocol";
 import {
   configuredGroups,
   groupConfig,
@@ -13,7 +13,14 @@ import {
 } from "../../image/group-config.js";
 import type { MetadataImage } from "../../image/metadata-image.js";
 import type { MetadataRecord } from "../../image/metadata-record.js";
-import { queueSettings } from "../../image/queue-settings.js";
+import { NEWEST_KNOWN, versionRecords } from "../../image/metadata-version.js";
+import {
+  changePausedKeys,
+  PAUSED_TEXT_MAX,
+  type PausedKeysChange,
+} from "../../image/paused-keys.js";
+import { type QueueSetting, queueSettings } from "../../image/queue-settings.js";
+import { olderBrokersProblem } from "../../image/upgraded-brokers.js";
 import {
   type CommandContext,
   type CommandOutcome,
@@ -31,19 +38,27 @@ export interface AlterGroupConfigRequest {
   readonly groupId: string;
   /** A null value deletes the entry. */
   readonly changes: readonly { readonly key: string; readonly value: string | null }[];
+  /** The controller changes the list, so that concurrent calls lose no key. */
+  readonly pausedKeys?: PausedKeysChange | undefined;
   readonly validateOnly: boolean;
 }
 
 /** Applies all changes, or none. */
 export function alterGroupConfig(
   image: MetadataImage,
-  { changes, groupId, validateOnly }: AlterGroupConfigRequest,
+  { changes: given, groupId, pausedKeys, validateOnly }: AlterGroupConfigRequest,
   { doubts }: Pick<CommandContext, "doubts"> = {},
 ): CommandOutcome<Record<string, never>> {
   if (groupId === "" || groupId.length > GROUP_ID_LENGTH_MAX) {
     return refusal("INVALID_REQUEST", `a group id has 1 to ${GROUP_ID_LENGTH_MAX} characters`);
   }
   const before = groupConfig(image, groupId);
+  const paused = pausedKeysEntry(before, pausedKeys);
+  if (paused.some(({ value }) => !queueSettings.pausedKeys.accepts(value))) {
+    const message = `queue ${groupId} can pause up to ${PAUSED_KEYS_MAX} keys that are not empty, with ${PAUSED_TEXT_MAX} characters together; resume some first`;
+    return refusal("INVALID_CONFIG", message);
+  }
+  const changes = [...given, ...paused];
   const isNew = before === undefined && changes.some(({ value }) => value !== null);
   const shortage = isNew ? roomProblem(image, doubts) : undefined;
   if (shortage !== undefined) {
@@ -51,22 +66,54 @@ export function alterGroupConfig(
   }
   const records: MetadataRecord[] = [];
   for (const { key, value } of changes) {
-    const known = groupConfigKeys.get(key);
-    if (value !== null && known === undefined) {
-      const names = [...groupConfigKeys.keys()].join(", ");
-      return refusal("INVALID_CONFIG", `unknown group configuration ${key}; there are ${names}`);
-    }
-    if (value !== null && known?.accepts(value) === false) {
-      return refusal("INVALID_CONFIG", `${key}: expected ${known.expected}, not "${value}"`);
+    const invalid = value === null ? undefined : entryProblem(key, value);
+    if (invalid !== undefined) {
+      return refusal("INVALID_CONFIG", invalid);
     }
     if (value !== (before?.get(key) ?? null)) {
       records.push(groupConfigs.of(groupId).record(key, value));
     }
   }
+  const newest = changes.map(newSettingIn).find(Boolean);
+  const outdated = newest && olderBrokersProblem(image, newest.subject);
+  if (outdated !== undefined) {
+    return refusal("UNSUPPORTED_VERSION", outdated);
+  }
+  records.unshift(...(newest ? versionRecords(image, NEWEST_KNOWN) : []));
   const problem = limitProblem(image, groupId, changes);
   return problem === undefined
     ? { ok: true, records: validateOnly ? [] : records, response: {} }
     : refusal("INVALID_CONFIG", problem);
+}
+
+function entryProblem(key: string, value: string): string | undefined {
+  const known = groupConfigKeys.get(key);
+  if (known === undefined) {
+    return `unknown group configuration ${key}; there are ${[...groupConfigKeys.keys()].join(", ")}`;
+  }
+  return known.accepts(value) ? undefined : `${key}: expected ${known.expected}, not "${value}"`;
+}
+
+/** Returns the setting that the change turns on, if the previous release would ignore it. */
+function newSettingIn({
+  key,
+  value,
+}: AlterGroupConfigRequest["changes"][number]): QueueSetting | undefined {
+  const setting = queueSettingOf(key);
+  return setting?.needsNewestVersion && value !== null && value !== setting.off
+    ? setting
+    : undefined;
+}
+
+/** Returns the changed entry of the paused keys, if there is one. */
+function pausedKeysEntry(
+  config: ReadonlyMap<string, string> | undefined,
+  change: PausedKeysChange | undefined,
+): { key: string; value: string }[] {
+  const { key, off } = queueSettings.pausedKeys;
+  const before = config?.get(key) ?? off;
+  const value = change === undefined ? before : changePausedKeys(before, change);
+  return value === before ? [] : [{ key, value }];
 }
 
 /** Returns why no further group can get settings. */

@@ -141,6 +141,7 @@ function Head(props: {
   const { groupId, onChange } = props;
   const { maxRunning, maxRunningPerKey, paused, prioritized, rateLimit, topics, workers } =
     props.queue;
+  const { limitPerKey, lockMs, pausedKeys } = props.queue;
   const facts: Record<Exclude<keyof QueueSettings, "paused">, unknown> = {
     prioritized: prioritized && "by priority",
     keepUnfinished:
@@ -151,6 +152,11 @@ function Head(props: {
       rateLimit && `at most ${plural(rateLimit.max, "job")} in ${duration(rateLimit.perMs)}`,
     maxRunning: maxRunning && `at most ${count(maxRunning)} running`,
     maxRunningPerKey: maxRunningPerKey && `at most ${count(maxRunningPerKey)} running per key`,
+    limitPerKey:
+      limitPerKey &&
+      `at most ${plural(limitPerKey.max, "job")} per key in ${duration(limitPerKey.perMs)}`,
+    pausedKeys: pausedKeys && plural(pausedKeys.length, "paused key"),
+    lockMs: lockMs && `locks of ${duration(lockMs)}`,
   };
   const action = paused ? "resume" : "pause";
   const toggle = (): void => {

@@ -78,7 +78,7 @@ export const findJobResponse = withOptional<"run" | "delayedValue" | "content">(
     job: nullable(listedJob),
     /** A job that waits in the schedule. */
     delayed: nullable(
-      withOptional<"priority">()(
+      withOptional<"key" | "priority">()(
         map({
           partition: count,
           deliverAt: safeInteger,
@@ -86,6 +86,8 @@ export const findJobResponse = withOptional<"run" | "delayedValue" | "content">(
           scheduledId: text(),
           /** The header `__job.priority`. */
           priority: sparse<number | undefined>(count, undefined),
+          /** Its first 256 bytes. */
+          key: sparse<Uint8Array | undefined>(bytes(256), undefined),
         }),
       ),
     ),

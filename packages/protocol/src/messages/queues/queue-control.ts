@@ -27,6 +27,14 @@ export const JOB_PREVIEW_BYTES = 256;
 /** The highest limit of running jobs. A partition holds no more locks than these. */
 export const RUNNING_LIMIT_MAX = 3_500;
 
+/** A bucket of a slower limit would have to be stored, to outlast a change of leader. */
+export const KEY_INTERVAL_MS_MAX = 60_000;
+export const PAUSED_KEYS_MAX = 1_000;
+/** A paused or selected key is shorter than a listed job's preview, so it never equals a cut one. */
+export const CHOSEN_KEY_BYTES_MAX = JOB_PREVIEW_BYTES - 1;
+export const LOCK_MS_MIN = 1_000;
+export const LOCK_MS_MAX = 3_600_000;
+
 /** A field that is sent only if it has a value. */
 export const ifAny = <T>(schema: Schema<T>): Schema<T | undefined> =>
   sparse<T | undefined>(schema, undefined);
@@ -40,6 +48,8 @@ const queueRateLimit = map({
   /** The length of the period. */
   perMs: integer(RATE_PERIOD_MS_MIN, 0x7fffffff),
 });
+
+const jobKeys = array(bytes(CHOSEN_KEY_BYTES_MAX), PAUSED_KEYS_MAX);
 
 export const alterQueueSettingsRequest = map({
   groupId,
@@ -66,6 +76,9 @@ export const describeQueueSettingsResponse = withOptional<
   | "prioritized"
   | "keepUnfinished"
   | "expiresUnfinished"
+  | "limitPerKey"
+  | "pausedKeys"
+  | "lockMs"
 >()(
   map({
     paused: boolean,
@@ -82,6 +95,12 @@ export const describeQueueSettingsResponse = withOptional<
     expiresUnfinished: ifAny(boolean),
     /** The existing topics that the queue has created. */
     createdTopics: ifAny(array(topicName)),
+    /** The rate limit of each key. */
+    limitPerKey: ifAny(queueRateLimit),
+    /** The keys whose jobs do not start. */
+    pausedKeys: ifAny(jobKeys),
+    /** The queue's own length of a lock. */
+    lockMs: ifAny(milliseconds),
   }),
 );
 
@@ -114,7 +133,13 @@ export const raiseRetentionResponse = map({
 });
 
 export const limitQueueRequest = withOptional<
-  "prioritized" | "keepUnfinished" | "expiresUnfinished"
+  | "prioritized"
+  | "keepUnfinished"
+  | "expiresUnfinished"
+  | "limitPerKey"
+  | "lockMs"
+  | "pauseKeys"
+  | "resumeKeys"
 >()(
   map({
     groupId,
@@ -128,11 +153,21 @@ export const limitQueueRequest = withOptional<
     keepUnfinished: ifAny(boolean),
     /** Whether `retention.ms` deletes unfinished jobs, also in the topic of the queue's name. */
     expiresUnfinished: ifAny(boolean),
+    /** The rate limit of each key. null removes it. */
+    limitPerKey: ifAny(nullable(queueRateLimit)),
+    /** The length of a lock. null returns to the broker's default. */
+    lockMs: ifAny(nullable(integer(LOCK_MS_MIN, LOCK_MS_MAX))),
+    /** The keys that join the paused ones. */
+    pauseKeys: ifAny(jobKeys),
+    /** The keys that leave the paused ones. */
+    resumeKeys: ifAny(jobKeys),
   }),
 );
 
-export const limitQueueResponse = withOptional<"prioritized" | "keepUnfinished">()(
+export const limitQueueResponse = withOptional<"prioritized" | "keepUnfinished" | "isWhole">()(
   map({
+    /** True if the request has one of its last four fields, which a broker of 0.10.0 ignores. */
+    isWhole: ifAny(boolean),
     /** Repeats the field of the request, for the SDK of 0.10.0. */
     prioritized: ifAny(boolean),
     /** Repeats the field of the request, for the SDK of 0.10.0. */
@@ -296,14 +331,18 @@ export const sweepQueueResponse = map({
 export const listLimitedKeysRequest = map({ groupId, topicId, partition: count });
 
 export const listLimitedKeysResponse = map({
-  /** Up to 100 keys that are at their limit, the one with the most waiting jobs first. */
+  /** Up to 100 keys that are at a limit or paused, the one with the most waiting jobs first. */
   keys: array(
-    map({
-      /** Its first 256 bytes. */
-      key: bytes(JOB_PREVIEW_BYTES),
-      running: count,
-      /** The jobs that the leader has held back so far. */
-      waiting: integer(0),
-    }),
+    withOptional<"reason">()(
+      map({
+        /** Its first 256 bytes. */
+        key: bytes(JOB_PREVIEW_BYTES),
+        running: count,
+        /** The jobs that the leader has held back so far. */
+        waiting: integer(0),
+        /** It is absent for the limit of running jobs. */
+        reason: ifAny(oneOf("paused", "limitPerKey")),
+      }),
+    ),
   ),
 });

@@ -160,10 +160,12 @@ const sourceQuestion = map({
   knowsPriorities: sparse<boolean | undefined>(boolean, undefined),
   /** Only a broker of 0.10.0 reads it, and needs true. */
   knowsKeptJobs: sparse<boolean | undefined>(boolean, undefined),
+  /** `groupConfigs` includes the settings for keys, which a mirror of 0.10.0 would refuse. */
+  withKeySettings: sparse<boolean | undefined>(boolean, undefined),
 });
 
 export const describeMirrorSourceRequest = withOptional<
-  "knowsKeptJobs" | "knowsPriorities" | "withGroups"
+  "knowsKeptJobs" | "knowsPriorities" | "withGroups" | "withKeySettings"
 >()(sourceQuestion);
 
 const groupConfig = map({ groupId, config: textMap });

@@ -24,10 +24,14 @@ import { QueueLocks } from "./queue-locks.js";
 
 const JOBS = 3_000;
 const { compute } = new Simulation({ seed: 1 }).node("broker").runtime();
+const RATE = { max: 5, perMs: 100 };
+const PAUSES = [["big-0"], ["big-1", "small-3"], undefined].map((keys) =>
+  keys?.map((key) => Buffer.from(key)),
+);
 const one = (offset) => ({ first: offset, last: offset });
 
 /** Most jobs have one of two keys, in long runs. A tenth have none. */
-function logOf(random) {
+function logOf(random, keyAt) {
   const keys = [];
   const priorities = [];
   const batches = [];
@@ -37,8 +41,10 @@ function logOf(random) {
     const usual = `big-${random(2)}`;
     for (let left = 1 + random(2) * random(300); left > 0 && keys.length < JOBS; left--) {
       const key = [null, `small-${random(20)}`][random(10)];
-      keys.push(key === undefined ? usual : key);
-      priorities.push([0, 1, 7, 1_023, keys.length % 1_024][((keys.length * 7) % 11) % 5]);
+      keys.push(keyAt?.(keys.length) ?? (key === undefined ? usual : key));
+      priorities.push(
+        keyAt ? 7 : [0, 1, 7, 1_023, keys.length % 1_024][((keys.length * 7) % 11) % 5],
+      );
       const headers = [{ key: "__job.priority", value: `${priorities.at(-1)}` }];
       builder.append({ headers, key: keys.at(-1), value: `${keys.length}`, timestamp: 1 });
     }
@@ -78,7 +84,13 @@ function openLeader(world) {
     ...{ partition, gate, window, runtime: { clock, compute }, counts: world.counts },
     settings: { lockMs: 1e9, locksMax: 40, deliveryLimit: 1_000 },
     store: { confirmedAtMs: Number.POSITIVE_INFINITY, arePagesFull: false },
-    attempts: { succeeded: nothing, failed: nothing, emptied: nothing },
+    attempts: {
+      succeeded: nothing,
+      failed: nothing,
+      emptied: nothing,
+      usedTokens: nothing,
+      tokensUsedAgoMs: 0,
+    },
     notes: new JobNotes().of("group", partition),
     ...{ isolation: () => 1, awaitsClaims: () => false, nowMs: clock.monotonicMs },
     ...{ wake: nothing, wakeAt: nothing, storeLater: nothing, assertOpen: nothing, warn: nothing },
@@ -102,6 +114,8 @@ function openLeader(world) {
     onStored();
   };
   const keyLimit = new KeyLimit(queue);
+  world.plant?.(keyLimit, queue);
+  world.ledSinceMs = world.nowMs;
   const subqueues = new PrioritySubqueues(window.parked, keyLimit);
   const ranking = new JobRanking(queue, parking, subqueues, {
     groupId: "group",
@@ -129,18 +143,35 @@ class Model {
   /** The attempts of the jobs that the worker holds, by offset. */
   running = new Map();
   started = new Set();
+  /** The time of each key's last start. */
+  startsMs = new Map();
   holder = new QueueHolder({ groupId: "group", memberId: "worker" }, false);
 
-  constructor(seed, { isPrioritized = false, rankedMax = JOBS, switches = false } = {}) {
-    Object.assign(this, { rankedMax, switches });
-    this.gate.values.prioritized = isPrioritized;
+  constructor(seed, { isPrioritized = false, rankedMax = JOBS, keyAt, values, ...options } = {}) {
+    Object.assign(this, { rankedMax, ...options });
+    this.set({ prioritized: isPrioritized, ...values });
     let state = seed;
     this.random = (below) => {
       state = (state * 48_271) % 2_147_483_647;
       return state % below;
     };
-    Object.assign(this, logOf(this.random));
+    Object.assign(this, logOf(this.random, keyAt));
     this.leader = openLeader(this);
+  }
+
+  set(values) {
+    this.gate.values = { ...this.gate.values, ...values };
+  }
+
+  /** The model's rates have a bucket of one token, which is empty at a new leader. */
+  isFree(key) {
+    const { limitPerKey: rate, maxRunningPerKey, pausedKeys = [] } = this.gate.values;
+    const sinceMs = this.nowMs - Math.max(this.ledSinceMs, this.startsMs.get(key) ?? 0);
+    return (
+      !pausedKeys.some((paused) => `${paused}` === key) &&
+      (rate === undefined || sinceMs >= rate.perMs / rate.max) &&
+      this.runningOf(key) < (maxRunningPerKey ?? Number.POSITIVE_INFINITY)
+    );
   }
 
   runningOf(key) {
@@ -149,7 +180,7 @@ class Model {
 
   mayRun(offset) {
     const key = this.keys[offset];
-    const hasPlace = key === null || this.runningOf(key) < this.gate.values.maxRunningPerKey;
+    const hasPlace = key === null || this.isFree(key);
     const isFree = !this.ended.has(offset) && !this.running.has(offset);
     return isFree && hasPlace && this.running.size < this.gate.values.maxRunning;
   }
@@ -190,6 +221,7 @@ class Model {
           this.checkTurn(offset);
         }
         this.started.add(offset);
+        this.startsMs.set(this.keys[offset], this.nowMs);
         this.running.set(offset, attempt);
       }
     }
@@ -281,13 +313,9 @@ class Model {
       () =>
         this.random(8) === 0 &&
         this.sweep({ change: jobChanges.remove, waiting: true, retrying: true }),
-      () =>
-        Object.assign(this.gate.values, {
-          maxRunningPerKey: [1, 2, 5, Number.POSITIVE_INFINITY][this.random(4)],
-        }),
-      () =>
-        this.switches &&
-        Object.assign(this.gate.values, { prioritized: !this.gate.values.prioritized }),
+      () => this.set({ maxRunningPerKey: [1, 2, 5, Number.POSITIVE_INFINITY][this.random(4)] }),
+      () => this.switches && this.set({ prioritized: !this.gate.values.prioritized }),
+      () => this.pauses && this.set({ pausedKeys: PAUSES[this.random(PAUSES.length)] }),
     ];
     this.nowMs += this.random(50);
     await this.fetch();
@@ -299,24 +327,117 @@ class Model {
   }
 }
 
+async function finish(model) {
+  let mostHeldBack = 0;
+  for (let steps = 0; model.ended.size < JOBS; steps++) {
+    expect(steps).toBeLessThan(20_000);
+    await model.step();
+    mostHeldBack = Math.max(mostHeldBack, model.leader.window.parked.count);
+  }
+  model.checkStates();
+  return mostHeldBack;
+}
+
 it.each([
   ...[1, 2, 3, 4, 5, 6].map((seed) => [seed, {}]),
   [7, { isPrioritized: true }],
   [8, { isPrioritized: true, rankedMax: 600 }],
   [9, { switches: true }],
+  [10, { pauses: true }],
+  [11, { values: { limitPerKey: RATE } }],
+  [12, { isPrioritized: true, pauses: true, values: { limitPerKey: RATE } }],
+  [13, { switches: true, pauses: true, values: { limitPerKey: RATE } }],
 ])(
   "keeps the limits, ends each job once, and starves none (seed %i, %j)",
   async (seed, options) => {
     const model = new Model(seed, options);
-    let mostHeldBack = 0;
-    for (let steps = 0; model.ended.size < JOBS; steps++) {
-      expect(steps).toBeLessThan(20_000);
-      await model.step();
-      mostHeldBack = Math.max(mostHeldBack, model.leader.window.parked.count);
-    }
-    model.checkStates();
-    expect(mostHeldBack).toBeGreaterThan(500);
+    expect(await finish(model)).toBeGreaterThan(500);
     expect(model.counts.removed).toBeGreaterThan(50);
   },
   60_000,
 );
+
+/** Runs all jobs, one at a time. Returns the number of starts before that of the last job, whose key is new. */
+async function startsBeforeNewKey(keyCount, options) {
+  const keyAt = (offset) => (offset === JOBS - 1 ? "new" : `busy-${offset % keyCount}`);
+  const values = { maxRunning: 1, maxRunningPerKey: 4 };
+  const model = new Model(1, { ...options, keyAt, values });
+  while (model.ended.size < JOBS) {
+    await model.fetch();
+    for (const offset of model.running.keys()) {
+      model.leader.locks.settle(one(offset), model.holder, queueActions.accept);
+      model.ended.set(offset, "done");
+    }
+    model.running.clear();
+    model.leader.store();
+    if (model.ended.size === options.failsAt) {
+      options.failsAt = undefined;
+      model.failOver();
+    }
+  }
+  const order = [...model.started];
+  for (let key = 0; key < keyCount; key++) {
+    const own = order.filter((offset) => model.keys[offset] === `busy-${key}`);
+    expect(own).toEqual(own.toSorted((first, second) => first - second));
+  }
+  return order.indexOf(JOBS - 1);
+}
+
+it.each([
+  [1, {}],
+  [20, {}],
+  [20, { failsAt: 10 }],
+  [20, { isPrioritized: true }],
+  [20, { isPrioritized: true, failsAt: 10 }],
+  [500, {}],
+  [500, { isPrioritized: true }],
+])(
+  "starts a new key's job after about one start of each of %i busy keys (%j)",
+  async (keyCount, options) => {
+    // Each key's first job starts in its place, and 16 jobs return at once.
+    const rounds = options.isPrioritized ? 2 : 1;
+    const most = rounds * keyCount + 2 * 16 + (options.failsAt ?? 0);
+    expect(await startsBeforeNewKey(keyCount, { ...options })).toBeLessThanOrEqual(most);
+  },
+);
+
+it.each([false, true])(
+  "notices the planted bug that keys take no turns (prioritized: %s)",
+  async (isPrioritized) => {
+    const plant = (keyLimit) => Object.assign(keyLimit, { yieldsTurn: () => false });
+    expect(await startsBeforeNewKey(20, { isPrioritized, plant })).toBe(JOBS - 1);
+  },
+);
+
+/** Shows the limit other settings than those of the model. */
+const without = (name) => (_, queue) => {
+  const { gate } = queue;
+  const shown = new WeakMap();
+  const valuesOf = (values) =>
+    shown.get(values) ?? shown.set(values, { ...values, [name]: undefined }).get(values);
+  queue.gate = {
+    ...gate,
+    get values() {
+      return valuesOf(gate.values);
+    },
+  };
+};
+
+it.each([
+  ["a paused key runs", { pauses: true, plant: without("pausedKeys") }, /exceeds a limit/],
+  [
+    "a key has no rate",
+    { values: { limitPerKey: RATE }, plant: without("limitPerKey") },
+    /exceeds a limit/,
+  ],
+  [
+    "a key rests for ever",
+    {
+      values: { limitPerKey: RATE },
+      plant: (_, { window }) => Object.assign(window.parked.subqueues, { lineUp() {} }),
+    },
+    /to be -1/,
+  ],
+])("notices the planted bug that %s", async (_, options, message) => {
+  await expect(finish(new Model(10, options))).rejects.toThrow(message);
+});

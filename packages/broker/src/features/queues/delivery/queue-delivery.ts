@@ -231,6 +231,7 @@ export class QueueDelivery {
     this.#replacements.resume(nowMs);
     this.#parts.parking.moveJobs(nowMs);
     const end = this.#partition.readableEnd(this.#queue.isolation());
+    this.#keyLimit.update(nowMs, end);
     const offer = this.#order.offer(nowMs, end, this.#locksMax, holder?.skipsSuspects);
     if (offer === undefined || this.#keyLimit.isStuckAt(offer.first)) {
       return undefined;

@@ -28,6 +28,7 @@ export class AttemptHistory {
   /** The last failure has left no unfinished job. */
   #isEmptied = false;
   #failedAtMs: number | undefined;
+  #tokensUsedAtMs = Number.NEGATIVE_INFINITY;
   readonly #createdAtMs: number;
 
   constructor(clock: Pick<Clock, "monotonicMs" | "nowMs">) {
@@ -95,6 +96,15 @@ export class AttemptHistory {
     return this.#minutes.filter(({ minute }) => minute > first);
   }
 
+  /** The time since a key may last have used a token of `limitPerKey`; infinite for never. */
+  get tokensUsedAgoMs(): number {
+    return this.#clock.monotonicMs() - this.#tokensUsedAtMs;
+  }
+
+  usedTokens(): void {
+    this.#tokensUsedAtMs = this.#clock.monotonicMs();
+  }
+
   #currentMinute(): MinuteCounts {
     const minute = this.#minute();
     const last = this.#minutes.at(-1);
@@ -140,7 +150,9 @@ export class AttemptHistories {
   /** Forgets the histories that are not in use, and have had no attempt for an hour. */
   forgetIdle(inUse: ReadonlySet<AttemptHistory>): void {
     for (const [key, history] of this.#histories) {
-      if (!inUse.has(history) && history.minutes.length === 0) {
+      const isIdle =
+        history.minutes.length === 0 && history.tokensUsedAgoMs > MINUTES_KEPT * MINUTE_MS;
+      if (!inUse.has(history) && isIdle) {
         this.#histories.delete(key);
       }
     }

@@ -1,6 +1,10 @@
 // A *subqueue* is the jobs that a queue's pages hold back under one number, oldest first. The number is
 // the hash of their key, or it comes from their priority. This index takes memory for each subqueue, and
-// none for a job. The subqueues form a line, in which the one that was served last stands last.
+// none for a job.
+//
+// Each subqueue stands in a line, in which the one that was served last stands last. A new subqueue
+// joins the first line. A prioritized queue has a further line for each priority. A subqueue whose key
+// is paused or has no token *rests* outside all lines, so that no search passes it.
 
 import type { Offset } from "@millrace/protocol";
 import { heldBackCounts, type JobPage } from "./job-page.js";
@@ -9,18 +13,52 @@ interface Backlog {
   count: number;
   /** No job of the subqueue is held back before this offset. */
   from: Offset;
+  /** Undefined while the subqueue rests. */
+  line: Set<number> | undefined;
 }
 
 export class Subqueues {
   readonly #backlogs = new Map<number, Backlog>();
+  readonly #first = new Set<number>();
+  /** The further lines, in the order of their ranks. */
+  #ranked = new Map<number, Set<number>>();
 
   get size(): number {
     return this.#backlogs.size;
   }
 
-  /** Their numbers, in the order of the line. */
-  numbers(): IterableIterator<number> {
+  /** The numbers of all subqueues, also of those that rest. */
+  numbers(): Iterable<number> {
     return this.#backlogs.keys();
+  }
+
+  get firstLine(): Iterable<number> {
+    return this.#first;
+  }
+
+  get rankedLines(): Iterable<Iterable<number>> {
+    return this.#ranked.values();
+  }
+
+  /** Moves the subqueue to the end of the line with this rank. */
+  rank(subqueue: number, rank: number): void {
+    if (!this.#ranked.has(rank)) {
+      this.#ranked.set(rank, new Set());
+      const used = [...this.#ranked].filter(([each, line]) => each === rank || line.size > 0);
+      this.#ranked = new Map(used.sort(([one], [other]) => one - other));
+    }
+    this.#move(subqueue, this.#ranked.get(rank));
+  }
+
+  rest(subqueue: number): void {
+    this.#move(subqueue, undefined);
+  }
+
+  /** Moves the subqueue to the first line, unless it stands there or is gone. */
+  lineUp(subqueue: number): void {
+    if (!this.#first.has(subqueue)) {
+      this.#move(subqueue, this.#first);
+    }
   }
 
   countOf(subqueue: number): number {
@@ -32,12 +70,12 @@ export class Subqueues {
     return this.#backlogs.get(subqueue)?.from ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Moves the subqueue to the end of the line. Its jobs before `from` have left. */
+  /** Moves the subqueue to the end of its line. Its jobs before `from` have left. */
   served(subqueue: number, from: Offset): void {
     const backlog = this.#backlogs.get(subqueue);
     if (backlog !== undefined) {
-      this.#backlogs.delete(subqueue);
-      this.#backlogs.set(subqueue, { count: backlog.count, from });
+      backlog.from = from;
+      this.#move(subqueue, backlog.line);
     }
   }
 
@@ -48,11 +86,7 @@ export class Subqueues {
 
   /** Subtracts one job of the subqueue. */
   subtract(subqueue: number): void {
-    const backlog = this.#backlogs.get(subqueue) as Backlog;
-    backlog.count -= 1;
-    if (backlog.count === 0) {
-      this.#backlogs.delete(subqueue);
-    }
+    this.#add(subqueue, -1, Number.POSITIVE_INFINITY);
   }
 
   /** Adds or subtracts the jobs of a page. Add a page before subtracting the one that it replaces. */
@@ -61,14 +95,29 @@ export class Subqueues {
       return;
     }
     for (const [subqueue, count] of heldBackCounts(page)) {
-      const backlog = this.#backlogs.get(subqueue) ?? { count: 0, from: page.first };
-      backlog.count += sign * count;
-      backlog.from = Math.min(backlog.from, page.first);
-      if (backlog.count === 0) {
-        this.#backlogs.delete(subqueue);
-      } else {
-        this.#backlogs.set(subqueue, backlog);
-      }
+      this.#add(subqueue, sign * count, page.first);
+    }
+  }
+
+  #add(subqueue: number, count: number, from: Offset): void {
+    const backlog = this.#backlogs.get(subqueue);
+    if (backlog === undefined) {
+      this.#backlogs.set(subqueue, { count, from, line: this.#first.add(subqueue) });
+      return;
+    }
+    backlog.count += count;
+    backlog.from = Math.min(backlog.from, from);
+    if (backlog.count === 0) {
+      backlog.line?.delete(subqueue);
+      this.#backlogs.delete(subqueue);
+    }
+  }
+
+  #move(subqueue: number, line: Set<number> | undefined): void {
+    const backlog = this.#backlogs.get(subqueue);
+    if (backlog !== undefined) {
+      backlog.line?.delete(subqueue);
+      backlog.line = line?.add(subqueue);
     }
   }
 }

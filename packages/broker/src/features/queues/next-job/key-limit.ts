@@ -1,4 +1,5 @@
-// Enforces `maxRunningPerKey` in one partition of a queue.
+// Enforces the settings for keys in one partition of a queue, and lets the keys take turns. A key is *at
+// its limit* if it has `maxRunningPerKey` running jobs, has no token of `limitPerKey`, or is paused.
 //
 // Before a job is locked, its key is read. If the key is at its limit, the job is *held back*: it is
 // parked with the hash of its key, and takes no place in the window. The queue thus passes over any
@@ -12,28 +13,57 @@
 //   3. A new job never overtakes a job of its key that is held back. `mustWait` decides that for the
 //      plain and the ranked order.
 //
-// Jobs that return and new jobs take turns, so that busy keys starve no other key.
+// A new job is also held back if its key has started a job recently, and a backlog follows. So each busy
+// key gets a subqueue. The subqueues take turns, and so do the jobs that return and the new ones.
 //
 // Keys are compared by a hash of 35 bits. Two keys with the same hash share one limit.
 
+import { type QueueSettingValues, rateLimitText } from "@millrace/controller";
 import { murmur2, type Offset } from "@millrace/protocol";
 import { assertInvariant } from "@millrace/runtime";
+import TinyQueue from "tinyqueue";
 import type { OpenBatch } from "../../../partitions/batch-cursor.js";
-import { PAGE_OFFSETS } from "../jobs/job-page.js";
+import { PAGE_OFFSETS, standsForKey } from "../jobs/job-page.js";
 import type { ParkedRange } from "../jobs/parked-jobs.js";
 import type { Offer, Span } from "../jobs/queue-window.js";
 import { holdBack } from "../jobs/transitions.js";
 import type { OpenQueue } from "../open-queue.js";
+import { KeyBuckets } from "./key-buckets.js";
 
 /** Null stands for a job without a key, which has no limit. */
 type KeyHash = number | null;
 
-type LimitedQueue = Pick<OpenQueue, "gate" | "nowMs" | "store" | "storeLater" | "window">;
+type LimitedQueue = Pick<
+  OpenQueue,
+  "attempts" | "gate" | "nowMs" | "store" | "storeLater" | "wakeAt" | "window"
+>;
+
+export interface KeyAtLimit {
+  /** One of the key's jobs. */
+  readonly offset: Offset;
+  readonly running: number;
+  readonly waiting: number;
+  /** Undefined for `maxRunningPerKey`. */
+  readonly reason: "limitPerKey" | "paused" | undefined;
+}
+
+interface Rest {
+  readonly subqueue: number;
+  readonly untilMs: number;
+}
 
 /** The most jobs that return to the window in one turn. */
 const RETURNED_MAX = 16;
 /** Holding back this many new jobs uses up as much of a turn as delivering one. */
 const HELD_BACK_PER_TURN = 1_024;
+/** A job keeps its place if at most this many offsets follow, so a queue that keeps up parks nothing. */
+const SHORT_BACKLOG = 32;
+/** The keys of recent starts fill two sets of this size in turn. */
+const RECENT_KEYS = 5_000;
+const NEVER = Number.POSITIVE_INFINITY;
+
+const noRests = (): TinyQueue<Rest> =>
+  new TinyQueue<Rest>([], (one, other) => one.untilMs - other.untilMs);
 
 export function keyHashOf(key: Uint8Array | null | undefined): KeyHash {
   if (key === null || key === undefined) {
@@ -59,14 +89,39 @@ export class KeyLimit {
   /** The new jobs that get their turn before more jobs return. */
   #owed = 0;
   /** A job that must wait, but found no room in the pages. */
-  #stuck: { readonly offset: Offset; readonly keyHash: KeyHash } | undefined;
+  #stuck: { readonly offset: Offset; readonly keyHash: number } | undefined;
+  /** The settings for which the next three fields hold. */
+  #values: QueueSettingValues | undefined;
+  #paused = new Set<KeyHash>();
+  #buckets: KeyBuckets | undefined;
+  /** The subqueues that wait for a token. */
+  #rests = noRests();
+  #recent = new Set<number>();
+  #lessRecent = new Set<number>();
+  /** The end of the readable log at the last `update`. */
+  #end: Offset = 0;
 
   constructor(queue: LimitedQueue) {
     this.#queue = queue;
+    this.#readSettings();
   }
 
   get isSet(): boolean {
-    return this.#limit !== Number.POSITIVE_INFINITY;
+    const { limitPerKey, maxRunningPerKey, pausedKeys } = this.#queue.gate.values;
+    return (maxRunningPerKey ?? limitPerKey ?? pausedKeys) !== undefined;
+  }
+
+  /** Follows the settings, the time and the log's end. Call it before each choice of a job. */
+  update(nowMs: number, end: Offset): void {
+    this.#end = end;
+    this.#readSettings();
+    const rests = this.#rests;
+    while ((rests.peek()?.untilMs ?? NEVER) <= nowMs) {
+      this.#queue.window.parked.subqueues.lineUp((rests.pop() as Rest).subqueue);
+    }
+    if (rests.length > 0) {
+      this.#queue.wakeAt((rests.peek() as Rest).untilMs);
+    }
   }
 
   /** Returns a locked offset whose key `learn` must get before the next job is locked. */
@@ -100,6 +155,9 @@ export class KeyLimit {
   locked(first: Offset, admitted: readonly KeyHash[]): void {
     for (const [index, keyHash] of admitted.entries()) {
       this.#note(first + index, keyHash);
+      if (keyHash !== null) {
+        this.#noteStart(keyHash);
+      }
     }
     this.#skipOwnChange();
     const isCounted = this.#keys.size === this.#queue.window.lockedCount;
@@ -141,10 +199,16 @@ export class KeyLimit {
     return jobs.length;
   }
 
-  /** Whether the job can neither run nor be held back. A write or the end of a lock changes that. */
+  /** Whether the job can neither run nor be held back. A write, a token or the end of a lock changes that. */
   isStuckAt(offset: Offset): boolean {
     const stuck = this.#stuck;
-    return stuck?.offset === offset && !this.#hasRoom && this.#isBlocked(offset, stuck.keyHash);
+    if (stuck?.offset !== offset || this.#hasRoom || !this.#isBlocked(offset, stuck.keyHash)) {
+      return false;
+    }
+    if (this.#tokensOf(stuck.keyHash) === 0) {
+      this.#queue.wakeAt(this.#buckets?.readyAtMs(stuck.keyHash) ?? NEVER);
+    }
+    return true;
   }
 
   /**
@@ -162,17 +226,17 @@ export class KeyLimit {
     }
     const room = Math.min(window.roomToRecall(nowMs), RETURNED_MAX);
     const ready: number[] = [];
-    for (const keyHash of parked.subqueues.numbers()) {
+    for (const keyHash of parked.subqueues.firstLine) {
       if (ready.length >= room) {
         break;
       }
-      if (this.#runningOf(keyHash) < this.#limit) {
+      if (this.mayServe(keyHash, keyHash)) {
         ready.push(keyHash);
       }
     }
     const share = Math.floor(room / ready.length);
     const returned: ParkedRange[] = ready.flatMap((keyHash) =>
-      parked.takeHeldBack(keyHash, Math.min(share, this.#limit - this.#runningOf(keyHash))),
+      parked.takeHeldBack(keyHash, Math.min(share, this.#placesOf(keyHash))),
     );
     if (returned.length > 0) {
       window.bringBack(returned);
@@ -180,39 +244,127 @@ export class KeyLimit {
     }
   }
 
-  /** @param more the jobs of the key that are about to be locked */
-  isAtLimit(keyHash: number, more = 0): boolean {
-    return this.isSet && this.#runningOf(keyHash) + more >= this.#limit;
+  /** Returns whether the key is below its limit. If only time or a user can change that, its subqueue rests. */
+  mayServe(subqueue: number, keyHash: number): boolean {
+    if (!this.#isAtLimit(keyHash)) {
+      return true;
+    }
+    const untilMs = this.#buckets?.readyAtMs(keyHash) ?? 0;
+    const isPaused = this.#paused.has(keyHash);
+    // A token may have arrived since the look above, and that rest ends at once.
+    if (isPaused || this.#runningOf(keyHash) < this.#limit) {
+      this.#queue.window.parked.subqueues.rest(subqueue);
+      if (!isPaused) {
+        this.#rests.push({ subqueue, untilMs });
+        this.#queue.wakeAt(untilMs);
+      }
+    }
+    return false;
   }
 
   /** Whether a job must join its key's subqueue: the key is at its limit, or an older job waits there. */
   mustWait(offset: Offset, keyHash: number, subqueue: number, more = 0): boolean {
     return (
-      this.isAtLimit(keyHash, more) || this.#queue.window.parked.holdsBackBefore(subqueue, offset)
+      this.#isAtLimit(keyHash, more) || this.#queue.window.parked.holdsBackBefore(subqueue, offset)
+    );
+  }
+
+  /** Whether a job should join its key's subqueue, so that the keys behind it get their turns. */
+  yieldsTurn(offset: Offset, keyHash: number): boolean {
+    return (
+      this.#end - offset > SHORT_BACKLOG + 1 &&
+      (this.#recent.has(keyHash) || this.#lessRecent.has(keyHash)) &&
+      !this.#queue.store.arePagesFull
     );
   }
 
   /**
-   * Returns each key at its limit, with the offset of one of its running jobs.
-   * @param ranked the jobs with a priority above 0 that wait for each key
+   * Returns the keys at their limit that have jobs, those with the most waiting jobs first.
+   * @param keyOf returns the key of a subqueue
    */
-  keysAtLimit(
-    ranked?: ReadonlyMap<number, number>,
-  ): { offset: Offset; running: number; waiting: number }[] {
-    const { subqueues } = this.#queue.window.parked;
+  keysAtLimit(most: number, keyOf: (subqueue: number) => number): KeyAtLimit[] {
+    const { parked } = this.#queue.window;
+    this.#readSettings();
     this.#count();
-    const offsets = new Map(Array.from(this.#keys, ([offset, keyHash]) => [keyHash, offset]));
-    return [...this.#running]
-      .filter(([, running]) => running >= this.#limit)
-      .map(([keyHash, running]) => ({
-        offset: offsets.get(keyHash) as Offset,
-        running,
-        waiting: subqueues.countOf(keyHash) + (ranked?.get(keyHash) ?? 0),
-      }));
+    const keys = new Map<number, { offset?: Offset; subqueue?: number; waiting: number }>();
+    for (const [offset, keyHash] of this.#keys) {
+      if (keyHash !== null) {
+        keys.set(keyHash, { offset, waiting: 0 });
+      }
+    }
+    for (const subqueue of parked.subqueues.numbers()) {
+      const known = keys.get(keyOf(subqueue));
+      const waiting = (known?.waiting ?? 0) + parked.subqueues.countOf(subqueue);
+      if (standsForKey(subqueue)) {
+        keys.set(keyOf(subqueue), { ...known, subqueue, waiting });
+      }
+    }
+    return [...keys]
+      .filter(([keyHash]) => this.#isAtLimit(keyHash))
+      .sort(([, one], [, other]) => other.waiting - one.waiting)
+      .slice(0, most)
+      .map(([keyHash, { offset, subqueue, waiting }]) => {
+        const running = this.#runningOf(keyHash);
+        const limit = running < this.#limit ? "limitPerKey" : undefined;
+        return {
+          offset: offset ?? parked.oldestHeldBack(subqueue as number),
+          running,
+          waiting,
+          reason: this.#paused.has(keyHash) ? "paused" : limit,
+        };
+      });
+  }
+
+  /** Any change of the settings lines all subqueues up again. */
+  #readSettings(): void {
+    const [before, { values }] = [this.#values, this.#queue.gate];
+    if (values === before) {
+      return;
+    }
+    const { limitPerKey = null, pausedKeys } = values;
+    if (rateLimitText(limitPerKey) !== rateLimitText(before?.limitPerKey ?? null)) {
+      const emptyAtMs = this.#queue.nowMs() - this.#queue.attempts.tokensUsedAgoMs;
+      this.#buckets = limitPerKey ? new KeyBuckets(limitPerKey, emptyAtMs) : undefined;
+    }
+    this.#values = values;
+    this.#paused = new Set(pausedKeys?.map(keyHashOf));
+    this.#rests = noRests();
+    const { subqueues } = this.#queue.window.parked;
+    for (const subqueue of subqueues.numbers()) {
+      subqueues.lineUp(subqueue);
+    }
+  }
+
+  #noteStart(keyHash: number): void {
+    if (this.#buckets !== undefined) {
+      this.#buckets.take(keyHash, this.#queue.nowMs());
+      this.#queue.attempts.usedTokens();
+    }
+    if (this.#recent.add(keyHash).size >= RECENT_KEYS) {
+      [this.#lessRecent, this.#recent] = [this.#recent, new Set()];
+    }
+  }
+
+  #tokensOf(keyHash: number): number {
+    // The subqueue of a priority, left from a time with priorities, has jobs of any key.
+    const buckets = standsForKey(keyHash) ? this.#buckets : undefined;
+    return buckets?.tokensOf(keyHash, this.#queue.nowMs()) ?? NEVER;
+  }
+
+  /** Returns how many jobs of the key may start now. */
+  #placesOf(keyHash: number): number {
+    return this.#paused.has(keyHash)
+      ? 0
+      : Math.min(this.#limit - this.#runningOf(keyHash), this.#tokensOf(keyHash));
+  }
+
+  /** @param more the jobs of the key that are about to be locked */
+  #isAtLimit(keyHash: number, more = 0): boolean {
+    return this.isSet && this.#placesOf(keyHash) <= more;
   }
 
   get #limit(): number {
-    return this.#queue.gate.values.maxRunningPerKey ?? Number.POSITIVE_INFINITY;
+    return this.#queue.gate.values.maxRunningPerKey ?? NEVER;
   }
 
   get #hasRoom(): boolean {
@@ -229,9 +381,14 @@ export class KeyLimit {
     const hasHadTurn =
       offset < window.next &&
       (gate.values.prioritized || window.find(offset)?.attempts !== 0 || !this.#hasRoom);
-    return hasHadTurn
-      ? this.isAtLimit(keyHash, more)
-      : this.mustWait(offset, keyHash, keyHash, more);
+    if (hasHadTurn) {
+      return this.#isAtLimit(keyHash, more);
+    }
+    // A job that has returned has no attempt either, and would yield again and again.
+    const isNew = offset >= window.next && !gate.values.prioritized;
+    return (
+      (isNew && this.yieldsTurn(offset, keyHash)) || this.mustWait(offset, keyHash, keyHash, more)
+    );
   }
 
   #runningOf(keyHash: number): number {

@@ -29,7 +29,8 @@ it("reads that vector in the order of its priorities", () => {
   const mustWait = (offset, _, subqueue) => parked.holdsBackBefore(subqueue, offset);
   const subqueues = new PrioritySubqueues(parked, {
     isSet: true,
-    isAtLimit: () => false,
+    mayServe: () => true,
+    yieldsTurn: () => false,
     mustWait,
   });
   const started = [];

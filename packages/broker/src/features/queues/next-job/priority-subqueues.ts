@@ -4,7 +4,7 @@
 //
 //   a priority's  Its number is the priority. Each job starts there, so a key costs no memory.
 //   a key's       Its number is the key's hash plus the priority. A job moves there when its turn
-//                 comes while its key is at the limit.
+//                 comes while its key is at the limit, or has started a job recently.
 //
 // The next job is the oldest of a subqueue with the lowest priority whose key has room. Subqueues of
 // one priority take turns, as busy keys and new jobs do in any queue.
@@ -28,8 +28,6 @@ interface KeySubqueue {
 }
 
 const HASH_VALUES = 2 ** 35;
-/** The rank of a key's subqueue whose jobs this leader has not read. It may be the most urgent one. */
-const UNREAD = -1;
 const NEVER = Number.POSITIVE_INFINITY;
 
 function numberOf({ keyHash, priority }: KeySubqueue): number {
@@ -50,16 +48,24 @@ export class PrioritySubqueues {
 
   /** Returns the subqueue whose turn it is; undefined if each one waits for its key. */
   next(): number | undefined {
-    let best: number | undefined;
-    let bestRank = NEVER;
-    for (const subqueue of this.#parked.subqueues.numbers()) {
-      const rank = standsForKey(subqueue) ? this.#rankOf(subqueue) : subqueue;
-      if (rank < bestRank) {
-        best = subqueue;
-        bestRank = rank;
+    const { subqueues } = this.#parked;
+    for (const subqueue of subqueues.firstLine) {
+      const priority = standsForKey(subqueue) ? this.#rankOf(subqueue) : subqueue;
+      if (priority === undefined) {
+        // Its jobs are unread, and may be the most urgent ones.
+        return subqueue;
+      }
+      subqueues.rank(subqueue, priority);
+    }
+    for (const line of subqueues.rankedLines) {
+      for (const subqueue of line) {
+        const known = this.#ofKeys.get(subqueue);
+        if (known === undefined || this.#keyLimit.mayServe(subqueue, known.keyHash)) {
+          return subqueue;
+        }
       }
     }
-    return best;
+    return undefined;
   }
 
   /** Whether `next` still returns the subqueue. The keys of claimed locks may have been read since. */
@@ -109,27 +115,15 @@ export class PrioritySubqueues {
     }
   }
 
-  /** Counts the jobs with a priority above 0 in the subqueues of each key. */
-  countByKey(): Map<number, number> {
-    const counts = new Map<number, number>();
-    for (const [subqueue, { keyHash }] of this.#ofKeys) {
-      if (subqueue !== keyHash) {
-        counts.set(keyHash, (counts.get(keyHash) ?? 0) + this.#parked.subqueues.countOf(subqueue));
-      }
-    }
-    return counts;
+  /** Returns the hash of a subqueue's key. That is its number, unless it has a priority above 0. */
+  keyOf(subqueue: number): number {
+    return this.#ofKeys.get(subqueue)?.keyHash ?? subqueue;
   }
 
   /** After the limit was removed, a key's subqueue goes just before its priority's subqueue, whose jobs are newer. */
-  #rankOf(subqueue: number): number {
+  #rankOf(subqueue: number): number | undefined {
     const known = this.#ofKeys.get(subqueue);
-    if (known === undefined) {
-      return UNREAD;
-    }
-    if (!this.#keyLimit.isSet) {
-      return known.priority - 0.5;
-    }
-    return this.#keyLimit.isAtLimit(known.keyHash) ? NEVER : known.priority;
+    return known && known.priority - (this.#keyLimit.isSet ? 0 : 0.5);
   }
 
   #rightSubqueue({ headers, key, offset }: DecodedRecord, subqueue: number): number {
@@ -139,12 +133,15 @@ export class PrioritySubqueues {
       return priority;
     }
     const own = numberOf({ keyHash, priority });
-    const waitsForKey = subqueue === priority && this.#keyLimit.mustWait(offset, keyHash, own);
+    const waitsForKey =
+      subqueue === priority &&
+      (this.#keyLimit.mustWait(offset, keyHash, own) || this.#keyLimit.yieldsTurn(offset, keyHash));
     if (subqueue !== own && !waitsForKey) {
       return priority;
     }
     if (this.#ofKeys.get(own)?.keyHash !== keyHash) {
       this.#ofKeys.set(own, { keyHash, priority });
+      this.#parked.subqueues.lineUp(own);
     }
     return own;
   }

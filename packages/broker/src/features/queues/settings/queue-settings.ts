@@ -50,7 +50,7 @@ export class QueueSettings {
     this.#broker = broker;
   }
 
-  /** The settings that Kafka lacks, as another object after each change of the group's configuration. */
+  /** The settings of `queueSettings`, as another object after each change of the group's configuration. */
   get values(): QueueSettingValues {
     const config = groupConfig(this.#broker.controller.image, this.#groupId);
     if (this.#parsed === undefined || this.#parsed.config !== config) {
@@ -64,8 +64,7 @@ export class QueueSettings {
   }
 
   get lockMs(): number {
-    const own = this.#own("share.record.lock.duration.ms");
-    return Number(own ?? this.#broker.config["group.share.record.lock.duration.ms"]);
+    return this.values.lockMs ?? this.#broker.config["group.share.record.lock.duration.ms"];
   }
 
   /** How long a worker whose connection broke keeps its locks. */

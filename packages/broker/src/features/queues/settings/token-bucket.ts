@@ -16,7 +16,7 @@ const GRACE_MS = 100;
 
 type Limit = Demand["rateLimit"];
 
-const capacityOf = ({ max }: Limit): number => Math.ceil(max * BURST_SHARE);
+export const capacityOf = ({ max }: Limit): number => Math.ceil(max * BURST_SHARE);
 
 /** A full bucket and the tokens that arrive within one period add up to the limit. */
 export const tokensPerMsOf = (limit: Limit): number =>

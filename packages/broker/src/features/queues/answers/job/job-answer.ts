@@ -154,14 +154,14 @@ async function answerForNewest(
   }
   const found = await newestOf(reader, ofId.jobs);
   if (delayed !== undefined) {
-    const { deliverAt, partition, priority, recordId, schedulePartition } = delayed;
+    const { deliverAt, key, partition, priority, recordId, schedulePartition } = delayed;
     const scheduledId = scheduleIdOf({ ...delayed, partition: schedulePartition });
     const record = found ? placeOf(found) : null;
     return {
       ...unknown,
       jobId: recordId || name,
       record,
-      delayed: { partition, deliverAt, recordId, scheduledId, priority },
+      delayed: { partition, deliverAt, recordId, scheduledId, priority, key: key ?? undefined },
       delayedValue: ofId.delayedValue,
     };
   }

@@ -18,7 +18,7 @@ import { QueueSettings } from "../../settings/queue-settings.js";
 /** A broker that does not confirm a change within this time applies it when it has caught up. */
 const CONFIRM_TIMEOUT_MS = 2_000;
 
-type Given = { readonly groupId: string } & {
+export type Given = { readonly groupId: string } & {
   readonly [Name in QueueSettingName]?: boolean | number | string | null | undefined;
 };
 
