@@ -58,6 +58,11 @@ export class CoordinatedLog {
     return overdueOffset(this.#entries ?? [], nowMs);
   }
 
+  firstHorizonBeyond(offset: number): number {
+    const later = (this.#entries ?? []).filter((entry) => entry.offset > offset);
+    return Math.min(...later.map(({ horizonMs }) => horizonMs));
+  }
+
   /** Notes what the other replicas have cleaned. Returns what a pass may remove now. */
   async removable(round: Round): Promise<PendingRemoval | undefined> {
     const question = this.#question(round);

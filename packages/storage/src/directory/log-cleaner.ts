@@ -115,6 +115,11 @@ export class LogCleaner {
     return this.#coordinated.get(log)?.overdueOffset(nowMs) ?? 0;
   }
 
+  /** @internal Returns when the first tombstones beyond the offset may go; Infinity if there are none. */
+  firstHorizonBeyond(log: Log, offset: number): number {
+    return this.#coordinated.get(log)?.firstHorizonBeyond(offset) ?? Number.POSITIVE_INFINITY;
+  }
+
   /**
    * Cleans compacted logs, the dirtiest first, until none is due. A call meanwhile joins the round
    * under way.

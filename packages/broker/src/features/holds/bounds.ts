@@ -11,6 +11,7 @@ import {
 import { deadLetterTopicOf, type NodeId, type TopicId } from "@millrace/protocol";
 import { askDisks } from "../../nodes/ask-disks.js";
 import type { Partition } from "../../partitions/partition.js";
+import type { Steps } from "../../requests/caller.js";
 import { within } from "../../util/within.js";
 import { type DiskVerdicts, type HeldBytes, judgeDisks } from "./disk-bounds.js";
 import { visibleEndBefore } from "./first-needed.js";
@@ -76,16 +77,18 @@ export class HoldBounds {
    * Updates the refusals, and resolves to the holds that must give way.
    * @param logs all logs with holders that this broker leads, and that are not tiered
    */
-  async judge(logs: readonly HeldLog[]): Promise<Release[]> {
+  async judge(logs: readonly HeldLog[], nextSlice: Steps["next"]): Promise<Release[]> {
     const { controller, logs: storage, nodes, runtime } = this.#broker;
     const { image } = controller;
-    const measured = logs
-      .filter(({ heldBytes }) => heldBytes > 0)
-      .map((held): Measured => {
-        const { partition, topicId } = held.partition;
-        const replicas = image.topicsById.get(topicId)?.partitions[partition]?.replicas ?? [];
-        return { ...held.bytesOn(replicas), held };
-      });
+    const measured: Measured[] = [];
+    for (const held of logs) {
+      const { partition, topicId } = held.partition;
+      const replicas = image.topicsById.get(topicId)?.partitions[partition]?.replicas ?? [];
+      if (held.heldBytes > 0) {
+        measured.push({ ...held.bytesOn(replicas), held });
+      }
+      await nextSlice();
+    }
     const disks = measured.length === 0 ? [] : await askDisks(nodes, image);
     const { givingWay, refusing } = judgeDisks(measured, disks, diskMaxPercent(image));
     await this.#refuse(refusing);

@@ -21,6 +21,9 @@ export class HeldLog {
   readonly #nowMs: number;
   /** The end of the log when its holders were asked for. */
   readonly #endOffset: Offset;
+  /** By the kept offset. A pass asks for the same few many times. */
+  #forecasts = new Map<Offset | undefined, RetentionForecast>();
+  #forecastFor: { readonly config: unknown; readonly logStartOffset: Offset } | undefined;
 
   constructor(partition: Partition, holders: readonly Holder[], nowMs: number) {
     this.partition = partition;
@@ -36,7 +39,7 @@ export class HeldLog {
 
   /** The end of the segments that no group keeps any longer, because of their age. */
   get overdueOffset(): Offset {
-    return this.#forecast(this.keptOffset("all"), UNREAD_MS_MAX).keptOffset;
+    return this.#compute(this.keptOffset("all"), UNREAD_MS_MAX).keptOffset;
   }
 
   /** Returns the offset from which records stay if these groups give way. */
@@ -58,7 +61,21 @@ export class HeldLog {
     };
   }
 
-  #forecast(keptOffset?: Offset, ageMs?: number): RetentionForecast {
+  #forecast(keptOffset?: Offset): RetentionForecast {
+    const { config, logStartOffset } = this.partition.log;
+    if (
+      this.#forecastFor?.config !== config ||
+      this.#forecastFor.logStartOffset !== logStartOffset
+    ) {
+      this.#forecastFor = { config, logStartOffset };
+      this.#forecasts = new Map();
+    }
+    const forecast = this.#forecasts.get(keptOffset) ?? this.#compute(keptOffset);
+    this.#forecasts.set(keptOffset, forecast);
+    return forecast;
+  }
+
+  #compute(keptOffset?: Offset, ageMs?: number): RetentionForecast {
     const { lastStableOffset: highWatermark, log } = this.partition;
     const { config, logStartOffset } = log;
     const retentionMs = ageMs ?? config.retentionMs;

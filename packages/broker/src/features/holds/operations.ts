@@ -1,6 +1,6 @@
 // A coordinator's answer to the question of how far its groups have come in some partitions.
 
-import { endedHolds, type MetadataImage, queueObjects } from "@millrace/controller";
+import { type EndedHold, endedHolds, type MetadataImage, queueObjects } from "@millrace/controller";
 import { type GroupCoordinator, positionEpochOf, type TopicPositions } from "@millrace/groups";
 import {
   DEAD_LETTER_MARKS_PREFIX,
@@ -70,13 +70,13 @@ class LowestHolders {
 
 /** Returns undefined for a group without readers whose hold has ended. */
 function holderOf(
-  image: MetadataImage,
+  ended: ReadonlyMap<string, EndedHold>,
   positions: TopicPositions,
   { index, kind, partition }: Pick<Holder, "index" | "kind"> & { readonly partition: number },
 ): Holder | undefined {
-  const { groupId, offsets, topic } = positions;
+  const { groupId, offsets } = positions;
   const mayHaveEnded = kind === "idle-group" || kind === "unsubscribed-group";
-  const row = mayHaveEnded && endedHolds.of(topic.topicId).all(image).get(String(partition));
+  const row = mayHaveEnded && ended.size > 0 && ended.get(String(partition));
   if (row && hasEnded(positions, partition, row)) {
     return undefined;
   }
@@ -109,8 +109,9 @@ export const describeHolds: NativeOperation<
       await within(runtime.clock, COMMIT_TIMEOUT_MS, coordinator.whenCommitted());
       for (const positions of coordinator.positions((topicId) => asked.has(topicId))) {
         const kind = kindOf(controller.image, rules, positions);
+        const ended = endedHolds.of(positions.topic.topicId).all(controller.image);
         for (const { index, partition } of (kind && asked.get(positions.topic.topicId)) ?? []) {
-          const holder = kind && holderOf(controller.image, positions, { index, kind, partition });
+          const holder = kind && holderOf(ended, positions, { index, kind, partition });
           if (holder !== undefined) {
             lowest.add(holder);
           }

@@ -8,7 +8,7 @@
 
 import { isHidden, mirroredTopics } from "@millrace/controller";
 import type { Offset, PartitionHold } from "@millrace/protocol";
-import { deletionTime } from "@millrace/runtime";
+import { deletionTime, timeSlices } from "@millrace/runtime";
 import type { Holds, StoreHold } from "../../extensions.js";
 import type { Partition } from "../../partitions/partition.js";
 import type { HeldJobs } from "../queues/shared.js";
@@ -20,6 +20,7 @@ import type { Holder, HoldSurvey } from "./survey.js";
 
 /** While records are held, the disks are checked this often. */
 const DISK_CHECK_MS = 60_000;
+const SLICE_MS = 10;
 
 interface Parts {
   readonly bounds: HoldBounds;
@@ -63,20 +64,23 @@ export class RecordHolds implements Holds {
       ([partition, holders]) => new HeldLog(partition, holders, nowMs),
     );
     const kept = new Map(holdable.map((partition) => [partition, 0]));
-    for (const partition of partitions) {
+    for (const partition of partitions.filter((it) => !found.has(it))) {
       this.#held.delete(partition);
     }
+    const releases: Release[] = [];
+    const nextSlice = timeSlices(clock, SLICE_MS);
     for (const held of logs) {
       kept.set(held.partition, held.keptOffset());
       this.#held.set(held.partition, held);
       for (const holder of held.holders.filter(({ kind }) => kind === "jobs")) {
         jobs?.storeProgress(held.partition, holder.groupId, holder.storedOffset);
       }
+      releases.push(...this.#overdue(held, where));
+      await nextSlice();
     }
-    const releases = [
-      ...logs.flatMap((held) => this.#overdue(held, where)),
-      ...(where === "disk" ? await bounds.judge(logs) : []),
-    ];
+    for (const release of where === "disk" ? await bounds.judge(logs, nextSlice) : []) {
+      releases.push(release);
+    }
     // Under a chosen retention, only a silent coordinator gives way, and no group had a hold to end.
     const ends = releases.filter(
       ({ partition }) => rules.keeps(partition.topic, "retention.ms").groups,

@@ -12,6 +12,7 @@ import {
 import { groupBy } from "@millrace/runtime";
 import { inParallel } from "../../partitions/in-parallel.js";
 import type { Partition } from "../../partitions/partition.js";
+import { knownEnd } from "../queues/shared.js";
 import { beginsWithLetter, firstNeeded } from "./first-needed.js";
 import { type HoldRules, isFirm, type Keeps } from "./rules.js";
 import type { HoldsBroker } from "./services.js";
@@ -153,24 +154,22 @@ export class HoldSurvey {
   async #fit(partition: Partition, position: Position): Promise<Holder> {
     const { controller, runtime } = this.#broker;
     const { groupId, kind, leaderEpoch, offset: storedOffset } = position;
-    const { wholeLog } = partition;
-    // If the log has lost its end, new records have taken the offsets of those that were read.
-    const epochEnd = leaderEpoch < 0 ? -1 : wholeLog.endOffsetForEpoch(leaderEpoch).endOffset;
-    const knownEnd = epochEnd < 0 ? wholeLog.logEndOffset : epochEnd;
+    const end =
+      leaderEpoch < 0 ? partition.wholeLog.logEndOffset : knownEnd(partition, leaderEpoch);
     const ended = isFirm(position)
       ? undefined
       : endedHolds.of(partition.topicId).get(controller.image, String(partition.partition));
-    const from = Math.max(Math.min(storedOffset, knownEnd), ended?.offset ?? 0);
-    const finished = position.progress === null ? [] : finishedOf(position, knownEnd);
+    const from = Math.max(Math.min(storedOffset, end), ended?.offset ?? 0);
+    const finished = position.progress === null ? [] : finishedOf(position, end);
     const offset = await firstNeeded(partition, runtime.compute, from, finished);
     return { kind, groupId: kind === "letters" ? "" : groupId, offset, storedOffset };
   }
 }
 
 /** Any client can have committed the marks. Unreadable ones count as none. */
-function finishedOf(marks: Position, knownEnd: Offset): LetterSpan[] {
+function finishedOf(marks: Position, end: Offset): LetterSpan[] {
   try {
-    return finishedLetters(marks).map(({ from, to }) => ({ from, to: Math.min(to, knownEnd) }));
+    return finishedLetters(marks).map(({ from, to }) => ({ from, to: Math.min(to, end) }));
   } catch {
     return [];
   }

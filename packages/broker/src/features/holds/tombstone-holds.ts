@@ -11,8 +11,6 @@ import { type HoldRules, UNREAD_MS_MAX } from "./rules.js";
 import type { HoldsBroker } from "./services.js";
 import type { Holder, HoldSurvey } from "./survey.js";
 
-const DAY_MS = 86_400_000;
-
 interface Parts {
   readonly bounds: HoldBounds;
   readonly rules: HoldRules;
@@ -43,15 +41,9 @@ export class TombstoneHolds implements HeldTombstones {
   holdOf(partition: Partition): PartitionHold | undefined {
     const { logs, runtime } = this.#broker;
     const [lowest, from] = [this.#lowest.get(partition), this.heldFrom(partition)];
-    const nowMs = deletionTime(runtime.clock);
-    const wasOverdueAt = (timeMs: number): boolean =>
-      logs.cleaner.overdueOffset(partition.log, timeMs) > from;
-    if (lowest === undefined || !wasOverdueAt(nowMs)) {
+    const sinceMs = logs.cleaner.firstHorizonBeyond(partition.log, from);
+    if (lowest === undefined || sinceMs > deletionTime(runtime.clock)) {
       return undefined;
-    }
-    let sinceMs = nowMs;
-    while (sinceMs > nowMs - UNREAD_MS_MAX && wasOverdueAt(sinceMs - DAY_MS)) {
-      sinceMs -= DAY_MS;
     }
     const { groupId: holder, kind, offset } = lowest;
     const untilMs = Math.floor(sinceMs + UNREAD_MS_MAX);

@@ -2,8 +2,9 @@
 
 export type { HeldJobs, QueueShares } from "./answers/leader/held-jobs.js";
 export { createdTopicsOf, recordQueue } from "./settings/queue-object.js";
-export type { QueueDefaults } from "./settings/queue-settings.js";
+export { type QueueDefaults, QueueSettings } from "./settings/queue-settings.js";
 export { keepingQueues, type QueuesOfTopic } from "./settings/queues-of-topic.js";
+export { knownEnd } from "./storage/queue-store.js";
 export { pageBytesOf, shortenBacklogs } from "./storage/shorten-backlogs.js";
 export {
   countFinished,

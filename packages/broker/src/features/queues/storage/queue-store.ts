@@ -41,10 +41,13 @@ const REQUEST_TIMEOUT_MS = 5_000;
 /**
  * Returns the offset from which a stored position knows no record of the log. If the position goes
  * beyond it, the log has lost its end, and new jobs take the offsets of the lost ones.
+ * @param position a queue's state, or the leader epoch of a position
  */
-export function knownEnd({ wholeLog }: Partition, stored: Stored): Offset {
+export function knownEnd({ wholeLog }: Partition, position: Stored | number): Offset {
   const { endOffset } = wholeLog.endOffsetForEpoch(
-    stored.positionEpoch ?? stored.formerLeaderEpoch,
+    typeof position === "number"
+      ? position
+      : (position.positionEpoch ?? position.formerLeaderEpoch),
   );
   return endOffset < 0 ? wholeLog.logEndOffset : endOffset;
 }
