@@ -151,28 +151,19 @@ export type { DeadLetterCount } from "./internal/dead-letter-counts.js";
 export { isFailing } from "./internal/failing-mirrors.js";
 export {
   type GroupHealth,
-  missingTopicsOf,
   missingTopicsText,
 } from "./internal/group-health.js";
 export { hasLogin } from "./internal/has-login.js";
 export { holdText } from "./internal/held-logs.js";
-export {
-  type LateCount,
-  type LateRecords,
-  lateRecordsIn,
-  lateRecordsText,
-  withLateCount,
-} from "./internal/late-records.js";
-export type { PartitionLag } from "./internal/partition-lag.js";
-export { type PartitionVerdict, verdictsOn } from "./internal/partition-waits.js";
+export { type PartitionLag, type PartitionVerdict, verdictsOn } from "./internal/partition-lag.js";
 export { partitionWarning } from "./internal/partition-warning.js";
 export { readableConfigs } from "./internal/readable-config.js";
 export type { RemovalPlan } from "./internal/removal-losses.js";
 export { planRemoval, type Removal } from "./internal/removal-plan.js";
-export { reasonForWaiting, waitText } from "./internal/wait-texts.js";
+export { lateRecordsText, reasonForWaiting, waitText } from "./internal/wait-texts.js";
 export type { WorkProblem } from "./internal/work-problems.js";
 export { type ShownProblem, summaryOf } from "./internal/work-summary.js";
-export { type WorkReading, WorkWatch } from "./internal/work-watch.js";
+export { type DescribedWork, type WorkReading, WorkWatch } from "./internal/work-watch.js";
 // ACLs
 export {
   type AccessQuestion,

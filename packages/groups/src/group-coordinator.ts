@@ -30,6 +30,7 @@ import type {
   GroupAnswer,
   GroupCommand,
   GroupDescription,
+  GroupFacts,
   HeartbeatRequest,
   MemberName,
   MemberReport,
@@ -39,10 +40,10 @@ import type { GroupsConfig } from "./groups-config.js";
 import { memberWithInstance } from "./members/membership.js";
 import { STEP_RECORDS_MAX } from "./offsets/deletion.js";
 import { ExpiryRunner, type FindLogStarts } from "./offsets/expiry-runner.js";
-import { reportsOf } from "./offsets/fetch.js";
+import { offsetsOf } from "./offsets/fetch.js";
 import { kindOf } from "./offsets/position-epoch.js";
 import { positionsOf, type TopicPositions } from "./offsets/positions.js";
-import { type GroupOverview, overview } from "./operations/describe.js";
+import { descriptionOf, type GroupOverview, overview } from "./operations/describe.js";
 import type { TopicPartitions } from "./partitions.js";
 import type { ClientInfo, GroupState } from "./state/group-state.js";
 
@@ -294,17 +295,19 @@ export class GroupCoordinator {
 
   async describe(groupId: string): Promise<GroupDescription & Result> {
     try {
-      const group = await this.#submit({ kind: "describe", groupId });
-      const withShares = (member: GroupDescription["members"][number]) => {
-        const partitions = this.#sharesOf({ groupId, memberId: member.memberId });
-        return { ...member, partitions, target: partitions };
-      };
-      const members = group.type === "share" ? group.members.map(withShares) : group.members;
-      return { ...group, members, ...SUCCESS };
+      return { ...this.#withShares(await this.#submit({ kind: "describe", groupId })), ...SUCCESS };
     } catch (error) {
       const nothing = { type: "consumer", state: "empty", epoch: 0, assignor: "", members: [] };
       return { groupId, ...nothing, ...resultOfError(error) };
     }
+  }
+
+  #withShares(group: GroupDescription): GroupDescription {
+    const withShares = (member: GroupDescription["members"][number]) => {
+      const partitions = this.#sharesOf({ groupId: group.groupId, memberId: member.memberId });
+      return { ...member, partitions, target: partitions };
+    };
+    return group.type === "share" ? { ...group, members: group.members.map(withShares) } : group;
   }
 
   async delete(groupId: string): Promise<ResponseOf<"deleteGroups">["groups"][number]> {
@@ -376,10 +379,19 @@ export class GroupCoordinator {
     return this.#submit({ kind: "barrier" });
   }
 
-  /** @internal Returns what the group's members have said in their last heartbeats. */
-  reportsOf(groupId: string, at: Parameters<typeof reportsOf>[1]): ReturnType<typeof reportsOf> {
-    const group = this.#groups.state.groups.get(groupId);
-    return group === undefined ? [] : reportsOf(group, at);
+  /** @internal Returns a group with its offsets, for figures. Uncommitted changes are among them. */
+  factsOf(groupId: string, at: Parameters<typeof offsetsOf>[2]): GroupFacts | undefined {
+    const { state } = this.#groups;
+    const group = state.groups.get(groupId);
+    const request = { groupId, partitions: null, withProgress: false, withStandstills: true };
+    return (
+      group && {
+        description: this.#withShares(descriptionOf(state, groupId, group)),
+        offsets: offsetsOf(state, request, at),
+        progressOf: ({ partition, topicId }) =>
+          group.offsets.get(topicId)?.get(partition)?.progress,
+      }
+    );
   }
 
   /** @internal Counts a queue's workers. */

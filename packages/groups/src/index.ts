@@ -12,6 +12,7 @@ export type {
   GroupAnswer,
   GroupCommand,
   GroupDescription,
+  GroupFacts,
   HeartbeatRequest,
   KeptPosition,
 } from "./command.js";

@@ -10,6 +10,7 @@ import * as replicas from "./messages/cluster/replicas.js";
 import * as stats from "./messages/cluster/stats.js";
 import * as topics from "./messages/cluster/topics.js";
 import * as groups from "./messages/groups/groups.js";
+import * as work from "./messages/groups/work.js";
 import * as hello from "./messages/hello.js";
 import * as keys from "./messages/keys.js";
 import * as nodes from "./messages/nodes.js";
@@ -248,6 +249,7 @@ const adminApis = () =>
       transactions.listTransactionsResponse,
     ),
     describeStats: forClients(1000, stats.describeStatsRequest, stats.describeStatsResponse),
+    describeWork: forClients(1020, work.describeWorkRequest, work.describeWorkResponse),
     drainBroker: forClients(1010, replicas.drainBrokerRequest, replicas.drainBrokerResponse),
     describeBalance: forClients(
       1130,
@@ -378,6 +380,11 @@ const nodeApis = () =>
     compareLogs: forNodes(1075, replicas.compareLogsRequest, replicas.compareLogsResponse),
     describeDisk: forNodes(1134, balance.describeDiskRequest, balance.describeDiskResponse),
     describeHolds: forNodes(1076, holds.describeHoldsRequest, holds.describeHoldsResponse),
+    describePositions: forNodes(
+      1021,
+      work.describePositionsRequest,
+      work.describePositionsResponse,
+    ),
     describeCleaning: forNodes(
       1074,
       replicas.describeCleaningRequest,

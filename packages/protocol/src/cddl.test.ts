@@ -26,6 +26,7 @@ import * as topics from "./messages/cluster/topics.js";
 import * as fields from "./messages/fields.js";
 import * as groupRecords from "./messages/groups/group-records.js";
 import * as groups from "./messages/groups/groups.js";
+import * as work from "./messages/groups/work.js";
 import * as hello from "./messages/hello.js";
 import * as keys from "./messages/keys.js";
 import * as nodes from "./messages/nodes.js";
@@ -128,6 +129,7 @@ function modules(): MessageModule[] {
     "security/quotas": quotas,
     "cluster/fitness": fitness,
     "cluster/holds": holds,
+    "groups/work": work,
     nodes,
     "records/transactions": transactions,
     "groups/group-records": groupRecords,

@@ -32,7 +32,7 @@ export function openRecords(
 }
 
 /** Returns the number of records that a queue has finished beyond its offset. */
-function finishedIn(progress: Uint8Array | null | undefined): number {
+export function finishedIn(progress: Uint8Array | null | undefined): number {
   if (!progress) {
     return 0;
   }

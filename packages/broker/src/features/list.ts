@@ -16,6 +16,7 @@ import { queues } from "./queues/feature.js";
 import { registry } from "./registry/feature.js";
 import { scheduling } from "./scheduling/feature.js";
 import type { states } from "./states.js";
+import { work } from "./work/feature.js";
 
 /** Features start in this order and close in the reverse, so each may use those above it. */
 const byName = {
@@ -23,6 +24,7 @@ const byName = {
   scheduling,
   queues,
   holds,
+  work,
   keys,
   httpApi,
   mirrors,

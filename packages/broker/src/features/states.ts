@@ -10,6 +10,7 @@ export const states = {
   scheduling: schedulingState,
   queues: queuesState,
   holds: { because: "they follow from the groups' positions, and their ends are in the metadata" },
+  work: { because: "its figures follow from the groups and the logs" },
   keys: { because: "a version follows from its record, and each replica builds its own index" },
   httpApi: { because: "its cursors stay with the clients, and a topic's history checks them" },
   mirrors: { because: "a mirror belongs to one cluster, so a restore drops it" },

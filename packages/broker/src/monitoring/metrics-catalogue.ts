@@ -107,7 +107,7 @@ export const metricsCatalogue = {
   millrace_group_members: gauge("Members of a consumer group."),
   millrace_group_rebalances_total: counter("Changes of a group's members or assignment."),
   millrace_group_lag_omitted_partitions: gauge(
-    "Partitions that a group's lag metrics omit, because its coordinator has no replica of them.",
+    "Partitions that a group's lag metrics omit, because their leaders have not answered.",
   ),
   millrace_group_lag_records: gauge("Records that a group has not processed yet."),
   millrace_group_lag_seconds: gauge("Age of the oldest record that a group has not processed."),

@@ -107,6 +107,7 @@ type NodeApi =
   | "compareLogs"
   | "describeCleaning"
   | "describeHolds"
+  | "describePositions"
   | "describeLocalStart"
   | "coordinateTxn"
   | "queuePermits"
@@ -439,6 +440,7 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
     handOver: [],
   }),
   schemaRegistry: () => ({ method: "GET", path: "/subjects", body: null }),
+  describeWork: () => ({ groupId: null, after: null }),
   describeStats: () => ({
     points: 0,
     intervalSeconds: 1,
@@ -478,6 +480,7 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
 /** Lists leave out what the caller may not know of, and say no error: this must stand in them. */
 const shownBy: { readonly [name: string]: (answer: unknown) => boolean } = {
   listGroups: (answer) => JSON.stringify(answer).includes(GROUP),
+  describeWork: (answer) => JSON.stringify(answer).includes(TOPIC),
   describeCluster: (answer) => (answer as { topicCount?: number }).topicCount !== 0,
 };
 
@@ -806,7 +809,7 @@ describe("the rights of the native protocol", () => {
         const { error } = await admin.exchange(name, 9, [frame]);
         expect(error, name).toBe("CLUSTER_AUTHORIZATION_FAILED");
       }
-      expect(forNodes).toHaveLength(34);
+      expect(forNodes).toHaveLength(35);
     }));
 });
 

@@ -140,7 +140,7 @@ export async function planGroupMove(
   options: GroupMoveOptions,
 ): Promise<readonly GroupMove[]> {
   const { partitions, topic: onlyTopic } = options;
-  const query = { groupId, withProgress: true, withStandstills: true };
+  const query = { groupId, withProgress: true };
   const offsets = await listCommits(context, query, options);
   const progress = new Map(
     offsets.map((it) => [`${it.topic}-${it.partition}@${it.offset}`, it.progress]),

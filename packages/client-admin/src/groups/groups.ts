@@ -8,7 +8,6 @@ import {
   type NodeId,
   type Offset,
   progressAfterMove,
-  type ResponseOf,
   type TimestampMs,
   withFirstPass,
 } from "@millrace/protocol";
@@ -176,66 +175,39 @@ export function listGroupOffsets(
   return listCommits(context, { groupId }, options);
 }
 
-/** A committed offset. Queues give no standstill. */
 export interface Commit extends GroupOffset {
   readonly progress?: Uint8Array | null;
-  readonly standstill?: {
-    readonly sinceMs: TimestampMs;
-    readonly failedOffset: Offset;
-    readonly attempts: number;
-    readonly isList?: boolean | undefined;
-  };
 }
 
 interface CommitQuery {
   readonly groupId: string;
   readonly withProgress?: boolean;
-  readonly withStandstills?: boolean;
 }
 
-export const listCommits = async (
+export function listCommits(
   context: AdminContext,
   query: CommitQuery,
   options: CallOptions,
-): Promise<readonly Commit[]> => (await fetchCommits(context, query, options)).commits;
-
-/** Also returns the members' reports, and the names of their topics by id. */
-export function fetchCommits(
-  context: AdminContext,
-  query: CommitQuery,
-  options: CallOptions,
-): Promise<{
-  readonly commits: readonly Commit[];
-  readonly reports: NonNullable<ResponseOf<"offsetFetch">["reports"]>;
-  readonly names: ReadonlyMap<string, string>;
-}> {
+): Promise<readonly Commit[]> {
   return atCoordinator(context, { groupId: query.groupId, options }, async (nodeId, attempt) => {
     const request = { withProgress: false, ...query, partitions: null };
     const { body } = await context.client.request({ nodeId }, "offsetFetch", request, attempt);
-    const { reports = [] } = body;
-    const reported = reports.flatMap(({ held, stated }) => [...held, ...(stated?.waits ?? [])]);
-    const names = await topicNames(context, [...body.partitions, ...reported], attempt);
-    const standstills = new Map(
-      body.standstills?.map((it) => [`${it.topicId} ${it.partition}`, it]),
-    );
-    const commits = body.partitions
+    const names = await topicNames(context, body.partitions, attempt);
+    return body.partitions
       .flatMap(({ committedAtMs, metadata, offset, partition, progress, topicId }) => {
         const topic = names.get(topicId);
-        const standstill = standstills.get(`${topicId} ${partition}`);
         const commit = {
           partition,
           offset,
           metadata,
           committedAtMs,
           ...(query.withProgress && { progress }),
-          ...(standstill && { standstill }),
         };
         return topic === undefined ? [] : [{ topic, ...commit }];
       })
       .sort((a, b) =>
         a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1,
       );
-    return { commits, reports, names };
   });
 }
 

@@ -5,7 +5,7 @@ import type { AbortSignalLike } from "@millrace/runtime";
 import { mapBounded } from "../calls/map-bounded.js";
 import type { TopicStats } from "../cluster/stats.js";
 import type { ClusterTraffic } from "../cluster-watch.js";
-import { pastHalfOfRetention } from "./expiry-warnings.js";
+import { isPastHalfOfRetention } from "./expiry-warnings.js";
 import type { OffsetRange, WorkSources } from "./work-sources.js";
 
 export interface DeadLetterCount {
@@ -121,10 +121,7 @@ export class DeadLetterCounter {
   ): Promise<boolean> {
     const oldest = [...(await this.#sources.recordTimes(openRanges, signal)).values()];
     const ageMs = oldest.reduce<number>((most, each) => Math.max(most, nowMs - (each ?? nowMs)), 0);
-    const ages = new Map(ageMs > 0 ? [[topic, ageMs]] : []);
-    return (
-      (await pastHalfOfRetention(this.#sources, ages, { reader: "letters", signal })).length > 0
-    );
+    return ageMs > 0 && (await isPastHalfOfRetention(this.#sources, { topic, ageMs }, signal));
   }
 
   /** Returns the ranges of the partitions that are not empty. */

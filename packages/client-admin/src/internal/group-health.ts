@@ -1,19 +1,26 @@
 // The lag of a consumer group in records and in time, and whether the group has stalled.
 
-import { MillraceError, STUCK_AFTER_MS, type WaitReason } from "@millrace/protocol";
-import type { AbortSignalLike } from "@millrace/runtime";
-import type { GroupDescription, GroupListing } from "../groups/groups.js";
+import { type GroupWork, pasteable, type WaitReason } from "@millrace/protocol";
+import type { GroupListing } from "../groups/groups.js";
 import {
-  type OffsetExpiry,
-  offsetExpiryOf,
-  pastHalfOfDeleteRetention,
-  pastHalfOfRetention,
-} from "./expiry-warnings.js";
-import type { Sightings } from "./guessed-waits.js";
-import { lateWarningsOf } from "./late-records.js";
-import type { PartitionLag } from "./partition-lag.js";
-import { type LagOptions, measure, type PartitionVerdict, verdictsOn } from "./partition-waits.js";
-import { nameOf, type WorkSources } from "./work-sources.js";
+  type PartitionLag,
+  type PartitionVerdict,
+  partitionLagOf,
+  verdictsOn,
+} from "./partition-lag.js";
+import { lateRecordsText } from "./wait-texts.js";
+import { nameOf } from "./work-sources.js";
+
+/** Health names late records for this long. */
+const LATE_RECORDS_MS = 86_400_000;
+
+/** The coming expiry of an idle group's offsets. */
+export interface OffsetExpiry {
+  /** The time until the offsets may expire; 0 if they may expire now. */
+  readonly inMs: number;
+  /** True if they expire by their age alone, whatever records the topics still have. */
+  readonly isByAge: boolean;
+}
 
 export type GroupSummary = Pick<GroupListing, "groupId" | "state" | "memberCount">;
 
@@ -28,12 +35,12 @@ export interface GroupHealth extends GroupSummary {
   readonly topics: readonly string[];
   /** The unprocessed records of all partitions; null if `failure` is set. */
   readonly lag: number | null;
-  /** True when `lag` is the coordinator's figure, which covers only its own replicas. */
-  readonly isEstimate: boolean;
+  /** A field of `--json`: every group is measured. */
+  readonly isEstimate: false;
   /** The age of the oldest unprocessed record; null if there is none or it cannot be read. */
   readonly lagMs: number | null;
   /** The reason why the group does not process its records; null if the group works or is idle. */
-  readonly stall: "no-members" | "no-progress" | "missing-topic" | null;
+  readonly stall: "no-members" | "no-progress" | "missing-topic" | "ended-hold" | null;
   /** The partitions with failed attempts or a hanging handler, the longest first. Absent if there is none. */
   readonly stuck?: readonly PartitionLag[];
   /** The partitions that have not moved for a minute, without such a cause. Absent if there is none. */
@@ -62,60 +69,8 @@ export interface GroupHealth extends GroupSummary {
   readonly isUncertain?: true;
 }
 
-/** A stable group has assigned all partitions, so a subscribed topic without any does not exist. */
-export function missingTopicsOf({ members, state, type }: GroupDescription): string[] {
-  // In a classic group a client assigns the partitions, and may leave some out.
-  if (state !== "stable" || type === "classic") {
-    return [];
-  }
-  const assigned = new Set(members.flatMap(({ target }) => target.map(({ topic }) => topic)));
-  const subscribed = new Set(members.flatMap(({ topics }) => topics));
-  return [...subscribed].filter((topic) => !assigned.has(topic)).sort();
-}
-
 export const missingTopicsText = (groupId: string, topics: readonly string[]): string =>
   `Group ${groupId} subscribes to ${topics.join(", ")}, which ${topics.length === 1 ? "does" : "do"} not exist. Create or restore the topic, or stop the group's consumers.`;
-
-function oldestAgeOf(rows: readonly PartitionLag[]): number | null {
-  const ages = rows.flatMap(({ lagMs }) => lagMs ?? []);
-  return ages.length === 0 ? null : ages.reduce((most, age) => Math.max(most, age));
-}
-
-/** Returns the age of each topic's oldest unprocessed record, if it has waited for a minute or more. */
-function agesOf(rows: readonly PartitionLag[]): ReadonlyMap<string, number> {
-  const ages = new Map<string, number>();
-  for (const { lagMs, topic } of rows) {
-    if (lagMs !== null && lagMs >= STUCK_AFTER_MS) {
-      ages.set(topic, Math.max(lagMs, ages.get(topic) ?? 0));
-    }
-  }
-  return ages;
-}
-
-/** Returns the topics that will soon delete records which the group still needs. */
-async function expiriesOf(
-  sources: WorkSources,
-  groupId: string,
-  rows: readonly PartitionLag[],
-  signal: AbortSignalLike,
-): Promise<Pick<GroupHealth, "expiringTombstones" | "expiringTopics">> {
-  const jobAges = agesOf(rows.filter(({ queue }) => queue !== undefined));
-  const { keepUnfinished } =
-    (jobAges.size > 0 &&
-      (await sources.admin.queues.settings(groupId, { signal }).catch(() => undefined))) ||
-    {};
-  // By default, a queue keeps the jobs in its own topic, and holds other topics as a group does.
-  const unkept = [...jobAges].filter(([topic]) => !(keepUnfinished ?? topic === groupId));
-  const reader = keepUnfinished === false ? "expiring queue" : "group";
-  const expiringTopics = await pastHalfOfRetention(sources, new Map(unkept), { reader, signal });
-  // A group at the first offset has read no value that a tombstone could delete.
-  const begun = rows.filter(({ committedOffset, queue }) => !queue && (committedOffset ?? 0) > 0);
-  const expiringTombstones = await pastHalfOfDeleteRetention(sources, agesOf(begun), signal);
-  return {
-    ...(expiringTopics.length > 0 && { expiringTopics }),
-    ...(expiringTombstones.length > 0 && { expiringTombstones }),
-  };
-}
 
 type Findings = Pick<
   GroupHealth,
@@ -162,41 +117,63 @@ function findingsOf(rows: readonly PartitionLag[], isQueue: boolean): Findings {
   return { ...common, stall: "no-progress", ...(!isQueue && places) };
 }
 
-/** @param sightings those of the group's earlier checks */
-export async function checkGroup(
-  sources: WorkSources,
-  group: GroupSummary,
-  sightings: Sightings,
-  options: LagOptions,
-): Promise<GroupHealth> {
-  const { groupId, memberCount, state } = group;
-  const { signal } = options;
-  const [{ commits, isUncertain, rows }, missingTopics] = await Promise.all([
-    measure(sources, group, sightings, options),
-    memberCount === 0 ? [] : sources.admin.describeGroup(groupId, { signal }).then(missingTopicsOf),
-  ]);
-  const offline = rows.find(({ isOffline }) => isOffline);
+export const uncheckedGroup = (
+  { groupId, memberCount, state }: GroupSummary,
+  failure: string,
+): GroupHealth => ({
+  groupId,
+  state,
+  memberCount,
+  topics: [],
+  lag: null,
+  isEstimate: false,
+  lagMs: null,
+  stall: null,
+  failure,
+});
+
+/** @param isAdvancing the group commits without members, as consumers do that assign their own partitions */
+export function healthOf(work: GroupWork, nowMs: number, isAdvancing: boolean): GroupHealth {
+  const { expiringTombstones, expiringTopics, groupId, lag, lagMs, memberCount } = work;
+  const { missingTopics, offsetExpiry, state, topics } = work;
+  const offline = work.partitions.find(({ isOffline }) => isOffline);
   if (offline !== undefined) {
-    throw new MillraceError("LEADER_NOT_AVAILABLE", `${nameOf(offline)} has no leader`);
+    return uncheckedGroup(work, `${nameOf(offline)} has no leader`);
   }
-  const lag = rows.reduce((sum, row) => sum + row.lag, 0);
-  const isQueue = rows.some(({ queue }) => queue !== undefined);
+  const isQueue = work.type === "share";
+  const rows = work.partitions
+    .map(partitionLagOf)
+    .map((row) =>
+      isAdvancing && !isQueue
+        ? { ...row, waits: row.waits.filter(({ reason }) => reason !== "no-worker") }
+        : row,
+    );
   const findings = findingsOf(rows, isQueue);
-  const lateWarnings = lateWarningsOf(groupId, commits, options.nowMs);
+  const stall =
+    findings.stall ??
+    (missingTopics.length > 0 ? "missing-topic" : work.hasEndedHold ? "ended-hold" : null);
+  const lateWarnings = work.late
+    .filter(({ lastAtMs }) => nowMs - lastAtMs < LATE_RECORDS_MS)
+    .map(
+      (late) =>
+        `Application ${groupId}: ${lateRecordsText(late, nowMs)} Its log says by how much. Raise graceMs, or keep such records with late(topic). To count them: ${pasteable`millrace streams describe ${groupId}`}`,
+    );
   return {
     groupId,
     state,
     memberCount,
-    topics: [...new Set(rows.map(({ topic }) => topic))],
+    topics,
     lag,
-    lagMs: oldestAgeOf(rows),
+    lagMs,
     ...findings,
-    ...(missingTopics.length > 0 && { stall: findings.stall ?? "missing-topic", missingTopics }),
+    stall,
+    ...(missingTopics.length > 0 && { missingTopics }),
     ...(lateWarnings.length > 0 && { lateWarnings }),
-    ...(await expiriesOf(sources, groupId, rows, signal)),
-    ...(await offsetExpiryOf(sources, { commits, isQueue, lag, memberCount }, options)),
+    ...(expiringTopics.length > 0 && { expiringTopics }),
+    ...(expiringTombstones.length > 0 && { expiringTombstones }),
+    ...(offsetExpiry && { offsetExpiry }),
     isQueue,
-    ...(findings.stall === null && isUncertain && { isUncertain }),
+    ...(findings.stall === null && work.isUncertain && { isUncertain: true }),
     isEstimate: false,
     failure: null,
   };

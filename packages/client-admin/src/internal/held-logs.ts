@@ -7,8 +7,8 @@ import { sumOf } from "./removal-losses.js";
 import type { WorkProblem } from "./work-problems.js";
 import { nameOf } from "./work-sources.js";
 
-/** Health has a line for this many groups whose hold has ended. */
-const ENDED_LINES_MAX = 10;
+/** Health has a line for this many holders, and for as many groups whose hold has ended. */
+const LINES_MAX = 10;
 
 type HeldLog = PartitionHold & { readonly topic: string; readonly partition: number };
 
@@ -57,12 +57,13 @@ function remedyOf({ holder, jobId, kind, offset, partition, topic }: HeldLog): s
 
 const bytesText = (bytes: number): string => counted(bytes, "byte");
 
-/** Returns one problem for each holder of a topic, which names the partition with the most bytes. */
+/** Returns one problem for each of the largest holders of a topic, which names the partition with the most bytes. */
 export function heldLogProblems({ nodes }: ClusterTraffic): WorkProblem[] {
   const all = nodes.flatMap((node) => node?.heldLogs ?? []);
   const largestFirst = all.toSorted((one, other) => other.heldBytes - one.heldBytes);
   const byHolder = groupBy(largestFirst, ({ holder, topic }) => `${topic} ${holder}`);
-  return [...byHolder.values()].flatMap(([held, ...others]) => {
+  const lists = [...byHolder.values()];
+  const named = lists.slice(0, LINES_MAX).flatMap(([held, ...others]): WorkProblem | [] => {
     if (held === undefined) {
       return [];
     }
@@ -74,12 +75,16 @@ export function heldLogProblems({ nodes }: ClusterTraffic): WorkProblem[] {
     const message = `The log of ${nameOf(held)} is ${holdText(held, bytesText)}.${more} ${remedyOf(held)}`;
     return { kind: "held-log", name: held.holder || held.topic, message };
   });
+  const rest = lists.slice(LINES_MAX).flat();
+  const topics = counted(new Set(rest.map(({ topic }) => topic)).size, "topic");
+  const message = `Other holders keep ${bytesText(sumOf(rest.map((it) => it.heldBytes)))} of expired records in ${topics}. millrace topics describe names them.`;
+  return rest.length === 0 ? named : [...named, { kind: "held-log", name: null, message }];
 }
 
 export function endedHoldProblems({ nodes }: ClusterTraffic): WorkProblem[] {
   const all = nodes.flatMap((node) => node?.endedHolds ?? []);
-  const named = all.slice(0, ENDED_LINES_MAX);
-  const rest = new Set(all.slice(ENDED_LINES_MAX).map(({ groupId }) => groupId)).size;
+  const named = all.slice(0, LINES_MAX);
+  const rest = new Set(all.slice(LINES_MAX).map(({ groupId }) => groupId)).size;
   const more = `Retention has deleted unread records of ${counted(rest, "other group")}. Delete the groups that are no longer needed; millrace groups list shows all.`;
   return [
     ...named.map(({ groupId, message }) => ({ name: groupId, message })),

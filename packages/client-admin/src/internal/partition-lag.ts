@@ -1,7 +1,14 @@
 // A group's lag in one partition, and the reasons why its records wait.
 
-import type { Wait } from "@millrace/protocol";
+import {
+  knownWaits,
+  type PartitionWork,
+  type Verdict,
+  verdictsOf,
+  type Wait,
+} from "@millrace/protocol";
 import type { GroupLag } from "../groups/group-progress.js";
+import type { QueuePartition } from "../groups/queues.js";
 
 export interface RecordWait extends Wait {
   /** The record that has failed or is being handled alone; -1 for a list. Absent if that is unknown. */
@@ -25,4 +32,38 @@ export interface PartitionLag extends GroupLag {
   /** Set if its member has paused the partition. */
   readonly isPaused?: true;
   readonly waits: readonly RecordWait[];
+}
+
+export type PartitionVerdict = Verdict<RecordWait & { readonly row: PartitionLag }>;
+
+/** Judges all waits of a group or a queue. The first result is the verdict on the whole. */
+export const verdictsOn = (rows: readonly PartitionLag[]): PartitionVerdict[] =>
+  verdictsOf(rows.flatMap((row) => row.waits.map((wait) => ({ ...wait, row }))));
+
+/** Leaves out the fields that say nothing. */
+export function partitionLagOf(work: PartitionWork): PartitionLag {
+  const { busyMs, busyOffset, isOffline, isPaused, queue, waits, ...row } = work;
+  const { activity: _activity, unreadWaiting, ...figures } = queue ?? {};
+  const { partition, topic } = row;
+  return {
+    ...row,
+    ...(isOffline && { isOffline }),
+    ...(queue && {
+      queue: {
+        topic,
+        partition,
+        ...figures,
+        ...(unreadWaiting && { unreadWaiting }),
+      } as QueuePartition,
+    }),
+    ...(busyMs > 0 && { busyMs }),
+    ...(busyOffset >= 0 && { busyOffset }),
+    ...(isPaused && { isPaused }),
+    waits: knownWaits(waits).map(({ attempts, forMs, offset, reason }) => ({
+      reason,
+      forMs,
+      ...(offset !== null && { offset }),
+      ...(attempts !== null && { attempts }),
+    })),
+  };
 }

@@ -1,8 +1,8 @@
 // The words for each reason of a wait: a short explanation, and health's line with its remedy.
 
-import { pasteable, type WaitReason } from "@millrace/protocol";
+import { type LateRecords, pasteable, type WaitReason } from "@millrace/protocol";
 import { counted } from "@millrace/runtime";
-import { type PartitionVerdict, verdictsOn } from "./partition-waits.js";
+import { type PartitionVerdict, verdictsOn } from "./partition-lag.js";
 import { nameOf } from "./work-sources.js";
 
 export function ageText(ms: number): string {
@@ -12,6 +12,9 @@ export function ageText(ms: number): string {
   }
   return minutes < 2_880 ? `${Math.floor(minutes / 60)} h` : `${Math.floor(minutes / 1_440)} d`;
 }
+
+export const lateRecordsText = ({ count, lastAtMs, topic }: LateRecords, nowMs: number): string =>
+  `${counted(count, "record")} of ${topic} came too late for a window or a join, the last ${ageText(Math.max(0, nowMs - lastAtMs))} ago.`;
 
 interface Subject extends PartitionVerdict {
   readonly groupId: string;

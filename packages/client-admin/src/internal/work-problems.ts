@@ -5,30 +5,13 @@ import { counted } from "@millrace/runtime";
 import type { TopicStats } from "../cluster/stats.js";
 import type { ClusterTraffic } from "../cluster-watch.js";
 import type { DeadLetterCount } from "./dead-letter-counts.js";
-import type { OffsetExpiry } from "./expiry-warnings.js";
-import { type GroupHealth, missingTopicsText } from "./group-health.js";
-import { verdictsOn } from "./partition-waits.js";
+import { type GroupHealth, missingTopicsText, type OffsetExpiry } from "./group-health.js";
+import { verdictsOn } from "./partition-lag.js";
+import type { ProblemKind } from "./problem-kinds.js";
 import { ageText, failureText, startWorkersText, waitText } from "./wait-texts.js";
 
 export interface WorkProblem {
-  readonly kind:
-    | "stalled-group"
-    | "failing-queue"
-    | "long-jobs"
-    | "waiting-jobs"
-    | "left-out"
-    | "exceeded-retention"
-    | "held-log"
-    | "ended-hold"
-    | "expiring-history"
-    | "expiring-jobs"
-    | "expiring-offsets"
-    | "expiring-tombstones"
-    | "dead-letters"
-    | "late-records"
-    | "node"
-    | "schedule-zone"
-    | "unchecked";
+  readonly kind: Exclude<ProblemKind, "abandoned-groups">;
   /** The group, the topic or the schedule; null when the problem concerns several. */
   readonly name: string | null;
   readonly message: string;
@@ -88,13 +71,6 @@ function waitProblems(group: GroupHealth, all: readonly GroupHealth[]): WorkProb
     verdict.level
   ];
   return [{ kind, name, message: waitText(name, verdict, extentText(group)) }];
-}
-
-/** Says that some groups have only an estimate. Those without members and without lag need no more. */
-export function leftOutProblems(groups: readonly GroupHealth[]): WorkProblem[] {
-  const { length } = groups.filter((it) => it.isEstimate && (it.memberCount > 0 || it.lag !== 0));
-  const message = `Of ${counted(groups.length, "group")}, the ${length} least active ${length === 1 ? "was" : "were"} not checked for failing or hanging records. To check all: millrace groups list`;
-  return length === 0 ? [] : [{ kind: "left-out", name: null, message }];
 }
 
 function expiryMessage(groupId: string, { inMs, isByAge }: OffsetExpiry): string {

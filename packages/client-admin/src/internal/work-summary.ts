@@ -3,38 +3,15 @@
 
 import { counted } from "@millrace/runtime";
 import type { GroupHealth } from "./group-health.js";
+import { type KindOfProblem, type ProblemKind, problemKinds } from "./problem-kinds.js";
 import { ageText } from "./wait-texts.js";
 import type { WorkProblem } from "./work-problems.js";
 
-export interface ShownProblem extends Omit<WorkProblem, "kind"> {
-  readonly kind: WorkProblem["kind"] | "abandoned-groups";
-  /** `error`: work stands still. `warning`: it needs attention. `notice`: it may be as intended. */
-  readonly severity: "error" | "warning" | "notice";
-  readonly title: string;
+export interface ShownProblem extends Omit<WorkProblem, "kind">, KindOfProblem {
+  readonly kind: ProblemKind;
 }
 
-/** The worst comes first. */
-const kinds: Record<ShownProblem["kind"], Pick<ShownProblem, "severity" | "title">> = {
-  "failing-queue": { severity: "error", title: "Jobs keep failing" },
-  "stalled-group": { severity: "error", title: "Work has stopped" },
-  node: { severity: "warning", title: "A node needs attention" },
-  "ended-hold": { severity: "warning", title: "Unread records were deleted" },
-  "expiring-jobs": { severity: "warning", title: "Jobs will be deleted" },
-  "expiring-tombstones": { severity: "warning", title: "Deletions will be missed" },
-  "expiring-history": { severity: "warning", title: "Histories will be cut" },
-  "expiring-offsets": { severity: "warning", title: "Offsets will expire" },
-  "dead-letters": { severity: "warning", title: "Dead letters" },
-  "late-records": { severity: "warning", title: "Records came too late" },
-  "abandoned-groups": { severity: "warning", title: "Groups without members" },
-  "schedule-zone": { severity: "warning", title: "Ambiguous time zone" },
-  unchecked: { severity: "warning", title: "Not checked" },
-  "left-out": { severity: "notice", title: "Not all was checked" },
-  "long-jobs": { severity: "notice", title: "Long jobs" },
-  "held-log": { severity: "notice", title: "Expired records are still needed" },
-  "waiting-jobs": { severity: "notice", title: "Jobs wait for a worker" },
-  "exceeded-retention": { severity: "notice", title: "More than the retention" },
-};
-const order = Object.keys(kinds);
+const order = Object.keys(problemKinds);
 
 /** Up to this many groups without members have a line each. Of more, one line names this many. */
 const NAMED_GROUPS_MAX = 3;
@@ -65,11 +42,11 @@ export function summaryOf(
   );
   const isMerged = ({ kind, name }: WorkProblem): boolean =>
     name !== null && merged.has(name) && (kind === "stalled-group" || kind === "expiring-offsets");
-  const lines: Omit<ShownProblem, "severity" | "title">[] = problems.filter((it) => !isMerged(it));
+  const lines: Omit<ShownProblem, keyof KindOfProblem>[] = problems.filter((it) => !isMerged(it));
   if (merged.size > 0) {
     lines.push({ kind: "abandoned-groups", name: null, message: abandonedText(abandoned) });
   }
   return lines
     .sort((one, other) => order.indexOf(one.kind) - order.indexOf(other.kind))
-    .map((line) => ({ ...line, ...kinds[line.kind] }));
+    .map((line) => ({ ...line, ...problemKinds[line.kind] }));
 }

@@ -15,51 +15,37 @@ function setUp(change = {}) {
     end: 10,
     reads: 0,
     seesAll: true,
-    isOffline: false,
-    running: 0,
     retentionMs: -1,
-    cleanup: { "cleanup.policy": "delete", "delete.retention.ms": "0" },
-    offsetsRetention: { source: "default", value: "10080" },
-    /** Makes the group a queue. */
-    settings: undefined as object | undefined,
-    report: {},
+    work: {},
     failure: undefined as Error | undefined,
     ...change,
   };
   const place = { topic: "orders", partition: 0 };
+  const workOf = (groupId: string) => ({
+    groupId,
+    memberCount: 0,
+    lag: 10 - state.committed,
+    progress: state.committed,
+    topics: ["orders"],
+    late: [],
+    missingTopics: [],
+    expiringTopics: [],
+    expiringTombstones: [],
+    partitions:
+      state.committed < 10 ? [{ ...place, waits: [{ reason: "no-worker", forMs: HOUR }] }] : [],
+    ...state.work,
+  });
   const watch = new WorkWatch({
     clock: { nowMs: () => state.nowMs, setTimer: () => ({ cancel() {} }) },
     admin: {
       acls: { check: async () => ({ isAllowed: state.seesAll }) },
-      queues: { settings: async () => state.settings },
-      describeConfigs: async ([resource]: ({ topic: string } | "cluster")[]) => [
-        resource === "cluster"
-          ? { ok: true, entries: [{ key: "offsets.retention.minutes", ...state.offsetsRetention }] }
-          : {
-              ok: true,
-              name: resource?.topic,
-              entries: [
-                { key: "retention.ms", value: String(state.retentionMs), source: "topic" },
-                ...Object.entries(state.cleanup).map(([key, value]) => ({ key, value })),
-              ],
-            },
+      describeConfigs: async ([{ topic }]) => [
+        {
+          ok: true,
+          name: topic,
+          entries: [{ key: "retention.ms", value: String(state.retentionMs), source: "topic" }],
+        },
       ],
-      describeGroup: async () => ({ state: "stable", members: [] }),
-      groupLag: async () => {
-        if (state.failure) {
-          throw state.failure;
-        }
-        const { committed: committedOffset, isOffline } = state;
-        const queue = state.settings && {
-          waiting: 6,
-          running: state.running,
-          delayed: 0,
-          oldestTimestamp: state.recordAtMs,
-        };
-        return [
-          { ...place, committedOffset, queue, endOffset: 10, lag: 10 - committedOffset, isOffline },
-        ];
-      },
       listGroupOffsets: async () => [
         { ...place, offset: state.committed, committedAtMs: state.committedAtMs },
       ],
@@ -67,13 +53,11 @@ function setUp(change = {}) {
         { partition: 0, offset: at === "latest" ? state.end : 0 },
       ],
     },
-    // They answer as those of 0.7.0 do.
     brokers: {
-      group: async () => ({
-        commits: [{ ...place, offset: state.committed, committedAtMs: state.committedAtMs }],
-        reportOf: () => state.report,
+      groups: async (groupIds: string[]) => ({
+        groups: new Map(state.failure ? [] : groupIds.map((groupId) => [groupId, workOf(groupId)])),
+        error: state.failure,
       }),
-      queue: async () => new Map(),
       letters: async () =>
         state.end > 10_000
           ? { open: state.end, unread: state.end - 10_000 }
@@ -105,92 +89,33 @@ function setUp(change = {}) {
   return { state, read, stall, watch };
 }
 
-const stating = (change: object) => ({
-  report: { stated: { waits: [], ageMs: 0, memberForMs: HOUR, ...change } },
-});
-
 describe("a group", () => {
-  test.each([
-    ["is behind without members", 0, {}, "no-members"],
-    ["has a member that stopped committing", 1, {}, "no-progress"],
-    ["is a paused queue", 1, { settings: { paused: true } }, null],
-    ["is a queue with long jobs", 2, { settings: {}, running: 2 }, null],
-    ["is a queue with an idle worker", 2, { settings: {}, running: 1 }, "no-progress"],
-    ["is a queue at its limit", 2, { settings: { maxRunning: 1 }, running: 1 }, null],
-    ["has a paused member of 0.9.0", 1, { report: { held: { isPaused: true } } }, "no-progress"],
-    ["has a member that states no wait", 1, stating({}), null],
-    ["has a new member that states no wait", 1, stating({ memberForMs: 5_000 }), "no-progress"],
-    ["has a member that has fallen silent", 1, stating({ ageMs: 61_000 }), "no-progress"],
-    ["waits for its rate limit", 1, { settings: { rateLimit: { max: 1, perMs: HOUR } } }, null],
-    ["lags its rate limit", 1, { settings: { rateLimit: { max: 9, perMs: HOUR } } }, "no-progress"],
-    ["catches up with old records", 1, { committedAtMs: 10 * HOUR - 5_000 }, null],
-    ["was idle and has just got a record", 1, { recordAtMs: 10 * HOUR - 100 }, null],
-    ["is up to date without members", 0, { committed: 10 }, null],
-    ["has only a transaction marker ahead", 0, { committed: 9, recordAtMs: null }, null],
-  ])("that %s", async (_, memberCount, change, expected) => {
-    expect(await setUp(change).stall(memberCount)).toBe(expected);
-  });
-
-  test.each([
-    [1.5 * HOUR, [{ kind: "expiring-jobs", name: "billing" }]],
-    [3 * HOUR, []],
-    [-1, []],
-  ])("that is a paused queue is checked against a retention of %i ms", async (retentionMs, all) => {
-    const { read } = setUp({ settings: { paused: true }, retentionMs });
-    expect((await read(1)).problems).toMatchObject(all);
-  });
-
-  test.each([
-    ["compact", 1.5 * HOUR, 4, true],
-    ["compact", 3 * HOUR, 4, false],
-    ["compact", 1.5 * HOUR, 0, false],
-    ["delete", 1.5 * HOUR, 4, false],
-  ])(
-    "that is an hour behind is warned of tombstones, or not: %s, %i ms, offset %i",
-    async (policy, ms, committed, isWarned) => {
-      const cleanup = { "cleanup.policy": policy, "delete.retention.ms": String(ms) };
-      const { problems } = await setUp({ cleanup, committed }).read(1);
-      expect(problems.some(({ kind }) => kind === "expiring-tombstones")).toBe(isWarned);
-    },
-  );
-
-  test.each([
-    ["three days", { nowMs: 81 * HOUR }, false],
-    ["four days", { nowMs: 105 * HOUR }, true],
-    ["four days, with nothing to read", { nowMs: 105 * HOUR, committed: 10 }, false],
-    ["most of a chosen retention", { offsetsRetention: { source: "cluster", value: "90" } }, true],
-  ])("that has been idle for %s is warned of an expiry, or not", async (_, change, isWarned) => {
-    const { problems } = await setUp(change).read(0);
-    expect(problems.some(({ kind }) => kind === "expiring-offsets")).toBe(isWarned);
-  });
-
-  test("that commits the same offset again and again stalls", async () => {
-    const { stall, state } = setUp({ committedAtMs: 10 * HOUR });
-    expect(await stall(1)).toBeNull();
-    state.nowMs += 61_000;
-    state.committedAtMs = state.nowMs;
-    expect(await stall(1)).toBe("no-progress");
+  test("whose hold has ended is not called well", async () => {
+    expect(await setUp({ committed: 10, work: { hasEndedHold: true } }).stall(0)).toBe(
+      "ended-hold",
+    );
   });
 
   test("that advances without members works", async () => {
     const { stall, state } = setUp({ committedAtMs: 10 * HOUR });
-    await stall(0);
+    expect(await stall(0)).toBe("no-members");
     state.committed += 1;
     expect(await stall(0)).toBeNull();
   });
 
   test("without a recent commit is reported when the age of its records is unknown", async () => {
-    expect((await setUp({ recordAtMs: -1 }).read(1)).problems).toMatchObject([
-      { kind: "unchecked", name: "billing" },
-    ]);
-    const working = setUp({ recordAtMs: -1, committedAtMs: 10 * HOUR });
-    expect((await working.read(1)).problems).toEqual([]);
+    const { read } = setUp({ work: { isUncertain: true, partitions: [] } });
+    expect((await read(1)).problems).toMatchObject([{ kind: "unchecked", name: "billing" }]);
   });
 
   test("has no lag while a partition has no leader", async () => {
-    expect((await setUp({ isOffline: true }).read(1)).groups).toMatchObject([
-      { lag: null, failure: expect.stringContaining("orders-0") },
-    ]);
+    expect(
+      (
+        await setUp({
+          work: { partitions: [{ topic: "orders", partition: 0, isOffline: true }] },
+        }).read(1)
+      ).groups,
+    ).toMatchObject([{ lag: null, failure: expect.stringContaining("orders-0") }]);
   });
 
   test("that cannot be read has no lag, and is reported", async () => {
@@ -199,16 +124,6 @@ describe("a group", () => {
       problems: [{ kind: "unchecked" }],
     });
   });
-});
-
-test("groups beyond the first 200 get the coordinator's figure", async () => {
-  const groups = Array.from({ length: 201 }, (_, lag) => ({ groupId: `g${lag}`, lag }));
-  const reading = await setUp().watch.read({
-    groups,
-    nodes: [],
-    topics: [],
-  } as unknown as ClusterTraffic);
-  expect(reading.groups.filter(({ isEstimate }) => isEstimate)).toMatchObject([{ groupId: "g0" }]);
 });
 
 test("a topic is not online while a partition has no leader", () => {

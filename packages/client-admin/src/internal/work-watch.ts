@@ -2,23 +2,18 @@
 // `cluster health`, `top`, `groups list` and the dashboard all show these results.
 
 import { AbortSource, onAbort } from "@millrace/client-core";
-import { reasonOf } from "@millrace/protocol";
+import { type GroupWork, type QueueActivity, reasonOf, STUCK_AFTER_MS } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
-import { mapBounded } from "../calls/map-bounded.js";
 import type { GroupStats } from "../cluster/stats.js";
 import type { ClusterTraffic } from "../cluster-watch.js";
-import type { GroupDescription } from "../groups/groups.js";
 import { userGroups } from "./cluster-figures.js";
 import { type DeadLetterCount, DeadLetterCounter } from "./dead-letter-counts.js";
-import { checkGroup, type GroupHealth, type GroupSummary } from "./group-health.js";
-import { Sightings } from "./guessed-waits.js";
+import { type GroupHealth, type GroupSummary, healthOf, uncheckedGroup } from "./group-health.js";
 import { endedHoldProblems, heldLogProblems } from "./held-logs.js";
-import type { PartitionLag } from "./partition-lag.js";
-import { type LagOptions, measure } from "./partition-waits.js";
+import { type PartitionLag, partitionLagOf } from "./partition-lag.js";
 import { recordTimesOf } from "./record-times.js";
 import {
   historyProblems,
-  leftOutProblems,
   problemsOf,
   retentionProblems,
   type WorkProblem,
@@ -31,6 +26,12 @@ export interface WorkReading {
   readonly problems: readonly WorkProblem[];
 }
 
+export interface DescribedWork extends Pick<GroupWork, "memberCount" | "missingTopics"> {
+  readonly partitions: readonly PartitionLag[];
+  /** How a queue's jobs have fared in each partition that a worker has used lately. */
+  readonly activity: readonly QueueActivity[];
+}
+
 export interface WorkWatchOptions extends Omit<WorkSources, "recordTimes"> {
   readonly clock: ClientRuntime["clock"];
 }
@@ -41,16 +42,14 @@ interface ReadOptions {
 
 /** A whole reading ends after this time, and reports what it could not check. */
 const READING_TIMEOUT_MS = 8_000;
-/** A reading checks this many groups, the most active first, and estimates the others. */
-const CHECKED_GROUPS_MAX = 200;
-const GROUP_TIMEOUT_MS = 5_000;
-const AGE_TIMEOUT_MS = 3_000;
+const CHECK_TIMEOUT_MS = 5_000;
 
 /** Reads the health of the work, once or repeatedly. */
 export class WorkWatch {
   readonly #options: WorkWatchOptions & WorkSources;
   readonly #deadLetters: DeadLetterCounter;
-  #sightings = new Map<string, Sightings>();
+  /** The groups without members, as of the previous reading. */
+  #memberless = new Map<string, { readonly progress: number; readonly advancedAtMs: number }>();
 
   constructor(options: WorkWatchOptions) {
     this.#options = { ...options, recordTimes: recordTimesOf(options, options.clock) };
@@ -62,17 +61,17 @@ export class WorkWatch {
     return this.#within(READING_TIMEOUT_MS, signal, async (limit) => {
       const ranked = userGroups(traffic.groups).toSorted(byActivity);
       const [checked, deadLetters, hidden] = await Promise.all([
-        this.groups(ranked.slice(0, CHECKED_GROUPS_MAX), { signal: limit }),
+        this.groups(ranked, { signal: limit }),
         this.#deadLetters.count(traffic, { nowMs: this.#options.clock.nowMs(), signal: limit }),
         Promise.all([
           this.hidden("group", { signal: limit }),
           this.hidden("topic", { signal: limit }),
         ]),
       ]);
-      const groups = ranked.map((group, index) => ({
-        ...(checked[index] ?? estimateOf(group)),
-        ...(group.idleMs !== undefined && { idleMs: group.idleMs }),
-      }));
+      const groups = checked.map((group, index) => {
+        const idleMs = ranked[index]?.idleMs;
+        return idleMs === undefined ? group : { ...group, idleMs };
+      });
       return {
         groups,
         deadLetters,
@@ -83,7 +82,6 @@ export class WorkWatch {
           ...endedHoldProblems(traffic),
           ...problemsOf(groups, deadLetters),
           ...hidden.flat(),
-          ...leftOutProblems(groups),
         ],
       };
     });
@@ -100,7 +98,7 @@ export class WorkWatch {
         resourceType: type,
         name: "*",
       } as const;
-      const { isAllowed, principal } = await this.#within(GROUP_TIMEOUT_MS, signal, (limit) =>
+      const { isAllowed, principal } = await this.#within(CHECK_TIMEOUT_MS, signal, (limit) =>
         this.#options.admin.acls.check(question, { signal: limit }),
       );
       if (isAllowed) {
@@ -113,58 +111,47 @@ export class WorkWatch {
     return [{ kind: "unchecked", name: null, message }];
   }
 
-  /** Returns the health of these groups in their order, and forgets the history of all others. */
-  groups(groups: readonly GroupSummary[], { signal }: ReadOptions = {}): Promise<GroupHealth[]> {
-    const before = this.#sightings;
-    const all = new Map<string, Sightings>();
-    this.#sightings = all;
-    return mapBounded(groups, async (group) => {
-      const { groupId, memberCount, state } = group;
-      const sightings = before.get(groupId) ?? new Sightings();
-      all.set(groupId, sightings);
-      return await this.#measuring(GROUP_TIMEOUT_MS, signal, (options) =>
-        checkGroup(this.#options, group, sightings, options).catch((error: unknown) => {
-          const failure = options.signal.aborted ? "no response in time" : reasonOf(error);
-          return {
-            groupId,
-            state,
-            memberCount,
-            topics: [],
-            lag: null,
-            isEstimate: false,
-            lagMs: null,
-            stall: null,
-            failure,
-          };
-        }),
+  /** Returns the health of these groups in their order. */
+  async groups(
+    groups: readonly GroupSummary[],
+    { signal }: ReadOptions = {},
+  ): Promise<GroupHealth[]> {
+    const { brokers, clock } = this.#options;
+    const groupIds = groups.map(({ groupId }) => groupId);
+    const { failure, found } = await this.#within(READING_TIMEOUT_MS, signal, async (limit) => {
+      const { error = "its coordinator has changed", groups: found } = await brokers.groups(
+        groupIds,
+        limit,
       );
+      return { found, failure: limit.aborted ? "no response in time" : reasonOf(error) };
+    });
+    const [before, nowMs] = [this.#memberless, clock.nowMs()];
+    this.#memberless = new Map();
+    return groups.map((group) => {
+      const work = found.get(group.groupId);
+      if (work === undefined) {
+        return uncheckedGroup(group, failure);
+      }
+      const { groupId, memberCount, progress } = work;
+      const { advancedAtMs: earlierMs = Number.NEGATIVE_INFINITY, progress: earlier = progress } =
+        before.get(groupId) ?? {};
+      const advancedAtMs = progress > earlier ? nowMs : earlierMs;
+      if (memberCount === 0) {
+        this.#memberless.set(groupId, { progress, advancedAtMs });
+      }
+      return healthOf(work, nowMs, nowMs - advancedAtMs < STUCK_AFTER_MS);
     });
   }
 
-  /** Returns one group's lag and waits in each partition. @throws MillraceError as `Admin.groupLag` */
-  async partitions(
-    { groupId, members }: Pick<GroupDescription, "groupId" | "members">,
-    { signal }: ReadOptions = {},
-  ): Promise<readonly PartitionLag[]> {
-    const group = { groupId, memberCount: members.length };
-    const { rows } = await this.#measuring(undefined, signal, (options) =>
-      measure(this.#options, group, new Sightings(), options),
+  /** Describes one group with all its partitions. @throws MillraceError `GROUP_ID_NOT_FOUND`, ... */
+  async describe(groupId: string, { signal }: ReadOptions = {}): Promise<DescribedWork> {
+    const { memberCount, missingTopics, partitions } = await this.#within(
+      undefined,
+      signal,
+      (limit) => this.#options.brokers.group(groupId, limit),
     );
-    return rows;
-  }
-
-  #measuring<Result>(
-    timeoutMs: number | undefined,
-    outer: AbortSignalLike | undefined,
-    work: (options: LagOptions) => Promise<Result>,
-  ): Promise<Result> {
-    return this.#within(timeoutMs, outer, (signal) =>
-      work({
-        nowMs: this.#options.clock.nowMs(),
-        signal,
-        withAgeLimit: (read) => this.#within(AGE_TIMEOUT_MS, signal, read),
-      }),
-    );
+    const activity = partitions.flatMap(({ queue }) => queue?.activity ?? []);
+    return { memberCount, missingTopics, partitions: partitions.map(partitionLagOf), activity };
   }
 
   /** Runs `work` with a signal that aborts with `outer`, or after the timeout. */
@@ -195,9 +182,4 @@ function byActivity(one: GroupStats, other: GroupStats): number {
   const idleMsOf = ({ idleMs, memberCount }: GroupStats): number =>
     memberCount > 0 ? -1 : (idleMs ?? Number.MAX_VALUE);
   return idleMsOf(one) - idleMsOf(other) || other.lag - one.lag;
-}
-
-function estimateOf(group: GroupStats): GroupHealth {
-  const stall = group.memberCount === 0 && group.lag > 0 ? "no-members" : null;
-  return { ...group, isEstimate: true, lagMs: null, stall, failure: null };
 }

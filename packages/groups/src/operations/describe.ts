@@ -77,22 +77,22 @@ export function describe(
   const group = state.groups.get(groupId);
   return group === undefined
     ? refused("GROUP_ID_NOT_FOUND", `there is no group ${groupId}`)
-    : {
-        answer: {
-          groupId,
-          type: typeOf(group),
-          state: stateOf(state, groupId, group),
-          epoch: group.epoch,
-          assignor: group.share
-            ? "simple"
-            : shortName(group.classic?.protocol ?? chosenAssignor(group)),
-          members: [
-            ...sorted(group.members).map((entry) => describeMember(group, ...entry)),
-            ...sorted(group.classicMembers).map((entry) => describeClassicMember(group, ...entry)),
-          ],
-          classic: group.classic && describeClassic(group, group.classic),
-        },
-      };
+    : { answer: descriptionOf(state, groupId, group) };
+}
+
+export function descriptionOf(state: GroupState, groupId: string, group: Group): GroupDescription {
+  return {
+    groupId,
+    type: typeOf(group),
+    state: stateOf(state, groupId, group),
+    epoch: group.epoch,
+    assignor: group.share ? "simple" : shortName(group.classic?.protocol ?? chosenAssignor(group)),
+    members: [
+      ...sorted(group.members).map((entry) => describeMember(group, ...entry)),
+      ...sorted(group.classicMembers).map((entry) => describeClassicMember(group, ...entry)),
+    ],
+    classic: group.classic && describeClassic(group, group.classic),
+  };
 }
 
 /** The native protocol takes 64 characters. A classic group's clients choose the name freely. */

@@ -32,12 +32,22 @@ const timeSinceSuccessMs = (partitions: readonly Active[]): number =>
     Number.POSITIVE_INFINITY,
   );
 
+/** A queue that has had a success is failing once this many attempts have failed since. */
+export const FAILURES_IN_A_ROW = 3;
+
 /** Returns for how long attempts have failed while no job has succeeded. */
-export const failingMsOf = (partitions: readonly Active[]): number =>
-  Math.min(
-    timeSinceSuccessMs(partitions),
-    partitions.reduce((most, { activity }) => Math.max(most, activity?.retryingForMs ?? 0), 0),
+export function failingMsOf(partitions: readonly Active[]): number {
+  const sinceSuccessMs = timeSinceSuccessMs(partitions);
+  const failures = partitions
+    .flatMap(({ activity }) => activity?.failedAgoMs ?? [])
+    .filter((agoMs) => agoMs <= sinceSuccessMs);
+  const failingMs = partitions.reduce(
+    (most, it) => Math.max(most, it.activity?.retryingForMs ?? 0),
+    0,
   );
+  const isWorking = Number.isFinite(sinceSuccessMs) && failures.length < FAILURES_IN_A_ROW;
+  return isWorking ? 0 : Math.min(sinceSuccessMs, failingMs);
+}
 
 /** Returns the waits of each partition. */
 export function queueWaits(partitions: readonly LedPartition[], workers: Workers): Wait[][] {
@@ -56,7 +66,7 @@ export function queueWaits(partitions: readonly LedPartition[], workers: Workers
     } else if (activeCount === 0 && forMs !== undefined) {
       waits.push({ reason: "workers-paused", forMs });
     }
-    if (activity?.retryingForMs && !find("paused")) {
+    if (activity?.retryingForMs && failingMs > 0 && !find("paused")) {
       waits.push({ reason: "failing", forMs: failingMs });
     }
     if (activity?.longestRunMs && !hasSucceeded) {

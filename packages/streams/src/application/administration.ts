@@ -1,9 +1,9 @@
 // Lists, describes and resets the applications of a cluster.
 
-import { Admin, type GroupLag, type LateRecords, lateRecordsIn } from "@millrace/client-admin";
+import { Admin, type GroupLag } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
 import { AbortSource } from "@millrace/client-core";
-import { MillraceError } from "@millrace/protocol";
+import { type LateRecords, lateRecordsIn, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import {
   changelogOf,

@@ -1,6 +1,6 @@
 // One input partition of a task: its queued records, its position and its event time.
 
-import type { LateCount } from "@millrace/client-admin";
+import type { LateCount } from "@millrace/protocol";
 import type { ConsumerRecord } from "millrace";
 import { NO_TIME } from "../state/operator-state.js";
 import type { Input } from "../topology/graph.js";

@@ -1,7 +1,7 @@
 // A task while this process owns it: restores it, connects it to the consumer, and turns its work
 // into the content of a transaction.
 
-import { Admin, withLateCount } from "@millrace/client-admin";
+import { Admin } from "@millrace/client-admin";
 import type { Consumer, ConsumerBatch } from "@millrace/client-consumer";
 import {
   type Claim,
@@ -17,7 +17,13 @@ import {
   throwIfAborted,
 } from "@millrace/client-core";
 import type { StoredPartition, TakenRecord } from "@millrace/client-producer";
-import { MillraceError, pasteable, type RequestOf, type TopicPartition } from "@millrace/protocol";
+import {
+  MillraceError,
+  pasteable,
+  type RequestOf,
+  type TopicPartition,
+  withLateCount,
+} from "@millrace/protocol";
 import type { Millrace } from "millrace";
 import { changelogOf, changeRefusal } from "../application/manifest.js";
 import { checkPosition, hasBranches } from "../application/positions.js";

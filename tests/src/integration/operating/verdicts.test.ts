@@ -43,7 +43,6 @@ it("puts the worst line first, and gives 1,000 old groups one line", () =>
       expect.stringContaining("Queue unserved has no workers"),
       expect.stringContaining("3 open dead letters"),
       expect.stringMatching(/1,?000 groups have no members/),
-      expect.stringContaining("were not checked"),
       expect.stringContaining("Queue long has a job that has been running for 1 min"),
     ]);
   }));
@@ -183,4 +182,52 @@ it("counts no marks of dead letters as a group that is behind", () =>
     expect(await metricsOf(scene, /^millrace_group_waiting_seconds/)).toEqual([]);
     await scene.run("dead drop prices-dead --yes");
     expect(await metricsOf(scene, /^millrace_group_lag_records.* [1-9]\d*$/)).toEqual([]);
+  }));
+
+it("does not call a working queue failing for one job that waits for its retry", () =>
+  withCluster(1, async (scene) => {
+    const retry = { attempts: 2, backoffMs: 1_800_000, backoffMaxMs: 1_800_000 };
+    for (const [name, bad] of [
+      ["first", 0],
+      ["last", 50],
+    ]) {
+      const queue = await queueOf(scene, name, 51, { retry });
+      void queue.work(({ data }) => (data === bad ? fail() : undefined));
+    }
+    await scene.simulation.sleep(300_000);
+    expect(JSON.parse(await scene.run("cluster health --json")).work).toEqual([]);
+  }));
+
+it("names a burst of failures that has left no dead letter", () =>
+  withCluster(1, async (scene) => {
+    const queue = await queueOf(scene, "mails", 20, { retry: { attempts: 1 }, keepFailed: false });
+    void queue.work(fail);
+    await scene.simulation.sleep(70_000);
+    const { work } = JSON.parse(await scene.run("cluster health --json"));
+    expect(work).toMatchObject([{ kind: "failing-queue", name: "mails" }]);
+  }));
+
+it("measures every group with the same few requests, also on brokers without the partition", () =>
+  withCluster(3, async (scene) => {
+    const admin = scene.client.admin();
+    await admin.createTopic("old", { partitions: 1, replicationFactor: 1 });
+    await scene.client.producer().send(range(10).map(() => ({ topic: "old", value: "x" })));
+    const requestsWith = async (count: number) => {
+      const start = (at: number) => [{ topic: "old", partition: 0, offset: at % 10 }];
+      await Promise.all(range(count).map((at) => admin.alterGroupOffsets(`pod-${at}`, start(at))));
+      const apis: string[] = [];
+      const note = ({ api }) => void (api && apis.push(api));
+      scene.runtime.diagnostics = { channel: () => ({ hasSubscribers: true, publish: note }) };
+      const { work } = JSON.parse(await scene.run("cluster health --json"));
+      const lines = work.filter(({ kind }) => kind === "stalled-group");
+      expect(lines).toHaveLength(count);
+      expect(lines.filter(({ message }) => message.includes(" 7 records "))).toHaveLength(
+        count / 10,
+      );
+      return apis;
+    };
+    const few = await requestsWith(100);
+    expect(few).toContain("describeWork");
+    expect(few.length).toBeLessThanOrEqual(30);
+    expect((await requestsWith(1_000)).length).toBe(few.length);
   }));

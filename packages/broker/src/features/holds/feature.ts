@@ -9,6 +9,7 @@ import { expiryOf, lossesOf } from "./ended-holds.js";
 import * as operations from "./operations.js";
 import { RecordHolds } from "./record-holds.js";
 import { HoldRules } from "./rules.js";
+import type { HoldShares } from "./shared.js";
 import { HoldSurvey } from "./survey.js";
 import { TombstoneHolds } from "./tombstone-holds.js";
 
@@ -25,6 +26,7 @@ export function holds(
       tombstoneHolds: new TombstoneHolds(broker, parts),
       groupHolds: groupHolds(broker),
     },
+    shares: { holdRules: rules } satisfies HoldShares,
     close: () => Promise.resolve(rules.close()),
   };
 }

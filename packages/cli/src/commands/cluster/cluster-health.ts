@@ -83,18 +83,6 @@ async function describeCluster(
 
 type Findings = Pick<WorkReading, "groups" | "problems">;
 
-/** `--strict` does not fail for these. */
-const informational: readonly WorkProblem["kind"][] = [
-  "exceeded-retention",
-  "expiring-history",
-  "failing-queue",
-  "held-log",
-  "late-records",
-  "left-out",
-  "long-jobs",
-  "waiting-jobs",
-];
-
 /** A failure of these checks is reported like their findings: it must not fail the command. */
 async function workProblems(
   client: ClusterClient,
@@ -173,7 +161,7 @@ async function showHealth(context: CommandContext, options: HealthOptions): Prom
   // A stalled consumer is no reason to stop a rolling update of the brokers.
   const needsAttention =
     problems.some(({ code }) => code === "stalled") ||
-    trouble.some(({ kind }) => !informational.includes(kind));
+    summaryOf(trouble, groups).some(({ failsStrict }) => failsStrict);
   const hasFailed = !isHealthy || (options.strict === true && needsAttention);
   context.exitCode = hasFailed ? exitCodes.FAILURE : exitCodes.OK;
   if (options.json) {

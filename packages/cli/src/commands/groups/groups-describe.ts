@@ -1,13 +1,7 @@
 // `millrace groups describe NAME`: how far the group is in each partition, and who its members are.
 
-import type { GroupDescription, GroupMember } from "@millrace/client-admin";
-import {
-  missingTopicsOf,
-  missingTopicsText,
-  type PartitionLag,
-  verdictsOn,
-  waitText,
-} from "@millrace/client-admin";
+import type { DescribedWork, GroupDescription, GroupMember } from "@millrace/client-admin";
+import { missingTopicsText, type PartitionLag, verdictsOn, waitText } from "@millrace/client-admin";
 import { counted } from "@millrace/runtime";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
@@ -106,7 +100,7 @@ const memberColumns = (colors: Colors): readonly Column<GroupMember>[] => [
 function print(
   { terminal }: CommandContext,
   group: GroupDescription,
-  rows: readonly PartitionLag[],
+  { missingTopics, partitions: rows }: DescribedWork,
 ): void {
   const { colors } = terminal;
   const cell = (name: string, value: string): string => `${colors.bold(`${name}:`)} ${value}`;
@@ -140,7 +134,6 @@ function print(
   for (const line of new Set(lines)) {
     terminal.note(escapeControls(line));
   }
-  const missingTopics = missingTopicsOf(group);
   if (missingTopics.length > 0) {
     terminal.note(escapeControls(missingTopicsText(group.groupId, missingTopics)));
   }
@@ -158,13 +151,14 @@ async function describeGroup(
   const { signal, terminal } = context;
   await withAdmin(context, options, async (admin, client) => {
     const group = await admin.describeGroup(name, { signal });
-    const partitions = await workWatchOf(client).partitions(group, { signal });
+    const work = await workWatchOf(client).describe(name, { signal });
+    const { partitions } = work;
     if (options.json) {
       const isKnown = !partitions.some(({ isOffline }) => isOffline);
       const lag = isKnown ? partitions.reduce((sum, row) => sum + row.lag, 0) : null;
       terminal.out(jsonText({ ...group, lag, partitions }));
     } else {
-      print(context, group, partitions);
+      print(context, group, work);
     }
   });
 }

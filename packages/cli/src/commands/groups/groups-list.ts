@@ -25,8 +25,8 @@ function healthOf({ failure, isUncertain, stall, verdict }: Row): string {
   return failure !== null || isUncertain ? "?" : "ok";
 }
 
-function reasonOf({ verdict }: Row): string {
-  return (verdict && reasonForWaiting(verdictsOn([verdict.row]))?.reason) ?? "-";
+function reasonOf({ stall, verdict }: Row): string {
+  return (verdict && reasonForWaiting(verdictsOn([verdict.row]))?.reason) ?? stall ?? "-";
 }
 
 /** Scripts read the columns by position, so new ones go to the end. */

@@ -260,13 +260,12 @@ async function resultOf(
 /** Returns why the jobs of this partition wait. The job is shown also if that cannot be read. */
 async function waitOf(
   { signal, terminal }: CommandContext,
-  { admin, client }: { readonly admin: Admin; readonly client: ClusterClient },
+  client: ClusterClient,
   queue: string,
   { partition, topic }: QueueJob,
 ): Promise<PartitionVerdict | undefined> {
   try {
-    const group = await admin.describeGroup(queue, { signal });
-    const rows = await workWatchOf(client).partitions(group, { signal });
+    const { partitions: rows } = await workWatchOf(client).describe(queue, { signal });
     const own = verdictsOn(rows).filter(
       ({ row }) => row.topic === topic && row.partition === partition,
     );
@@ -291,10 +290,7 @@ async function showJob(
     return {
       job: found,
       result: found.state === "done" ? await resultOf(context, queues, queue, found) : undefined,
-      wait:
-        found.state === "waiting"
-          ? await waitOf(context, { admin, client }, queue, found)
-          : undefined,
+      wait: found.state === "waiting" ? await waitOf(context, client, queue, found) : undefined,
     };
   });
   if (options.json) {

@@ -91,8 +91,7 @@ const groupColumns: readonly Column<GroupHealth>[] = [
   {
     title: "LAG",
     width: 12,
-    text: ({ isEstimate, lag }) =>
-      lag === null ? "?" : `${isEstimate ? "~" : ""}${formatCount(lag)}`,
+    text: ({ lag }) => (lag === null ? "?" : formatCount(lag)),
     sort: ({ lag }) => lag ?? -1,
   },
   {

@@ -1,11 +1,6 @@
 // The figures of the queue views: each queue's jobs by state, and its settings.
 
-import {
-  brokerFactsOf,
-  countDone,
-  type PartitionVerdict,
-  type QueueActivity,
-} from "@millrace/client-admin";
+import { countDone, type PartitionVerdict, type QueueActivity } from "@millrace/client-admin";
 import type { DeadLetterTopic, QueueSettings, ScheduledRecords } from "millrace";
 import { admin, cluster, reason } from "./cluster.js";
 import { count } from "./format.js";
@@ -72,21 +67,12 @@ export interface QueueDetails extends QueueFigures {
 }
 
 export async function readQueue(groupId: string): Promise<QueueDetails> {
-  const [group, scheduled, facts] = await Promise.all([
-    admin.describeGroup(groupId),
-    admin.scheduled.list({ limit: 0 }),
-    brokerFactsOf(cluster()).queue(groupId),
+  const [{ activity, memberCount, partitions }, figures] = await Promise.all([
+    workWatch().describe(groupId),
+    admin.scheduled.list({ limit: 0 }).then((scheduled) => readFigures(groupId, scheduled)),
   ]);
-  const [figures, rows] = await Promise.all([
-    readFigures(groupId, scheduled),
-    workWatch().partitions(group),
-  ]);
-  return {
-    ...figures,
-    workers: group.members.length,
-    activity: [...facts.values()].flatMap(({ activity }) => activity ?? []),
-    verdict: reasonForWaiting(verdictsOn(rows)),
-  };
+  const verdict = reasonForWaiting(verdictsOn(partitions));
+  return { ...figures, workers: memberCount, activity, verdict };
 }
 
 async function readFigures(groupId: string, { counts }: ScheduledRecords): Promise<QueueFigures> {

@@ -41,7 +41,7 @@ export interface Work extends WorkReading {
 
 function linkOf({ kind, name }: ShownProblem, { groups }: WorkReading): string {
   if (name === null) {
-    return link([kind === "abandoned-groups" || kind === "left-out" ? "groups" : "cluster"]);
+    return link([kind === "abandoned-groups" ? "groups" : "cluster"]);
   }
   if (kind === "dead-letters" || kind === "expiring-history" || kind === "exceeded-retention") {
     return link([kind === "dead-letters" ? kind : "topics", name]);

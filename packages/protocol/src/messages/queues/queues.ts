@@ -255,7 +255,7 @@ export const describeQueueRequest = withOptional<"withActivity">()(
 );
 
 /** How a queue's jobs have fared in a partition, since its leader was elected. */
-const queueActivity = map({
+export const queueActivity = map({
   /** The time since the last job has succeeded; null if none has. */
   succeededAgoMs: nullable(integer(0)),
   /** For how long attempts have failed or waited for their retries, without a success. 0 without unfinished jobs. */
@@ -264,6 +264,8 @@ const queueActivity = map({
   longestRunMs: integer(0),
   /** The attempts that ended in each minute of the last hour. Minutes count from 1970. */
   minutes: array(tuple({ minute: safeInteger, succeeded: offset, failed: offset })),
+  /** The times since the last three failed attempts. */
+  failedAgoMs: optional(array(integer(0), 3), []),
 });
 
 /** Why jobs of a partition do not finish. A reader ignores the reasons that it does not know. */

@@ -1,6 +1,7 @@
 // The successes and failed attempts of queues, for health and the dashboard. They are only in the
 // leader's memory. They outlast a queue's workers, but not the leader's epoch.
 
+import { FAILURES_IN_A_ROW } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
 import type { Partition } from "../../../partitions/partition.js";
 
@@ -8,6 +9,7 @@ const MINUTE_MS = 60_000;
 const MINUTES_KEPT = 60;
 /** In a queue without jobs, a series of failures ends after this time without another. */
 const SERIES_GAP_MS = 3 * MINUTE_MS;
+const BURST_FAILURES = 10;
 
 /** The attempts that ended within one minute. */
 export interface MinuteCounts {
@@ -27,8 +29,10 @@ export class AttemptHistory {
   #failingSinceMs: number | undefined;
   /** The last failure has left no unfinished job. */
   #isEmptied = false;
-  #failedAtMs: number | undefined;
   #tokensUsedAtMs = Number.NEGATIVE_INFINITY;
+  /** The last failures, the newest last. */
+  #failedAtMs: number[] = [];
+  #seriesLength = 0;
   readonly #createdAtMs: number;
 
   constructor(clock: Pick<Clock, "monotonicMs" | "nowMs">) {
@@ -45,8 +49,10 @@ export class AttemptHistory {
   failed(count: number): void {
     this.#currentMinute().failed += count;
     const nowMs = this.#clock.monotonicMs();
+    this.#seriesLength = (this.isFailing ? this.#seriesLength : 0) + count;
     this.#failingSinceMs = this.#seriesStartMs ?? nowMs;
-    this.#failedAtMs = nowMs;
+    const times = Array.from({ length: Math.min(count, FAILURES_IN_A_ROW) }, () => nowMs);
+    this.#failedAtMs = [...this.#failedAtMs, ...times].slice(-FAILURES_IN_A_ROW);
     this.#isEmptied = false;
   }
 
@@ -57,6 +63,15 @@ export class AttemptHistory {
 
   get isFailing(): boolean {
     return this.#seriesStartMs !== undefined;
+  }
+
+  /** Whether so many attempts have failed in a row that the time between them does not matter. */
+  get hasBurst(): boolean {
+    return this.isFailing && this.#seriesLength >= BURST_FAILURES;
+  }
+
+  get failedAgoMs(): number[] {
+    return this.#failedAtMs.map((atMs) => this.#msSince(atMs));
   }
 
   get #seriesStartMs(): number | undefined {
@@ -75,7 +90,7 @@ export class AttemptHistory {
 
   /** The time from the first to the last of the failures since the last success. */
   get failuresSpanMs(): number {
-    const lastMs = this.#failedAtMs ?? 0;
+    const lastMs = this.#failedAtMs.at(-1) ?? 0;
     return Math.round(lastMs - (this.#seriesStartMs ?? lastMs));
   }
 
@@ -87,7 +102,7 @@ export class AttemptHistory {
   /** The time since an attempt has ended; Infinity if none has. */
   get quietMs(): number {
     const never = Number.NEGATIVE_INFINITY;
-    return this.#msSince(Math.max(this.#succeededAtMs ?? never, this.#failedAtMs ?? never));
+    return this.#msSince(Math.max(this.#succeededAtMs ?? never, this.#failedAtMs.at(-1) ?? never));
   }
 
   /** The counts of the last hour. */

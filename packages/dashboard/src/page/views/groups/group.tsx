@@ -95,7 +95,7 @@ export function GroupView({ groupId }: { readonly groupId: string }): JSX.Elemen
   const { data: group, error } = usePolling(() => admin.describeGroup(groupId), 2_000, groupId);
   // The members are shown even when the lag cannot be read.
   const lags = usePolling(
-    async () => workWatch().partitions(await admin.describeGroup(groupId)),
+    async () => (await workWatch().describe(groupId)).partitions,
     2_000,
     groupId,
   );

@@ -45,12 +45,8 @@ const columns: readonly Column<GroupHealth>[] = [
     title: "Lag",
     isNumber: true,
     sortBy: ({ lag }) => lag ?? -1,
-    cell: ({ failure, isEstimate, lag }) =>
-      lag === null ? (
-        <em title={failure ?? ""}>unknown</em>
-      ) : (
-        `${isEstimate ? "~" : ""}${count(lag)}`
-      ),
+    cell: ({ failure, lag }) =>
+      lag === null ? <em title={failure ?? ""}>unknown</em> : count(lag),
   },
   {
     title: "Behind",

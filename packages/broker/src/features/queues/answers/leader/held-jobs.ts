@@ -7,6 +7,7 @@ import { COMMITTED, type Partition } from "../../../../partitions/partition.js";
 import { within } from "../../../../util/within.js";
 import type { QueueBroker } from "../../services.js";
 import { QueueStore } from "../../storage/queue-store.js";
+import type { QueueFigures } from "./queue-figures.js";
 import { inState, jobOf } from "./queue-jobs.js";
 
 const STORE_TIMEOUT_MS = 2_000;
@@ -15,6 +16,8 @@ const READ_TIMEOUT_MS = 200;
 
 export interface QueueShares {
   readonly heldJobs: HeldJobs;
+  /** Describes the partitions of a queue that this node coordinates, with their waits. */
+  readonly describeQueue: (groupId: string) => Promise<QueueFigures[]>;
 }
 
 export class HeldJobs {

@@ -54,6 +54,7 @@ export async function stateWaits(
     retryingForMs: failingMsOf(history, queue, clock.monotonicMs()),
     longestRunMs: Math.max(0, ...runs),
     minutes: history.minutes,
+    failedAgoMs: history.failedAgoMs,
   };
   return { activity, waits };
 }
@@ -65,10 +66,11 @@ function failingMsOf(history: AttemptHistory, { counts, window }: LedQueue, nowM
   const isBackingOff =
     ranges.some((it) => it.attempts > 0 && stateOf(it, nowMs) === "retrying") ||
     (history.isFailing && parked.count > parked.countDue(nowMs));
-  if (isBackingOff) {
+  const isEmpty = counts.waiting + counts.running === 0;
+  if (isBackingOff || (isEmpty && history.hasBurst && history.isRecent)) {
     return history.unsuccessfulMs;
   }
-  return counts.waiting + counts.running > 0 || history.isRecent ? history.failuresSpanMs : 0;
+  return !isEmpty || history.isRecent ? history.failuresSpanMs : 0;
 }
 
 /** A new job has waited since its arrival, and any other since it became due. */

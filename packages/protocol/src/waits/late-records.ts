@@ -4,16 +4,9 @@
 //
 // A task reads the end of the metadata as a number. Behind these zeros no digit changes that number.
 
-import { pasteable } from "@millrace/protocol";
-import { counted } from "@millrace/runtime";
-import type { GroupOffset } from "../groups/groups.js";
-import { ageText } from "./wait-texts.js";
-
 const ZEROS = "0".repeat(20);
 const TIME_DIGITS = 13;
 const NOTE = new RegExp(`^streams:.*:\\d+\\.${ZEROS}(\\d{${TIME_DIGITS}})(\\d+)$`);
-/** Health names late records for this long. */
-const RECENT_MS = 86_400_000;
 
 /** The records of an input that came too late for a window or a join. */
 export interface LateCount {
@@ -34,7 +27,7 @@ export const withLateCount = (metadata: string, late: LateCount | undefined): st
 
 /** Sums the partitions of each topic. */
 export function lateRecordsIn(
-  offsets: readonly Pick<GroupOffset, "metadata" | "topic">[],
+  offsets: readonly { readonly metadata: string | null; readonly topic: string }[],
 ): LateRecords[] {
   const topics = new Map<string, LateRecords>();
   for (const { metadata, topic } of offsets) {
@@ -47,19 +40,3 @@ export function lateRecordsIn(
   }
   return [...topics.values()];
 }
-
-export const lateRecordsText = ({ count, lastAtMs, topic }: LateRecords, nowMs: number): string =>
-  `${counted(count, "record")} of ${topic} came too late for a window or a join, the last ${ageText(Math.max(0, nowMs - lastAtMs))} ago.`;
-
-/** Returns health's line for each topic of a group that has had late records recently. */
-export const lateWarningsOf = (
-  groupId: string,
-  offsets: readonly GroupOffset[],
-  nowMs: number,
-): string[] =>
-  lateRecordsIn(offsets)
-    .filter(({ lastAtMs }) => nowMs - lastAtMs < RECENT_MS)
-    .map(
-      (late) =>
-        `Application ${groupId}: ${lateRecordsText(late, nowMs)} Its log says by how much. Raise graceMs, or keep such records with late(topic). To count them: ${pasteable`millrace streams describe ${groupId}`}`,
-    );
