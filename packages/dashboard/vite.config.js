@@ -89,7 +89,7 @@ const first = { name: "first", tags: ["$initial"] };
 /** The other half of the client: for views with records. It loads dead letters and transactions later. */
 const records = {
   name: "records",
-  test: /client-(consumer(?!.dist.dead-letters.dead-letter-topic)|producer(?!.dist.transactions))|record-batch|data.records/,
+  test: /client-(consumer(?!.dist.dead-letters)|producer(?!.dist.transactions))|record-batch|data.records/,
 };
 
 export default defineConfig({

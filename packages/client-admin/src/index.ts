@@ -54,7 +54,6 @@ export {
   listedStates,
   listJobs,
 } from "./features/jobs/job-lists.js";
-export { jobLookUps, jobLookUpsBy } from "./features/jobs/job-look-ups.js";
 export type {
   JobOutcome,
   JobQuery,

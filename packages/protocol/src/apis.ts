@@ -15,6 +15,7 @@ import * as hello from "./messages/hello.js";
 import * as keys from "./messages/keys.js";
 import * as nodes from "./messages/nodes.js";
 import * as jobs from "./messages/queues/jobs.js";
+import * as letters from "./messages/queues/letters.js";
 import * as queueControl from "./messages/queues/queue-control.js";
 import * as queues from "./messages/queues/queues.js";
 import * as schedules from "./messages/queues/schedules.js";
@@ -302,6 +303,13 @@ const adminApis = () =>
     changeJob: forClients(1172, jobs.changeJobRequest, jobs.changeJobResponse),
     sweepJobs: forClients(1173, jobs.sweepJobsRequest, jobs.sweepJobsResponse),
     countLetters: forClients(1230, jobs.countLettersRequest, jobs.countLettersResponse),
+    listLetters: forClients(
+      1231,
+      letters.listLettersRequest,
+      letters.listLettersResponse,
+      "response",
+    ),
+    settleLetters: forClients(1232, letters.settleLettersRequest, letters.settleLettersResponse),
     countJobs: forClients(1174, jobs.countJobsRequest, jobs.countJobsResponse),
     listEndedJobs: forClients(1200, jobs.listEndedJobsRequest, jobs.listEndedJobsResponse),
     countDoneJobs: forClients(1202, jobs.countDoneJobsRequest, jobs.countDoneJobsResponse),
@@ -409,6 +417,19 @@ const nodeApis = () =>
     readEndedJobs: forNodes(1201, jobs.readEndedJobsRequest, jobs.readEndedJobsResponse),
     recallChange: forNodes(1177, jobs.recallChangeRequest, jobs.recallChangeResponse),
     readFailures: forNodes(1178, jobs.readFailuresRequest, jobs.readFailuresResponse),
+    readBatches: forNodes(
+      1233,
+      letters.readBatchesRequest,
+      letters.readBatchesResponse,
+      "response",
+    ),
+    findNames: forNodes(1234, letters.findNamesRequest, letters.findNamesResponse),
+    appendReplays: forNodes(
+      1235,
+      letters.appendReplaysRequest,
+      letters.appendReplaysResponse,
+      "request",
+    ),
     readJobs: forNodes(1175, jobs.readJobsRequest, jobs.readJobsResponse),
     queueState: forNodes(1054, queues.queueStateRequest, queues.queueStateResponse),
     uploadPartitions: forNodes(

@@ -31,6 +31,7 @@ import * as hello from "./messages/hello.js";
 import * as keys from "./messages/keys.js";
 import * as nodes from "./messages/nodes.js";
 import * as jobs from "./messages/queues/jobs.js";
+import * as letters from "./messages/queues/letters.js";
 import * as queueControl from "./messages/queues/queue-control.js";
 import * as queues from "./messages/queues/queues.js";
 import * as schedules from "./messages/queues/schedules.js";
@@ -108,6 +109,7 @@ function modules(): MessageModule[] {
     "queues/queues": queues,
     "queues/queue-control": queueControl,
     "queues/jobs": jobs,
+    "queues/letters": letters,
     "queues/scheduling": scheduling,
     "queues/schedules": schedules,
     "queues/unique-jobs": uniqueJobs,

@@ -1,7 +1,11 @@
 // Cancels a delayed job, retries failed ones, and clears a queue.
 
-import { changeRecordOrJob, type JobQuery, jobLookUps } from "@millrace/client-admin";
-import { prepareDrop, retryFailedJobs, retryJob } from "@millrace/client-consumer";
+import { changeRecordOrJob, type JobQuery } from "@millrace/client-admin";
+import {
+  type FailedJobSource,
+  type LetterFilter,
+  settleFailedJobs,
+} from "@millrace/client-consumer";
 import { underSignal } from "@millrace/client-core";
 import type { QueueParts } from "./queue-parts.js";
 
@@ -11,57 +15,30 @@ export function cancelDelayed(query: JobQuery, jobId: string): Promise<boolean> 
   return changeRecordOrJob(context, { record: { topic, recordId: jobId }, time: null }, options);
 }
 
-/** Resolves to false unless the job has failed, its dead letter is open, and no newer job of its id is done. */
-export async function retryOne(parts: QueueParts, query: JobQuery, id: string): Promise<boolean> {
-  const { groupId, options } = query;
-  const { cluster: client } = parts;
-  const retry = (): Promise<string> =>
-    retryJob(
-      {
-        client,
-        groupId,
-        signal: options.signal,
-        ...jobLookUps(query, groupId),
-        send: (record) => parts.retryProducer.send(record),
-        warn: (text) => client.runtime.logger.warn({ queue: groupId, jobId: id }, text),
-      },
-      id,
-    );
-  const outcome = parts.workers.whenFailuresStored([id]).then(retry);
-  return (await beforeClose(parts, query, outcome)) === "retried";
-}
+const failedJobsOf = (
+  { cluster: client }: QueueParts,
+  { groupId, options: { signal } }: JobQuery,
+): FailedJobSource => ({
+  client,
+  groupId,
+  topic: groupId,
+  signal,
+  warn: (text) => client.runtime.logger.warn({ queue: groupId }, text),
+});
 
-/** Resolves to the number of jobs that run again. */
-export function retryMany(
+/** Resolves to the number of jobs that run again: the one of `jobId`, or those that meet the filter. */
+export function retryJobs(
   parts: QueueParts,
   query: JobQuery,
-  jobIds: readonly string[] | undefined,
+  { jobId, ...filter }: LetterFilter & { readonly jobId?: string },
 ): Promise<number> {
-  const { groupId, options } = query;
-  const { cluster: client } = parts;
-  const topic = groupId;
-  const retry = (): Promise<number> =>
-    retryFailedJobs(
-      {
-        client,
-        groupId,
-        topic,
-        signal: options.signal,
-        ...jobLookUps(query, topic),
-      },
-      {
-        jobIds,
-        send: (record) => parts.retryProducer.send(record),
-        warn: (text) => client.runtime.logger.warn({ queue: groupId }, text),
-      },
-    ).then(({ sentCount }) => sentCount);
-  return beforeClose(parts, query, parts.workers.whenFailuresStored(jobIds).then(retry));
-}
-
-/** A close must not come between a job's record and the mark of its letter. */
-function beforeClose<T>(parts: QueueParts, { options }: JobQuery, work: Promise<T>): Promise<T> {
+  const work = parts.workers
+    .whenFailuresStored(jobId === undefined ? filter.jobIds : [jobId])
+    .then(() => settleFailedJobs(failedJobsOf(parts, query), { action: "replay", jobId, filter }))
+    .then(({ count }) => count);
+  // A close waits for the call.
   parts.lookUps.add(Promise.allSettled([work]).then(() => undefined));
-  return underSignal(work, options.signal);
+  return underSignal(work, query.options.signal);
 }
 
 export const clearedStates = ["delayed", "waiting", "retrying", "failed"] as const;
@@ -71,29 +48,35 @@ export type ClearedState = "delayed" | "waiting" | "retrying" | "failed";
 
 /** Resolves to the number of removed jobs. A missing right to the dead letters changes nothing. */
 export async function clearJobs(
-  { admin, cluster: client, workers }: QueueParts,
-  { groupId, options: { signal } }: JobQuery,
+  parts: QueueParts,
+  query: JobQuery,
   given: readonly ClearedState[],
-  filter: NonNullable<Parameters<typeof prepareDrop>[1]> & {
-    readonly key?: Uint8Array | undefined;
-  },
+  filter: LetterFilter,
 ): Promise<number> {
-  const topic = groupId;
+  const {
+    groupId,
+    options: { signal },
+  } = query;
+  const { admin, workers } = parts;
   if (filter.jobIds !== undefined) {
     await underSignal(workers.whenFailuresStored(filter.jobIds), signal);
   }
-  const drop = given.includes("failed")
-    ? await prepareDrop({ client, groupId, topic, signal }, filter)
-    : undefined;
   const states = given.filter((state) => state !== "failed");
-  const removed =
-    states.length === 0
-      ? 0
-      : await admin.queues.clear(groupId, {
-          signal,
-          topic,
-          states,
-          ...(filter.key && { key: filter.key }),
-        });
-  return removed + ((await drop?.()) ?? 0);
+  const drop = async (isDryRun: boolean): Promise<number> =>
+    given.includes("failed")
+      ? (await settleFailedJobs(failedJobsOf(parts, query), { action: "drop", filter, isDryRun }))
+          .count
+      : 0;
+  if (states.length === 0) {
+    return await drop(false);
+  }
+  await drop(true);
+  return (
+    (await admin.queues.clear(groupId, {
+      signal,
+      topic: groupId,
+      states,
+      ...(filter.key && { key: filter.key }),
+    })) + (await drop(false))
+  );
 }

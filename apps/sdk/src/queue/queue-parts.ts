@@ -32,7 +32,6 @@ export class QueueParts {
   readonly #host: QueueHost;
   readonly #warned = new Set<string>();
   #resultProducer: Producer | undefined;
-  #retryProducer: Producer | undefined;
   #resultWaits: ResultWaits | undefined;
 
   constructor(name: string, host: QueueHost) {
@@ -55,12 +54,6 @@ export class QueueParts {
       }),
     );
     return this.#resultProducer;
-  }
-
-  /** A retry has more headers than its job, which may have been as large as the topic allows. */
-  get retryProducer(): Producer {
-    this.#retryProducer ??= this.#host.producer({ compressToFit: true });
-    return this.#retryProducer;
   }
 
   get resultWaits(): ResultWaits {

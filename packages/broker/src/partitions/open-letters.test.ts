@@ -1,7 +1,7 @@
 import { mergeSpans } from "@millrace/protocol";
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { OpenLetters, openSpans } from "./open-letters.js";
+import { CountedPartitions, OpenLetters, openSpans } from "./open-letters.js";
 
 const failureAt = (offset: number) =>
   offset % 7 === 0 ? null : { queue: offset % 2 ? "odd" : "", fingerprint: offset % 10 };
@@ -39,4 +39,23 @@ it("counts as a fresh read does, however the log and the marks have changed", ()
       }
     }),
   );
+});
+
+it("forgets the partitions that were counted longest ago, and counts them rightly again", () => {
+  const counted = new CountedPartitions();
+  const whole = { from: 0, to: 10_000 };
+  const count = (letters: OpenLetters): number => {
+    letters.keep([whole]);
+    for (let at = letters.nextUnread(whole); at !== undefined; at = letters.nextUnread(whole)) {
+      letters.add(at, { queue: "", fingerprint: at });
+    }
+    counted.noteCount(letters);
+    return letters.failuresOf("")[0].size;
+  };
+  const all = Array.from({ length: 22 }, () => new OpenLetters());
+  for (const letters of [...all.slice(0, 20), all[0], ...all.slice(20)]) {
+    count(letters);
+  }
+  expect(all.flatMap(({ readCount }, at) => (readCount === 0 ? at : []))).toEqual([1, 2]);
+  expect([count(all[1]), all[1].unreadCount]).toEqual([10_000, 0]);
 });

@@ -3,10 +3,12 @@
 
 import { setOrDelete } from "@millrace/groups";
 import type { LetterSpan, Offset } from "@millrace/protocol";
-import { firstIndexWhere } from "@millrace/runtime";
+import { Budget, firstIndexWhere } from "@millrace/runtime";
 
 /** A partition remembers this many of its open offsets. */
 const OFFSETS_MAX = 10_000;
+/** A broker remembers this many for all its partitions, at about 150 bytes each. */
+const BROKER_OFFSETS = new Budget("dead.counted.letters", 200_000);
 
 export interface Failure {
   /** The defined queue whose job has failed; "" for any other group. */
@@ -41,6 +43,17 @@ export class OpenLetters {
   /** The open offsets that are not read. */
   get unreadCount(): number {
     return this.#open.reduce((sum, { from, to }) => sum + to - from, 0) - this.#read.size;
+  }
+
+  get readCount(): number {
+    return this.#read.size;
+  }
+
+  /** Frees the memory. The next count reads the letters again. */
+  forget(): void {
+    this.#read.clear();
+    this.#failures.clear();
+    this.#readTo = 0;
   }
 
   /** Forgets the letters outside these spans. */
@@ -106,5 +119,31 @@ export class OpenLetters {
       setOrDelete(own, failure.fingerprint, count === 0 ? null : count);
       setOrDelete(this.#failures, failure.queue, own.size === 0 ? null : own);
     }
+  }
+}
+
+/** Bounds the memory of a broker's counts. The partitions that were counted longest ago forget their letters. */
+export class CountedPartitions {
+  readonly #sizes = new Map<OpenLetters, number>();
+  #total = 0;
+
+  noteCount(counted: OpenLetters): void {
+    this.#remove(counted);
+    if (counted.readCount > 0) {
+      this.#sizes.set(counted, counted.readCount);
+      this.#total += counted.readCount;
+    }
+    for (const letters of this.#sizes.keys()) {
+      if (this.#total <= BROKER_OFFSETS.limit || letters === counted) {
+        return;
+      }
+      this.#remove(letters);
+      letters.forget();
+    }
+  }
+
+  #remove(letters: OpenLetters): void {
+    this.#total -= this.#sizes.get(letters) ?? 0;
+    this.#sizes.delete(letters);
   }
 }

@@ -92,6 +92,9 @@ type NodeApi =
   | "probeBroker"
   | "leaderEpochs"
   | "checkKeys"
+  | "appendReplays"
+  | "findNames"
+  | "readBatches"
   | "readFailures"
   | "readEndedJobs"
   | "recallChange"
@@ -324,6 +327,15 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
     limit: 1,
   }),
   countDoneJobs: () => ({ groupId: GROUP, topic: TOPIC, source: "jobs", partition: 0, from: 0 }),
+  listLetters: ({ topicId }) => ({ topicId, filter: {}, cursor: null, limit: 1 }),
+  settleLetters: ({ topicId }) => ({
+    topicId,
+    action: "drop",
+    filter: {},
+    cursor: null,
+    requestId: "a",
+    isDryRun: true,
+  }),
   countLetters: () => ({ topic: TOPIC }),
   countJobs: () => ({ groupId: GROUP, topic: TOPIC }),
   limitQueue: () => ({ groupId: GROUP, maxRunning: null, maxRunningPerKey: null }),
@@ -721,7 +733,13 @@ async function expectRights(
   // This request names a queue's group, topic and topic of results by one name.
   const scope = api.name === "awaitJobs" ? ({ name: TOPIC, patternType: "prefixed" } as const) : {};
   const asked = async (given: readonly AclRule[]): Promise<boolean> => {
-    const rules = given.map((each) => ({ ...each, ...scope }));
+    const rules = given.map((each) => ({
+      ...each,
+      ...scope,
+      // This request's group is the one with the marks of the topic's letters.
+      ...(api.name === "settleLetters" &&
+        each.resourceType === "group" && { name: `millrace-dead-letters-${TOPIC}` }),
+    }));
     await controller.submit("alterAcls", { create: rules, delete: [], isEnforced: null });
     const served = await isServed();
     await controller.submit("alterAcls", { create: [], delete: rules, isEnforced: null });
@@ -809,7 +827,7 @@ describe("the rights of the native protocol", () => {
         const { error } = await admin.exchange(name, 9, [frame]);
         expect(error, name).toBe("CLUSTER_AUTHORIZATION_FAILED");
       }
-      expect(forNodes).toHaveLength(35);
+      expect(forNodes).toHaveLength(38);
     }));
 });
 

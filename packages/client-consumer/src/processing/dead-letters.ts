@@ -4,18 +4,14 @@
 import { describeCauses, describeError } from "@millrace/client-core";
 import {
   deadLetterHeaders,
-  EXPIRY_HEADER,
-  headersOfCopy,
+  firstRecordHeader,
+  firstRecordIn,
   MillraceError,
-  REPLAY_FIRST_HEADER,
-  REPLAY_ORIGIN_HEADER,
-  REPLAY_SEAL_HEADER,
-  REPLAY_TARGET_HEADER,
+  originalHeaders,
   type RecordHeader,
 } from "@millrace/protocol";
 import { createTextEncoder } from "@millrace/runtime";
 import type { ConsumerRecord } from "../consumer-record.js";
-import { ageHeadersOf } from "../job-age.js";
 import type { ResultsOutlet, TransactionalReader } from "./results-outlet.js";
 
 /** A record for a dead-letter topic. */
@@ -50,21 +46,10 @@ export const noOutlet = { prepare: cannotWrite, send: cannotWrite, results: cann
 
 export { deadLetterHeaders };
 
-const addedHeaders = new Set<string>([
-  ...Object.values(deadLetterHeaders),
-  REPLAY_FIRST_HEADER,
-  REPLAY_ORIGIN_HEADER,
-  REPLAY_SEAL_HEADER,
-  REPLAY_TARGET_HEADER,
-  EXPIRY_HEADER,
-]);
-
-/**
- * Returns the record's headers without those that dead-lettering, replaying and `ttlMs` add. A
- * record id is marked as copied, or a replay or a second letter would be dropped as a duplicate.
- */
-export function originalHeaders(record: ConsumerRecord): readonly RecordHeader[] {
-  return headersOfCopy(record.headers.filter(({ key }) => !addedHeaders.has(key)));
+/** Returns the header that the letter or the result of a replay inherits. */
+export function ageHeadersOf({ headers, topic }: ConsumerRecord): RecordHeader[] {
+  const first = firstRecordIn(headers, topic);
+  return first === undefined ? [] : [firstRecordHeader(first)];
 }
 
 const encoder = createTextEncoder();
@@ -114,7 +99,7 @@ export function deadLetter(topic: string, record: ConsumerRecord, failure: Failu
     key: record.key,
     value: record.value,
     // A record that fails again after it was sent once more has one story, the last.
-    headers: [...originalHeaders(record), ...ageHeadersOf(record), ...added],
+    headers: [...originalHeaders(record.headers), ...ageHeadersOf(record), ...added],
     timestamp: nowMs,
   };
 }

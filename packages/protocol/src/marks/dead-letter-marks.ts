@@ -23,13 +23,15 @@ export function deadLetterMarksGroup(topic: {
 
 type MarkedTopic = Parameters<typeof deadLetterMarksGroup>[0];
 
-/** Returns the group by which replays take turns, or the one that marks superseded letters. */
-export const groupBesideMarks = (topic: MarkedTopic, suffix: "~lock" | "~superseded"): string =>
-  deadLetterMarksGroup(topic).slice(0, GROUP_ID_LENGTH_MAX - suffix.length) + suffix;
+const SUPERSEDED = "~superseded";
+
+/** Returns the group that marks superseded letters. */
+export const supersededMarksGroup = (topic: MarkedTopic): string =>
+  deadLetterMarksGroup(topic).slice(0, GROUP_ID_LENGTH_MAX - SUPERSEDED.length) + SUPERSEDED;
 
 /** Such a group's offsets say nothing about open letters, so it has no lag. */
 export const marksSupersededLetters = (groupId: string): boolean =>
-  groupId.startsWith(DEAD_LETTER_MARKS_PREFIX) && groupId.endsWith("~superseded");
+  groupId.startsWith(DEAD_LETTER_MARKS_PREFIX) && groupId.endsWith(SUPERSEDED);
 
 /** Returns the id that a group of marks has for a topic's copy; undefined for any other group. */
 export function marksGroupOfCopy(
@@ -37,8 +39,8 @@ export function marksGroupOfCopy(
   original: MarkedTopic,
   copy: MarkedTopic,
 ): string | undefined {
-  if (groupId === groupBesideMarks(original, "~superseded")) {
-    return groupBesideMarks(copy, "~superseded");
+  if (groupId === supersededMarksGroup(original)) {
+    return supersededMarksGroup(copy);
   }
   return groupId === deadLetterMarksGroup(original) ? deadLetterMarksGroup(copy) : undefined;
 }

@@ -453,6 +453,8 @@ row(
   ["b"],
   async (day) => {
     await run(day, fail);
+    // The call's own duration must not decide on which side of the limit a failure lies.
+    await day.sleep(1_000);
     await day.addOthers(BACKLOG);
     await addAll(day, ["b"]);
     await day.sleep(25_000);

@@ -1,6 +1,11 @@
 // Waiting work has limits with a clear refusal, and large amounts below them are read in pages.
 
-import { DeadLetterTopic, deadLetterHeaders } from "@millrace/client-consumer";
+import {
+  DeadLetterTopic,
+  deadLetterHeaders,
+  listLetters,
+  settleLetters,
+} from "@millrace/client-consumer";
 import { expect, it } from "vitest";
 import { clientOf } from "../backups/shop.js";
 import { numbered, World } from "../backups/world.js";
@@ -99,6 +104,16 @@ it("refuses new schedules beyond the limit, and still changes and deletes the ot
     limited({ schedules: 2 }),
   ));
 
+async function* pagesOf(client) {
+  const source = { client, topic: "dead" };
+  const finish = (letters) => settleLetters(source, { action: "drop", letters });
+  let page: Awaited<ReturnType<typeof listLetters>> | undefined;
+  do {
+    page = await listLetters(source, { limit: 3, after: page?.next });
+    yield { open: page.letters, finish };
+  } while (page.next !== undefined);
+}
+
 it("reads dead letters in pages, with a failure's several letters as one", () =>
   World.run(async ({ prod }) => {
     await prod.admin.createTopic("dead", { partitions: 2 });
@@ -114,9 +129,7 @@ it("reads dead letters in pages, with a failure's several letters as one", () =>
     });
     await clientOf(prod).producer().send([0, 1, 2, 3, 4, 5, 6, 0, 0, 3].map(letterOf));
     const seen = [];
-    for await (const page of await DeadLetterTopic.readPages(prod.client, "dead", {
-      pageLetters: 3,
-    })) {
+    for await (const page of pagesOf(prod.client)) {
       seen.push(page.open.map(({ record }) => record.text()));
       await page.finish(page.open.filter(({ record }) => record.text() !== "v3"));
     }
@@ -138,9 +151,7 @@ it("reads the oldest page of dead letters first, across partitions", () =>
     }));
     await clientOf(prod).producer().send(letters);
     const seen = [];
-    for await (const page of await DeadLetterTopic.readPages(prod.client, "dead", {
-      pageLetters: 3,
-    })) {
+    for await (const page of pagesOf(prod.client)) {
       seen.push(...page.open.map(({ record }) => record.text()));
       await page.finish(page.open.filter(({ record }) => record.text() !== "v1"));
     }

@@ -1,7 +1,8 @@
 // A replay gives a group each failed record once, in the partition of its key.
 
-import { silentLogger } from "@millrace/runtime";
-import { DeadLetterTopic, deadLetterHeaders, originalOf, partitionForKey } from "millrace";
+import { settleLetters } from "@millrace/client-consumer";
+import { silentLogger, withBudgets } from "@millrace/runtime";
+import { deadLetterHeaders, originalOf, partitionForKey } from "millrace";
 import { Client } from "millrace/internal";
 import { expect, it } from "vitest";
 import { millrace } from "../../support/cli/millrace.js";
@@ -91,17 +92,20 @@ it.each(["", "gone"])(
   },
 );
 
-it("finishes the letters of other groups on other pages, unless their record could not be sent", async () => {
-  const { dead, openCount } = await failures({ groups: ["billing", "mailing"] });
-  const sent = [];
-  const send = async ({ record }) =>
-    record.text() === "a" ? await Promise.reject(new Error("refused")) : sent.push(record.text());
-  for await (const page of await DeadLetterTopic.readPages(Client.clusterOf(keyed.client), dead, {
-    pageLetters: 3,
-  })) {
-    await page.replay(page.open, { isForAll: () => true, send });
-  }
-  expect([sent.sort(), await openCount()]).toEqual([keys.slice(1), 2]);
+it("counts and finishes the letters of other groups on other pages", async () => {
+  const { dead, openCount, replays } = await failures({ groups: ["billing", "mailing"] });
+  const settle = (isDryRun) =>
+    withBudgets(
+      ({ defaultLimit, name }) => (name === "dead.page.letters" ? 3 : defaultLimit),
+      () =>
+        settleLetters(
+          { client: Client.clusterOf(keyed.client), topic: dead },
+          { action: "replay", isForAll: true, isDryRun },
+        ),
+    );
+  expect([(await settle(true)).count, await openCount()]).toEqual([8, 16]);
+  expect([(await settle(false)).count, await openCount()]).toEqual([8, 0]);
+  expect(texts(await replays()).sort()).toEqual(keys);
 });
 
 it("adds no event to a key, and leaves a letter without a group open", async () => {

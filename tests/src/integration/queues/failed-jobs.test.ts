@@ -62,26 +62,23 @@ it.each([{}, { id: "own" }, { delayMs: 1 }])(
     ),
 );
 
-it.each(["produce", "offsetCommit", "consumerGroupHeartbeat"])(
-  "runs it once if a response to %s is lost",
-  (lost) =>
-    simulated(async (scene) => {
-      const { jobId, queue, runs } = await failedJob(scene);
-      const caller = scene.connect();
-      const cluster = Client.clusterOf(caller);
-      const request = cluster.request.bind(cluster);
-      let count = 0;
-      cluster.request = async (target, api, ...rest) => {
-        const response = await request(target, api, ...rest);
-        return api === lost && count++ % 2 === 0
-          ? Promise.reject(new MillraceError("NETWORK_EXCEPTION"))
-          : response;
-      };
-      expect(await caller.queue(orders).retry(jobId)).toBe(true);
-      await scene.sleep(5_000);
-      expect([count > 1, runs.length, (await queue.counts()).failed]).toEqual([true, 2, 0]);
-    }),
-);
+it("runs it once if the response is lost", () =>
+  simulated(async (scene) => {
+    const { jobId, queue, runs } = await failedJob(scene);
+    const caller = scene.connect();
+    const cluster = Client.clusterOf(caller);
+    const request = cluster.request.bind(cluster);
+    let count = 0;
+    cluster.request = async (target, api, ...rest) => {
+      const response = await request(target, api, ...rest);
+      return api === "settleLetters" && count++ === 0
+        ? Promise.reject(new MillraceError("NETWORK_EXCEPTION"))
+        : response;
+    };
+    expect(await caller.queue(orders).retry(jobId)).toBe(true);
+    await scene.sleep(5_000);
+    expect([count, runs.length, (await queue.counts()).failed]).toEqual([2, 2, 0]);
+  }));
 
 it.each([{}, { id: "own" }])(
   "retries a job with %o of which only two letters are left",
@@ -120,12 +117,7 @@ it("counts with a reader's rights, and retries only with all of its own", () =>
     await using owner = connect(login);
     const marks = `millrace-dead-letters-${DEAD}`;
     const always = [`read topic ${TOPIC}`, `describe group ${TOPIC}`, `describe group ${marks}`];
-    const needed = [
-      `write topic ${TOPIC}`,
-      `read topic ${DEAD}`,
-      `read group ${marks}`,
-      `read group ${marks}~lock`,
-    ];
+    const needed = [`write topic ${TOPIC}`, `read topic ${DEAD}`, `read group ${marks}`];
     for (const missing of [...needed, undefined]) {
       const rights = [...always, ...needed.filter((it) => it !== missing)].map((right) => {
         const [operation, resourceType, name] = right.split(" ");

@@ -1,5 +1,7 @@
 // All failed jobs run again under their ids, or are cleared.
 
+import { settleLetters } from "@millrace/client-consumer";
+import { GroupCoordinator } from "@millrace/groups";
 import { withBudgets } from "@millrace/runtime";
 import { defineQueue, MillraceError, originalOf } from "millrace";
 import { Client } from "millrace/internal";
@@ -30,12 +32,23 @@ function working({ client, sleep }, definition = charges) {
   return { add, doneWith, edit, mend, queue, state };
 }
 
-/** Lets `change` see each request of a client, and replace it. */
-function intercept(client, change) {
-  const cluster = Client.clusterOf(client);
-  const request = cluster.request.bind(cluster);
-  cluster.request = async (target, api, body, options) =>
-    await request(target, api, change(api, body) ?? body, options);
+const budget =
+  (wanted, limit) =>
+  ({ defaultLimit, name }) =>
+    name === wanted ? limit : defaultLimit;
+
+/** Refuses one commit of marks, after `skipped` others. */
+function refuseMarks(skipped, code) {
+  const { commit } = GroupCoordinator.prototype;
+  const committing = vi.spyOn(GroupCoordinator.prototype, "commit");
+  let left = skipped;
+  committing.mockImplementation(function (request, ...rest) {
+    if (request.groupId.startsWith("millrace-dead-letters-") && left-- === 0) {
+      committing.mockRestore();
+      throw new MillraceError(code, "stopped");
+    }
+    return commit.call(this, request, ...rest);
+  });
 }
 
 const warningsOf = (client) => vi.spyOn(Client.clusterOf(client).runtime.logger, "warn").mock.calls;
@@ -59,69 +72,63 @@ it("retries all failed jobs or some, and ends although they fail again", () =>
   }));
 
 it.each([10_000, 1])("sends the jobs of an id oldest first, with pages of %i", (letters) =>
-  withBudgets(
-    ({ defaultLimit, name }) => (name === "dead.page.letters" ? letters : defaultLimit),
-    () =>
-      simulated(async (scene) => {
-        const queue = scene.client.queue(charges);
-        const done = [];
-        await queue.ready();
-        await scene.client
-          .admin()
-          .alterConfig({ topic: "charges" }, { set: { "deduplication.window.ms": 1 } });
-        // The oldest job fails last.
-        const work = async ({ data, offset }) => {
-          if (offset < 3) {
-            await scene.sleep((4 - data) * 4_000);
-            throw new Error("down");
-          }
-          done[offset - 3] = data;
-        };
-        void queue.work(work, { concurrency: 3 });
-        for (const data of [1, 2, 3]) {
-          await queue.add(data, { id: "page" });
-          await scene.sleep(1_000);
+  withBudgets(budget("dead.page.letters", letters), () =>
+    simulated(async (scene) => {
+      const queue = scene.client.queue(charges);
+      const done = [];
+      await queue.ready();
+      await scene.client
+        .admin()
+        .alterConfig({ topic: "charges" }, { set: { "deduplication.window.ms": 1 } });
+      // The oldest job fails last.
+      const work = async ({ data, offset }) => {
+        if (offset < 3) {
+          await scene.sleep((4 - data) * 4_000);
+          throw new Error("down");
         }
-        await scene.sleep(20_000);
-        expect(await queue.retryFailed()).toBe(3);
-        await scene.sleep(5_000);
-        expect([done, (await queue.job("page")).data]).toEqual([[1, 2, 3], 3]);
-      }),
+        done[offset - 3] = data;
+      };
+      void queue.work(work, { concurrency: 3 });
+      for (const data of [1, 2, 3]) {
+        await queue.add(data, { id: "page" });
+        await scene.sleep(1_000);
+      }
+      await scene.sleep(20_000);
+      expect(await queue.retryFailed()).toBe(3);
+      await scene.sleep(5_000);
+      expect([done, (await queue.job("page")).data]).toEqual([[1, 2, 3], 3]);
+    }),
   ),
 );
 
-it.each(["today's", "an older"])(
-  "leaves a letter open whose id has a newer job, with %s broker",
-  (release) =>
-    simulated(async (scene) => {
-      const { doneWith, edit, mend, queue, state } = working(scene);
-      state.fails = ({ data }) => data !== "b2";
-      for (const data of ["a1", "b1", "b2", "b3", "c1", "d1", "e1"]) {
-        await edit(data, data[0]);
-      }
-      await queue.pause();
-      await queue.add("c2", { id: "c", delayMs: "1d", replace: true });
-      await edit("d2", "d");
-      await edit("e2", "e");
-      await queue.remove("e");
-      mend();
-      const caller = scene.connect();
-      const warnings = warningsOf(caller);
-      if (release === "an older") {
-        intercept(caller, (api, { names: _, ...body }) =>
-          api === "searchRecords" ? body : undefined,
-        );
-      }
-      expect(await caller.queue(charges).retryFailed()).toBe(3);
-      await queue.resume();
-      expect(await doneWith("data")).toEqual(["b2", "d2", "a1", "b3", "e1"]);
-      const { open } = await caller.deadLetters(DEAD);
-      expect(open.map(({ record }) => record.json())).toEqual(["b1", "c1", "d1"]);
-      expect(String(warnings)).toContain('"b", "c", "d"');
-    }),
+it.each([10_000, 1])("leaves a letter open whose id has a newer job, with pages of %i", (letters) =>
+  simulated(async (scene) => {
+    const { doneWith, edit, mend, queue, state } = working(scene);
+    state.fails = ({ data }) => data !== "b2";
+    for (const data of ["a1", "b1", "b2", "b3", "c1", "d1", "e1"]) {
+      await edit(data, data[0]);
+    }
+    await queue.pause();
+    await queue.add("c2", { id: "c", delayMs: "1d", replace: true });
+    await edit("d2", "d");
+    await edit("e2", "e");
+    await queue.remove("e");
+    mend();
+    const caller = scene.connect();
+    const warnings = warningsOf(caller);
+    const retrying = withBudgets(budget("dead.page.letters", letters), () =>
+      caller.queue(charges).retryFailed(),
+    );
+    expect(await retrying).toBe(3);
+    await queue.resume();
+    expect(await doneWith("data")).toEqual(["b2", "d2", "a1", "b3", "e1"]);
+    const { open } = await caller.deadLetters(DEAD);
+    expect(open.map(({ record }) => record.json())).toEqual(["b1", "c1", "d1"]);
+    expect(String(warnings)).toMatch(/3 letters.*"b", "c", "d"/);
+  }),
 );
 
-it("runs each job once, although the first caller stops before its marks", () =>
+it("runs each job once, although the first call fails before its marks", () =>
   simulated(async (scene) => {
     const { add, doneWith, edit, mend, queue } = working(scene);
     await add(0);
@@ -129,21 +136,74 @@ it("runs each job once, although the first caller stops before its marks", () =>
       await edit(data, `page-${data}`);
     }
     mend();
-    const caller = scene.connect();
-    let hasSent = false;
-    intercept(caller, (api) => {
-      hasSent ||= api === "initProducerId" || api === "produce";
-      if (hasSent && api === "offsetCommit") {
-        throw new MillraceError("INVALID_REQUEST", "stopped");
-      }
-    });
-    const first = withBudgets(
-      ({ defaultLimit, name }) => (name === "dead.replay.letters" ? 2 : defaultLimit),
-      () => caller.queue(charges).retryFailed(),
-    );
-    await expect(first).rejects.toMatchObject({ details: { changed: 2 } });
+    refuseMarks(2, "INVALID_REQUEST");
+    const first = withBudgets(budget("dead.replay.letters", 1), () => queue.retryFailed());
+    await expect(first).rejects.toMatchObject({ details: { changed: 1 } });
     expect([await queue.retryFailed(), await doneWith("data")]).toEqual([2, [0, 1, 2, 3]]);
     expect((await queue.counts()).failed).toBe(0);
+  }));
+
+it("sends each record once, and counts it, when a request is repeated after its write", () =>
+  simulated(async (scene) => {
+    const { client } = scene;
+    const { add, doneWith, mend, state } = working(scene);
+    const audited = [];
+    await add(1);
+    const audit = (record) =>
+      state.fails() ? Promise.reject(new Error("down")) : audited.push(record.json());
+    void client
+      .consumer({ group: "audit", topics: "charges", from: "earliest" })
+      .run(audit, { deadLetter: DEAD, retry: { attempts: 1 } });
+    await scene.sleep(5_000);
+    mend();
+    refuseMarks(1, "COORDINATOR_NOT_AVAILABLE");
+    const { count } = await settleLetters(
+      { client: Client.clusterOf(client), topic: DEAD },
+      { action: "replay" },
+    );
+    expect([count, await doneWith("data"), audited]).toEqual([2, [1], [1]]);
+    expect((await client.deadLetters(DEAD)).open).toEqual([]);
+  }));
+
+it("retries one job with one request", () =>
+  simulated(async (scene) => {
+    const { add, queue } = working(scene);
+    const ids = [await add(1), await add(2)];
+    const caller = scene.connect();
+    await caller.queue(charges).retry(ids[0]);
+    const requests = vi.spyOn(Client.clusterOf(caller), "request").mock.calls;
+    expect(await caller.queue(charges).retry(ids[1])).toBe(true);
+    expect(requests.map(([, api]) => api)).toEqual(["settleLetters"]);
+    await scene.sleep(2_000);
+    expect((await queue.counts()).failed).toBe(2);
+  }));
+
+it("retries the failed jobs of one key", () =>
+  simulated(async (scene) => {
+    const { add, doneWith, mend, queue } = working(scene);
+    for (const [data, key] of [
+      "a",
+      "ab",
+      null,
+      "",
+      Uint8Array.of(255),
+      Uint8Array.of(254),
+      "a",
+    ].entries()) {
+      await add(data, { key });
+    }
+    mend();
+    for (const key of [undefined, null, 7, ""]) {
+      await expect(queue.retryFailed({ key })).rejects.toMatchObject({
+        code: "INVALID_CONFIG_VALUE",
+      });
+    }
+    for (const key of ["a", Uint8Array.of(254), "none"]) {
+      await queue.retryFailed({ key });
+    }
+    expect(await doneWith("data")).toEqual([0, 6, 5]);
+    expect(await queue.clear({ states: ["failed"], key: "ab" })).toBe(1);
+    expect((await queue.counts()).failed).toBe(3);
   }));
 
 it.each([{}, { group: "charges" }])("keeps a generated id in originalOf with %o", (options) =>

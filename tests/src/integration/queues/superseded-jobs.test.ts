@@ -1,8 +1,10 @@
 // No retry runs the older data of an id after its newer data.
 
-import { defineQueue, json, MillraceError, originalOf } from "millrace";
+import { settleLetters } from "@millrace/client-consumer";
+import { RecordBatchBuilder } from "@millrace/protocol";
+import { defineQueue, json, Millrace, originalOf, partitionForKey } from "millrace";
 import { Client } from "millrace/internal";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { simulated } from "../sdk/sdk-world.js";
 
 const DEAD = "prices-dead";
@@ -42,6 +44,24 @@ function shop({ client, sleep }, more = {}) {
     },
     open: async () => (await client.deadLetters(DEAD)).open.map(({ record }) => record.json()),
   };
+}
+
+/** Returns a client that may finish the letters, and has these rights besides. */
+async function withRights({ world: { prod, simulation } }, more) {
+  const login = { username: "app", password: "a-password-for-this-test" };
+  await prod.admin.users.create(login.username, login.password);
+  const runtime = simulation.node("operator").runtime();
+  const connect = (auth) => new Millrace({ bootstrap: prod.host.urls, runtime, auth });
+  await using owner = connect(login);
+  const rights = [`read topic ${DEAD}`, `read group millrace-dead-letters-${DEAD}`, ...more].map(
+    (right) => {
+      const [operation, resourceType, name] = right.split(" ");
+      return { operation, resourceType, name, patternType: "literal" };
+    },
+  );
+  return Client.clusterOf(
+    connect({ token: (await owner.admin().tokens.create({ rights })).token }),
+  );
 }
 
 it.each([
@@ -151,7 +171,7 @@ it("leaves a letter open that has outlived newer records, until its id is retrie
     expect(state.stored).toEqual(["new", "without an id"]);
 
     expect(await queue.retry("sku")).toBe(true);
-    expect(scene.warnings.at(-1)).toMatch(/^Cannot tell.*"sku"/);
+    expect(scene.warnings.at(-1)).toMatch(/old data may replace new.*"sku"/);
   }));
 
 it("sends a job whose own record is the last deleted one", () =>
@@ -162,71 +182,83 @@ it("sends a job whose own record is the last deleted one", () =>
     expect([await retry([]), state.stored]).toEqual([1, ["old"]]);
   }));
 
-it.each([
-  ["sends the job and warns", false, /^Cannot tell.*"sku"/],
-  ["leaves an outlived letter open", true, /^Leaving.*deleted.*"sku"/],
-])("%s after a refusal", (_, isTrimmed, warning) =>
-  simulated(async (scene) => {
-    const { add, retry, state, trim } = shop(scene);
-    state.failing = ["old"];
-    await add("old");
-    await add("new");
-    const cluster = Client.clusterOf(scene.client);
-    const request = cluster.request.bind(cluster);
-    cluster.request = (target, api, ...rest) =>
-      api === "searchRecords"
-        ? Promise.reject(new MillraceError("TOPIC_AUTHORIZATION_FAILED"))
-        : request(target, api, ...rest);
-    if (isTrimmed) {
-      await trim();
-    }
-    expect(await retry([])).toBe(isTrimmed ? 0 : 1);
-    expect(scene.warnings.at(-1)).toMatch(warning);
-  }),
-);
-
-it("sends the job and warns if it may not ask how the newer job has ended", () =>
-  simulated(async (scene) => {
-    const { add, retry, state } = shop(scene);
-    state.failing = ["old"];
-    await add("old");
-    await add("new");
-    const cluster = Client.clusterOf(scene.client);
-    const request = cluster.request.bind(cluster);
-    cluster.request = (target, api, ...rest) =>
-      api === "findJob" && rest[0].place?.offset === 1
-        ? Promise.reject(new MillraceError("GROUP_AUTHORIZATION_FAILED"))
-        : request(target, api, ...rest);
-    expect(await retry([])).toBe(1);
-    expect(scene.warnings.at(-1)).toMatch(/^Cannot tell.*"sku"/);
-  }));
-
-it.each([
-  ["before its write, and stays failed", "offsetCommit", 0, ["new"], /supersedes.*"sku"/],
-  ["during its write, and warns", "produce", 1, ["new", "old"], /old data may replace new.*"sku"/],
-])("sees a job that is added %s", (_, step, count, stored, warning) =>
+it("holds a job back for a caller who may not read the queue", () =>
   simulated(async (scene) => {
     const { add, state } = shop(scene);
     state.failing = ["old"];
     await add("old");
+    await add("new");
+    await add("old", { id: "other" });
     state.failing = [];
-    const operator = scene.connect();
-    const cluster = Client.clusterOf(operator);
-    const request = cluster.request.bind(cluster);
-    let added: Promise<unknown> | undefined;
-    cluster.request = async (target, api, ...rest) => {
-      if (api === step) {
-        added ??= add("new");
-        await added;
-      }
-      return await request(target, api, ...rest);
-    };
-    expect(await operator.queue(defineQueue("prices")).retryFailed()).toBe(count);
+    const client = await withRights(scene, ["write topic prices"]);
+    const { outcomes } = await settleLetters({ client, topic: DEAD }, { action: "replay" });
     await scene.sleep(3_000);
-    expect(state.stored).toEqual(stored);
-    expect(scene.warnings.at(-1)).toMatch(warning);
+    expect([outcomes.map(({ fate, hold }) => hold ?? fate), state.stored]).toEqual([
+      ["superseded", "group"],
+      ["new", "old"],
+    ]);
+  }));
+
+it("tells nothing about a queue that the caller may not write", () =>
+  simulated(async (scene) => {
+    const { add, open, state } = shop(scene);
+    state.failing = ["old"];
+    await add("old");
+    await add("new");
+    const source = { client: await withRights(scene, []), topic: DEAD };
+    for (const options of [{}, { isDryRun: true }, { withHeld: true }, { to: "prices" }]) {
+      const { outcomes } = await settleLetters(source, { action: "replay", ...options });
+      expect(outcomes).toMatchObject([{ fate: "open", hold: undefined, error: { errorCode: 29 } }]);
+    }
+    expect((await settleLetters(source, { action: "dropSuperseded" })).count).toBe(0);
+    expect([await open(), state.stored]).toEqual([["old"], ["new"]]);
+  }));
+
+it.each([
+  ["a newer job", true, 0],
+  ["only older jobs", false, 1],
+])("knows whether retention may have deleted %s in another partition", (_, isNewer, count) =>
+  simulated(async (scene) => {
+    const { add, queue, retry, state } = shop(scene);
+    const admin = scene.client.admin();
+    await queue.ready();
+    await admin.createPartitions("prices", 2, { allowReordering: true });
+    await admin.alterConfig({ topic: "prices" }, { set: { "deduplication.window.ms": 1 } });
+    await scene.sleep(400_000);
+    const keyIn = (partition) =>
+      [..."abcdef"].find((it) => partitionForKey(Buffer.from(it), 2) === partition);
+    state.failing = ["old"];
+    const jobs = [
+      ["old", 0],
+      ["new", 1],
+      ["later", 1],
+    ];
+    for (const [data, partition] of isNewer ? jobs : [...jobs.slice(1), jobs[0]]) {
+      await add(data, { key: keyIn(partition), id: data === "later" ? data : "sku" });
+    }
+    await admin.deleteRecords("prices", [{ partition: 1, beforeOffset: 1 }]);
+    expect(await retry([])).toBe(count);
   }),
 );
+
+it("leaves a letter open whose id gets a job between the verdict and the write", () =>
+  simulated(async (scene) => {
+    const { add, open, retry, state } = shop(scene);
+    state.failing = ["old"];
+    await add("old");
+    await add("old", { id: "other" });
+    const { buildCompressed } = RecordBatchBuilder.prototype;
+    const building = vi.spyOn(RecordBatchBuilder.prototype, "buildCompressed");
+    building.mockImplementation(async function (options) {
+      building.mockRestore();
+      await add("new");
+      return await buildCompressed.call(this, options);
+    });
+    expect(await retry([])).toBe(1);
+    await scene.sleep(3_000);
+    expect([state.stored, await open()]).toEqual([["new", "old"], ["old"]]);
+    expect(scene.warnings.at(-1)).toMatch(/supersedes.*"sku"/);
+  }));
 
 it("carries the verdicts to a dead-letter topic that is restored under another name", () =>
   simulated(async (scene) => {

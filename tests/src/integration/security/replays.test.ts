@@ -124,7 +124,7 @@ it("sends a letter that its source confirms to its own group, if its writers cou
   expect(await ends()).toEqual([0, 2]);
 });
 
-it("names the lock that it has no right to take", async () => {
+it("needs no right beyond the two topics and the marks", async () => {
   const { client, ends, replay } = await scene("orders-dead", "bob");
   await client.admin().users.create("bob", PASSWORD);
   await enforceAcls(client);
@@ -134,6 +134,6 @@ it("names the lock that it has no right to take", async () => {
     { ...right, resourceType: "topic", patternType: "prefixed", name: "orders" },
     { ...right, resourceType: "group", patternType: "literal", name },
   ]);
-  expect((await replay()).stderr).toContain(`the right to read the group ${name}~lock.`);
+  expect((await replay("--allow", "payments")).stderr).toMatch(/bob lacks.*"write".*payments/);
   expect(await ends()).toEqual([1, 0]);
 });

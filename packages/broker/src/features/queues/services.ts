@@ -7,6 +7,7 @@ import type { FigureReads } from "./storage/figure-reads.js";
 
 export type QueueBroker = Needs<
   | "advertisedUrl"
+  | "callers"
   | "config"
   | "controller"
   | "keptPositions"

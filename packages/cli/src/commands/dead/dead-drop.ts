@@ -1,6 +1,7 @@
 // `millrace dead drop TOPIC`: those records are done with. They stay in the topic until retention
 // removes them.
 
+import { settleLetters } from "@millrace/client-consumer";
 import { counted } from "@millrace/runtime";
 import { withClient } from "../../client.js";
 import type { ClientOptions, Definition } from "../../command.js";
@@ -9,14 +10,13 @@ import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
 import {
   addFilterOptions,
-  judgeJobs,
-  type LetterFilter,
-  narrowed,
+  type FilterOptions,
+  filterOf,
   noteSince,
-  readLetters,
+  ofLetters,
 } from "./letter-filter.js";
 
-interface DropOptions extends ClientOptions, LetterFilter {
+interface DropOptions extends ClientOptions, FilterOptions {
   readonly onlySuperseded?: boolean;
   readonly yes?: boolean;
 }
@@ -24,24 +24,21 @@ interface DropOptions extends ClientOptions, LetterFilter {
 async function drop(context: CommandContext, topic: string, options: DropOptions): Promise<void> {
   const { signal, terminal } = context;
   await withClient(context, options, async (client) => {
-    const all = await readLetters(client, topic, options, signal);
-    const jobs = options.onlySuperseded ? await judgeJobs(client, all, signal) : undefined;
-    const pages = narrowed(all, (letter) => jobs?.isSuperseded(letter) ?? true);
+    const source = { client, topic, signal };
+    const query = {
+      action: options.onlySuperseded ? "dropSuperseded" : "drop",
+      filter: filterOf(options),
+    } as const;
+    const { count: planned, start } = await ofLetters(
+      source,
+      settleLetters(source, { ...query, isDryRun: true }),
+    );
     noteSince(context, options);
-    let count = 0;
-    for await (const { chosen, letters } of pages) {
-      await letters.demandFinish(chosen);
-      count += chosen.length;
-    }
-    const question = `Drop ${counted(count, "record")} of ${topic}?`;
-    if (count > 0 && !(await isConfirmed(context, options, question, "dropped"))) {
+    const question = `Drop ${counted(planned, "record")} of ${topic}?`;
+    if (planned > 0 && !(await isConfirmed(context, options, question, "dropped"))) {
       return;
     }
-    for await (const { chosen, letters } of pages) {
-      if (chosen.length > 0) {
-        await letters.finish(chosen);
-      }
-    }
+    const count = planned > 0 ? (await settleLetters(source, { ...query, start })).count : 0;
     terminal.out(
       options.json ? jsonText({ topic, dropped: count }) : `Dropped ${counted(count, "record")}.`,
     );

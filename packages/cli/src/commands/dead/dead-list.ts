@@ -1,7 +1,14 @@
 // `millrace dead list TOPIC`: dead letters by cause, or one by one.
 
-import { type FailedRecord, jobIdOfLetter, kindOfFailure } from "@millrace/client-consumer";
-import { counted } from "@millrace/runtime";
+import {
+  countCauses,
+  type FailedRecord,
+  jobIdOfLetter,
+  joinCauses,
+  type LetterCause,
+  listLetters,
+} from "@millrace/client-consumer";
+import { counted, groupBy } from "@millrace/runtime";
 import { withClient } from "../../client.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
@@ -10,27 +17,15 @@ import { formatCount, formatTimestamp } from "../../terminal/numbers.js";
 import { printTable } from "../../terminal/results.js";
 import type { Column } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
-import {
-  addFilterOptions,
-  type ChosenPage,
-  type LetterFilter,
-  readLetters,
-} from "./letter-filter.js";
+import { addFilterOptions, type FilterOptions, filterOf, ofLetters } from "./letter-filter.js";
 
-interface ListOptions extends ClientOptions, LetterFilter {
+interface ListOptions extends ClientOptions, FilterOptions {
   readonly records?: boolean;
 }
 
-interface Cause {
-  readonly cause: string;
-  readonly origin: string;
-  readonly count: number;
-  readonly lastMs: number;
-}
-
-const causeColumns: readonly Column<Cause>[] = [
+const causeColumns: readonly Column<LetterCause>[] = [
   { title: "Records", value: (row) => formatCount(row.count), align: "right" },
-  { title: "From", value: (row) => escapeControls(row.origin) },
+  { title: "From", value: (row) => escapeControls(row.source ?? "-") },
   { title: "Last", value: (row) => formatTimestamp(row.lastMs) },
   { title: "Cause", value: (row) => escapeControls(row.cause), isFlexible: true },
 ];
@@ -59,43 +54,22 @@ const jobColumn: Column<FailedRecord> = {
   value: (letter) => escapeControls(jobIdOf(letter) ?? "-"),
 };
 
-/** The most frequent first. */
-async function byCause(pages: AsyncIterable<ChosenPage>): Promise<readonly Cause[]> {
-  const causes = new Map<string, Cause>();
-  for await (const { chosen } of pages) {
-    for (const letter of chosen) {
-      const origin = letter.origin?.topic ?? "-";
-      const kind = kindOfFailure(letter.cause);
-      const name = JSON.stringify([origin, kind]);
-      const { cause = letter.cause, count = 0, lastMs = -1 } = causes.get(name) ?? {};
-      causes.set(name, {
-        cause: cause === letter.cause ? cause : kind,
-        origin,
-        count: count + 1,
-        lastMs: Math.max(lastMs, letter.failedAtMs),
-      });
-    }
-  }
-  return [...causes.values()].sort((one, other) => other.count - one.count);
-}
+/** Adds up the groups. The most frequent cause comes first. */
+const ofAllGroups = (causes: readonly LetterCause[]): LetterCause[] =>
+  [...groupBy(causes, ({ kind, source }) => JSON.stringify([source, kind])).values()]
+    .map((own) => own.reduce((sum, row) => joinCauses(sum, row)))
+    .sort((one, other) => other.count - one.count);
 
-async function oldestFirst(pages: AsyncIterable<ChosenPage>): Promise<readonly FailedRecord[]> {
-  const letters: FailedRecord[] = [];
-  for await (const { chosen } of pages) {
-    letters.push(...chosen);
-  }
-  return letters.sort((one, other) => one.failedAtMs - other.failedAtMs);
-}
-
-function listLetters(context: CommandContext, topic: string, options: ListOptions): Promise<void> {
+function list(context: CommandContext, topic: string, options: ListOptions): Promise<void> {
   const { signal, terminal } = context;
   return withClient(context, options, async (client) => {
-    const pages = await readLetters(client, topic, options, signal);
+    const [source, filter] = [{ client, topic, signal }, filterOf(options)];
     if (options.json || options.records === true) {
-      printLetters(context, topic, await oldestFirst(pages), options);
+      const { letters } = await ofLetters(source, listLetters(source, { filter }));
+      printLetters(context, topic, letters, options);
       return;
     }
-    const causes = await byCause(pages);
+    const causes = ofAllGroups((await ofLetters(source, countCauses(source, filter))).causes);
     const total = causes.reduce((sum, { count }) => sum + count, 0);
     if (total === 0) {
       terminal.note(noneIn(topic));
@@ -149,4 +123,4 @@ export const deadListCommand: Definition = (command) =>
       "millrace dead list payments-dead",
       "millrace dead list payments-dead --records --since 1h",
     ])
-    .runs(listLetters);
+    .runs(list);

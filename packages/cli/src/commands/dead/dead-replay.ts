@@ -4,12 +4,15 @@
 // source is only a claim stays open until --allow or --to names its target. So does a record that
 // names no source, unless --to is given. A superseded job stays failed, unless --to or --superseded is given.
 
-import { type JobVerdicts, replayLetters } from "@millrace/client-consumer";
-import type { ClusterClient } from "@millrace/client-core";
-import { isDefinite, Producer } from "@millrace/client-producer";
-import { reasonOf } from "@millrace/protocol";
+import {
+  countOf,
+  describeReplay,
+  heldNotes,
+  type Settled,
+  settleLetters,
+} from "@millrace/client-consumer";
 import { counted } from "@millrace/runtime";
-import { CliError, usageError } from "../../cli-error.js";
+import { usageError } from "../../cli-error.js";
 import { withClient } from "../../client.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
@@ -18,25 +21,19 @@ import { jsonText } from "../../terminal/json.js";
 import { formatCount } from "../../terminal/numbers.js";
 import { Progress } from "../../terminal/progress.js";
 import { escapeControls } from "../../terminal/text.js";
+import { reportLeftOpen } from "./left-open.js";
 import {
   addFilterOptions,
-  type ChosenPage,
-  judgeJobs,
-  type LetterFilter,
-  narrowed,
+  type FilterOptions,
+  filterOf,
   noteSince,
-  readLetters,
+  ofLetters,
 } from "./letter-filter.js";
-import {
-  type PlannedPage,
-  planned,
-  type ReplayTargets,
-  reportLeftOut,
-  type Survey,
-  surveyOf,
-} from "./replay-survey.js";
 
-interface ReplayOptions extends ClientOptions, LetterFilter, ReplayTargets {
+interface ReplayOptions extends ClientOptions, FilterOptions {
+  readonly allow?: readonly string[];
+  readonly allGroups?: boolean;
+  readonly to?: string;
   readonly superseded?: boolean;
   readonly yes?: boolean;
 }
@@ -54,87 +51,28 @@ function checkTarget(topic: string, { to }: ReplayOptions): void {
   }
 }
 
-function replayError(sentCount: number, openCount: number, errors: readonly unknown[]): CliError {
-  const doubt = errors.every(isDefinite) ? "" : " Some of them may have been stored.";
-  return new CliError(
-    `Sent ${counted(sentCount, "record")}; ${counted(openCount, "letter")} could not be sent: ${reasonOf(errors[0])}`,
-    { hint: `They are still open.${doubt} Mend the cause and run the command again.` },
+const targetsOf = ({ outcomes }: Settled): string[] => [
+  ...new Set(outcomes.flatMap(({ fate, topic }) => (fate === "open" ? [] : topic))),
+];
+
+function notesOf(topic: string, { outcomes }: Settled, { to }: ReplayOptions): string[] {
+  const notes = outcomes.flatMap((outcome) => [
+    ...(outcome.fate === "all" && to === undefined
+      ? [`Every group that reads ${outcome.topic} gets them, not only the one that failed.`]
+      : []),
+    ...(outcome.fate === "open" ? [] : describeReplay(outcome)),
+  ]);
+  return [...notes, ...heldNotes(topic, outcomes)].map((note) => escapeControls(note));
+}
+
+function summaryOf(topic: string, settled: Settled, { json }: ReplayOptions): string {
+  const [sent, topics] = [settled.count, targetsOf(settled)];
+  const superseded = countOf(
+    settled.outcomes,
+    ({ fate, hold }) => fate === "open" && hold === "superseded",
   );
-}
-
-/** The letters that stay open because of their readers. */
-type Kept = Pick<Survey, "groupless" | "orphaned" | "outdated">;
-
-const keptCount = ({ groupless, orphaned, outdated }: Kept): number =>
-  groupless + orphaned + outdated;
-
-interface Replay {
-  readonly client: ClusterClient;
-  readonly context: CommandContext;
-  /** The number of chosen letters. */
-  readonly count: number;
-  readonly options: ReplayOptions;
-  readonly guard: JobVerdicts["guard"] | undefined;
-}
-
-/** Returns the number of records sent, and of the letters that stay open by the newest plan. @throws CliError when some letters stay open */
-async function sendAll(
-  pages: AsyncIterable<PlannedPage>,
-  { client, context: { signal, terminal }, count, guard, options }: Replay,
-): Promise<{ sent: number } & Kept> {
-  const progress = new Progress({ terminal, label: "sending", format: formatCount });
-  await using producer = new Producer({ client, compressToFit: true });
-  const leftOut = { groupless: 0, orphaned: 0, outdated: 0 };
-  async function* tallied(): AsyncGenerator<PlannedPage> {
-    for await (const page of pages) {
-      const kept = [...page.verdicts.values()].filter(({ recipients }) => recipients === "none");
-      leftOut.groupless += kept.filter(({ doubt }) => doubt === "history").length;
-      leftOut.orphaned += kept.filter(({ doubt }) => doubt === "orphaned").length;
-      leftOut.outdated += kept.filter(({ doubt }) => doubt === "outdated").length;
-      yield page;
-    }
-  }
-  const { errors, sentCount } = await replayLetters(tallied(), {
-    signal,
-    guard,
-    to: options.to,
-    send: (record) => producer.send(record),
-    warn: (text) => terminal.note(escapeControls(text)),
-    onProgress: (sent) => progress.update(sent, "records"),
-  }).finally(() => progress.stop());
-  if (errors.length > 0) {
-    throw replayError(sentCount, count - sentCount, errors);
-  }
-  return { sent: sentCount, ...leftOut };
-}
-
-function jobNotes({ heldCount, heldNotes, warnings }: JobVerdicts, withHeld: boolean): string[] {
-  const forced = `This runs ${counted(heldCount, "job")} whose id has or may have had a newer or unfinished job, so old data may replace new.`;
-  return [...(withHeld && heldCount > 0 ? [forced] : heldNotes), ...warnings].map((it) =>
-    escapeControls(it),
-  );
-}
-
-/** Returns a function that prints those notes which it has not printed before. */
-function notesOnce({ terminal }: CommandContext): (notes: readonly string[]) => void {
-  const printed = new Set<string>();
-  return (notes) => {
-    for (const note of notes.filter((it) => !printed.has(it))) {
-      printed.add(note);
-      terminal.note(note);
-    }
-  };
-}
-
-function summaryOf(
-  outcome: { readonly topic: string; readonly sent: number; readonly topics: readonly string[] },
-  jobs: JobVerdicts,
-  options: ReplayOptions,
-): string {
-  const { sent, topics } = outcome;
-  const superseded = options.superseded ? 0 : jobs.supersededCount;
-  return options.json
-    ? jsonText({ ...outcome, ...(superseded > 0 && { superseded }) })
+  return json
+    ? jsonText({ topic, sent, topics, ...(superseded > 0 && { superseded }) })
     : `Sent ${counted(sent, "record")}${topics.length === 0 ? "" : ` to ${topics.join(", ")}`}.`;
 }
 
@@ -146,48 +84,47 @@ async function replay(
   const { signal, terminal } = context;
   checkTarget(topic, options);
   await withClient(context, options, async (client) => {
-    const all = await readLetters(client, topic, options, signal);
+    const source = { client, topic, signal };
+    const { allGroups: isForAll, allow, superseded: withHeld, to } = options;
+    const query = {
+      action: "replay",
+      filter: filterOf(options),
+      allow,
+      isForAll,
+      withHeld,
+      to,
+    } as const;
+    const plan = await ofLetters(source, settleLetters(source, { ...query, isDryRun: true }));
     noteSince(context, options);
-    const withHeld = options.superseded === true;
-    const judge = (): Promise<JobVerdicts> =>
-      judgeJobs(client, options.to === undefined ? all : [], signal);
-    let jobs = await judge();
-    const plan = (pages: AsyncIterable<ChosenPage>): AsyncIterable<PlannedPage> =>
-      planned(client, pages, options, {
-        signal,
-        sharesHeldJob: (letter) => !withHeld && jobs.sharesHeldJob(letter),
-      });
-    const due = narrowed(all, (letter) => jobs.isDue(letter, { withHeld }));
-    const survey = await surveyOf(plan(due), options);
-    const { count, sourceless, withheld } = survey;
-    const topics = [...survey.topics];
-    const noteOnce = notesOnce(context);
-    noteOnce([...survey.notes, ...jobNotes(jobs, withHeld)]);
-    const leftCount = keptCount(survey) + sourceless.count + withheld.size + jobs.heldCount;
-    if (count + leftCount === 0 && options.group !== undefined) {
+    const printed = new Set<string>();
+    const printNotes = (settled: Settled): void => {
+      for (const note of notesOf(topic, settled, options)) {
+        if (printed.size < printed.add(note).size) {
+          terminal.note(note);
+        }
+      }
+    };
+    printNotes(plan);
+    if (plan.outcomes.length === 0 && options.group !== undefined) {
       terminal.note(`No open letter of the group ${options.group} matches.`);
     }
-    const question = `Send ${counted(count, "record")} to ${topics.join(", ")}?`;
-    if (count > 0 && !(await isConfirmed(context, options, question, "sent"))) {
+    const question = `Send ${counted(plan.count, "record")} to ${targetsOf(plan).join(", ")}?`;
+    if (plan.count > 0 && !(await isConfirmed(context, options, question, "sent"))) {
       return;
     }
-    // The plan is made again, because keys and ids may have got new values while the question was open.
-    jobs = options.yes || count === 0 ? jobs : await judge();
-    noteOnce(jobNotes(jobs, withHeld));
-    const heldBefore = jobs.heldCount;
-    const { sent, ...leftOut } = await sendAll(plan(jobs.due(all, { withHeld })), {
-      client,
-      context,
-      count,
-      options,
-      guard: withHeld ? undefined : jobs.guard,
-    });
-    const handled = sent + keptCount(leftOut) + jobs.heldCount - heldBefore;
-    terminal.out(summaryOf({ topic, sent, topics }, jobs, options));
-    if (handled < count + keptCount(survey)) {
+    const progress = new Progress({ terminal, label: "sending", format: formatCount });
+    // The broker decides again, because keys and ids may have got new values while the question was open.
+    const settled = await settleLetters(source, {
+      ...query,
+      start: plan.start,
+      onProgress: (sent) => progress.update(sent, "records"),
+    }).finally(() => progress.stop());
+    printNotes(settled);
+    terminal.out(summaryOf(topic, settled, options));
+    if (countOf(settled.outcomes, () => true) < countOf(plan.outcomes, () => true)) {
       terminal.note("Another program has finished the other letters meanwhile.");
     }
-    reportLeftOut(context, topic, { ...survey, ...leftOut });
+    reportLeftOpen(context, topic, settled);
   });
 }
 

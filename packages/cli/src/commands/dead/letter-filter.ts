@@ -1,13 +1,6 @@
 // The dead letters that a command is about.
 
-import { jobLookUpsBy } from "@millrace/client-admin";
-import {
-  DeadLetterTopic,
-  type FailedRecord,
-  JobVerdicts,
-  kindOfFailure,
-} from "@millrace/client-consumer";
-import type { ClusterClient } from "@millrace/client-core";
+import type { LetterFilter, LetterSource } from "@millrace/client-consumer";
 import { formatMoment, parseMoment } from "@millrace/client-core";
 import { deadLetterTopicOf, pasteable } from "@millrace/protocol";
 import type { Command } from "commander";
@@ -16,7 +9,9 @@ import type { OutputOptions } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { asArgument } from "../../parse.js";
 
-export interface LetterFilter {
+export interface FilterOptions {
+  readonly id?: readonly string[];
+  readonly search?: string;
   readonly cause?: string;
   readonly group?: string;
   readonly key?: string;
@@ -28,6 +23,15 @@ export function addFilterOptions(command: Command): Command {
     .option("--cause <text>", "only those whose cause contains this")
     .option("--group <group>", "only those that failed in this consumer group")
     .option("--key <key>", "only those with this key")
+    .option(
+      "--id <job-id>",
+      "only the failed jobs with this id; repeatable",
+      (jobId: string, earlier: readonly string[] = []) => [...earlier, jobId],
+    )
+    .option(
+      "--search <text>",
+      "only those with this text in their cause, key, value or id, in any case",
+    )
     .option(
       "--since <time>",
       "only those that failed since 10m (back from now), or a date",
@@ -42,79 +46,47 @@ function parseSince(text: string): number {
 /** Shows the moment that `--since` was understood as. */
 export function noteSince(
   { terminal }: CommandContext,
-  { json, since }: LetterFilter & OutputOptions,
+  { json, since }: FilterOptions & OutputOptions,
 ): void {
   if (since !== undefined && !json) {
     terminal.note(`Only letters since ${formatMoment(since)}.`);
   }
 }
 
-function matches(letter: FailedRecord, { cause, group, key, since }: LetterFilter): boolean {
-  return (
-    (cause === undefined ||
-      letter.cause.includes(cause) ||
-      kindOfFailure(letter.cause).includes(cause)) &&
-    (group === undefined || letter.group === group) &&
-    (key === undefined || letter.record.keyText() === key) &&
-    (since === undefined || letter.failedAtMs >= since)
+export const filterOf = ({
+  cause,
+  group,
+  id,
+  key,
+  search,
+  since,
+}: FilterOptions): LetterFilter => ({
+  cause,
+  group,
+  key,
+  jobIds: id,
+  text: search,
+  sinceMs: since === undefined ? undefined : Math.ceil(since),
+});
+
+/** Resolves as the broker's answer does. @throws CliError when something else is in the topic */
+export async function ofLetters<Answer extends { readonly isForeign: boolean }>(
+  { client, signal, topic }: LetterSource,
+  asking: Promise<Answer>,
+): Promise<Answer> {
+  const answer = await asking;
+  if (!answer.isForeign) {
+    return answer;
+  }
+  const own = await client.metadata
+    .topic(deadLetterTopicOf(topic), { signal })
+    .catch(() => undefined);
+  const hint =
+    own === undefined
+      ? `\`${pasteable`millrace consume ${topic} --from earliest`}\` shows them.`
+      : `Its dead letters are in ${own.name}: ${pasteable`millrace dead list ${own.name}`}`;
+  throw new CliError(
+    `${topic} is not a dead-letter topic, or has no open letters: none of its open records names a source topic.`,
+    { hint },
   );
 }
-
-/** A page of the topic, with its open letters that match the filter. */
-export interface ChosenPage {
-  readonly letters: DeadLetterTopic;
-  readonly chosen: readonly FailedRecord[];
-}
-
-/**
- * Returns the pages with their matching letters. Each iteration reads them again.
- * @throws CliError when something else is in the topic
- */
-export async function readLetters(
-  client: ClusterClient,
-  topic: string,
-  filter: LetterFilter,
-  signal: AbortSignal,
-): Promise<AsyncIterable<ChosenPage>> {
-  const pages = await DeadLetterTopic.readPages(client, topic, { signal });
-  if (pages.isForeign) {
-    const own = await client.metadata
-      .topic(deadLetterTopicOf(topic), { signal })
-      .catch(() => undefined);
-    const hint =
-      own === undefined
-        ? `\`${pasteable`millrace consume ${topic} --from earliest`}\` shows them.`
-        : `Its dead letters are in ${own.name}: ${pasteable`millrace dead list ${own.name}`}`;
-    throw new CliError(
-      `${topic} is not a dead-letter topic, or has no open letters: none of its open records names a source topic.`,
-      { hint },
-    );
-  }
-  return {
-    async *[Symbol.asyncIterator]() {
-      for await (const letters of pages) {
-        yield { letters, chosen: letters.open.filter((letter) => matches(letter, filter)) };
-      }
-    },
-  };
-}
-
-/** Finds out which of the chosen letters are of superseded jobs. */
-export const judgeJobs = (
-  client: ClusterClient,
-  pages: AsyncIterable<ChosenPage> | Iterable<ChosenPage>,
-  signal: AbortSignal,
-): Promise<JobVerdicts> =>
-  JobVerdicts.of({ client, signal, lookUpsOf: jobLookUpsBy(client, signal) }, pages);
-
-/** Returns the pages with only some of their chosen letters. Each iteration reads them again. */
-export const narrowed = (
-  pages: AsyncIterable<ChosenPage>,
-  accept: (letter: FailedRecord) => boolean,
-): AsyncIterable<ChosenPage> => ({
-  async *[Symbol.asyncIterator]() {
-    for await (const { chosen, letters } of pages) {
-      yield { letters, chosen: chosen.filter(accept) };
-    }
-  },
-});

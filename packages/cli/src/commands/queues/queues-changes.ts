@@ -1,10 +1,8 @@
 // `millrace queues retry`, `remove` and `clear`.
 
 import type { Admin, JobIdentifier } from "@millrace/client-admin";
-import { jobLookUpsBy } from "@millrace/client-admin";
-import { retryJob } from "@millrace/client-consumer";
+import { countOf, settleFailedJobs } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
-import { Producer } from "@millrace/client-producer";
 import { deadLetterTopicOf, isMillraceError } from "@millrace/protocol";
 import { counted } from "@millrace/runtime";
 import type { Command } from "commander";
@@ -110,17 +108,18 @@ async function retryByIds(
       due += 1;
       return true;
     }
-    await using producer = new Producer({ client, compressToFit: true });
-    const outcome = await retryJob(
+    if ((await queues.job(queue, job, { signal })).state !== "failed") {
+      return false;
+    }
+    const settled = await settleFailedJobs(
       {
         client,
         groupId: queue,
+        topic: job.topic,
         signal,
-        ...jobLookUpsBy(client, signal)(queue, job.topic),
-        send: (record) => producer.send(record),
         warn: (text) => terminal.note(escapeControls(text)),
       },
-      job.jobId,
+      { action: "replay", jobId: job.jobId },
     ).catch((error: unknown) => {
       // The other ids need none of the rights that a failed job needs.
       if (!isMillraceError(error) || !error.code.endsWith("_AUTHORIZATION_FAILED")) {
@@ -130,13 +129,14 @@ async function retryByIds(
         escapeControls(`${job.jobId} has failed, and you may not retry it: ${error.reason}`),
       );
     });
-    if (outcome === "no letter") {
+    if (settled?.outcomes.length === 0) {
       terminal.note(
         `${escapeControls(job.jobId)} has failed, but has no open letter in ${deadLetterTopicOf(job.topic)}. If another topic has its letter, use \`millrace dead replay\`.`,
       );
     }
-    failed += Number(outcome === "retried");
-    return outcome === "retried";
+    const isRetried = (settled?.count ?? 0) > 0;
+    failed += Number(isRetried);
+    return isRetried;
   });
   reportRetried(context, options, {
     due: due > 0 || failed === 0 ? due : undefined,
@@ -151,7 +151,10 @@ async function retry(
   jobIds: readonly string[],
   options: Options,
 ): Promise<void> {
-  const { all = false, failed = false, topic } = options;
+  const { all = false, failed = false, key, topic } = options;
+  if (key !== undefined && (all || !failed)) {
+    throw usageError("--key selects only failed jobs, so it needs --failed without --all.");
+  }
   if (jobIds.length > 0 ? all : !all && !failed) {
     throw usageError("Name the jobs by their ids, or else pass --all or --failed.");
   }
@@ -162,10 +165,11 @@ async function retry(
     const due = all
       ? await admin.queues.retryAll(queue, { topic, signal: context.signal })
       : undefined;
-    const jobs = { queue, topic, jobIds: jobIds.length > 0 ? jobIds : undefined };
+    const jobs = { queue, topic, key, jobIds: jobIds.length > 0 ? jobIds : undefined };
     const counts = failed ? await retryFailed(context, admin, client, jobs) : undefined;
-    const count = counts?.sentCount;
-    reportRetried(context, options, { due, failed: count, superseded: counts?.supersededCount });
+    const count = counts?.count;
+    const superseded = countOf(counts?.outcomes ?? [], ({ hold }) => hold === "superseded");
+    reportRetried(context, options, { due, failed: count, superseded });
     if (count === 0) {
       refuseUnchanged(jobIds, "failed job that can be retried");
     } else if (count !== undefined && count < new Set(jobIds).size) {
@@ -215,6 +219,7 @@ export const queuesRetryCommand: Definition = (command) =>
     .argument("[job-id...]", "the jobs, by the column JobId of `queues jobs`")
     .option("--all", "all retrying jobs, but no failed ones")
     .option("--failed", "all failed jobs, or those with the ids; each keeps its id")
+    .option("--key <key>", "with --failed: only the jobs with this key", parseKey)
     .examples([
       "millrace queues retry webhooks hook-17",
       "millrace queues retry webhooks --failed",

@@ -1,10 +1,8 @@
 // `millrace queues retry --failed`: runs the jobs again that have an open letter in `TOPIC-dead`.
 
 import type { Admin } from "@millrace/client-admin";
-import { jobLookUpsBy } from "@millrace/client-admin";
-import { retryFailedJobs } from "@millrace/client-consumer";
+import { type Settled, settleFailedJobs } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
-import { Producer } from "@millrace/client-producer";
 import { deadLetterTopicOf } from "@millrace/protocol";
 import type { CommandContext } from "../../context.js";
 import { formatCount } from "../../terminal/numbers.js";
@@ -15,6 +13,7 @@ import { onlyTopicOf } from "./only-topic.js";
 interface FailedJobs {
   readonly queue: string;
   readonly topic: string | undefined;
+  readonly key: string | undefined;
   readonly jobIds: readonly string[] | undefined;
 }
 
@@ -22,25 +21,17 @@ export async function retryFailed(
   context: CommandContext,
   admin: Admin,
   client: ClusterClient,
-  { jobIds, queue: groupId, topic: named }: FailedJobs,
-): ReturnType<typeof retryFailedJobs> {
+  { jobIds, key, queue: groupId, topic: named }: FailedJobs,
+): Promise<Settled> {
   const { signal, terminal } = context;
   const topic =
     named ?? (await onlyTopicOf(context, admin, groupId, "Name the jobs' topic with --topic."));
   const progress = new Progress({ terminal, label: "retrying", format: formatCount });
-  await using producer = new Producer({ client, compressToFit: true });
-  const counts = await retryFailedJobs(
+  const counts = await settleFailedJobs(
+    { client, groupId, topic, signal, warn: (text) => terminal.note(escapeControls(text)) },
     {
-      client,
-      groupId,
-      topic,
-      signal,
-      ...jobLookUpsBy(client, signal)(groupId, topic),
-    },
-    {
-      jobIds,
-      send: (record) => producer.send(record),
-      warn: (text) => terminal.note(escapeControls(text)),
+      action: "replay",
+      filter: { jobIds, key },
       onProgress: (sent) => progress.update(sent, "jobs"),
     },
   ).finally(() => progress.stop());

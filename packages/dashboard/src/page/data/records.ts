@@ -1,20 +1,19 @@
 // Reads and sends records, over the page's connections. Loaded with the first view that does: it is
 // half of the client.
 
-import { jobLookUpsBy } from "@millrace/client-admin";
-import { Consumer, JobVerdicts, readDeadLetters } from "@millrace/client-consumer";
+import { Consumer, readDeadLetters } from "@millrace/client-consumer";
 import { type Millrace, Producer } from "millrace";
 import type { RecordSource } from "../records/read-ranges.js";
 import { cluster } from "./cluster.js";
 
 export {
+  countOf,
   describeReplay,
-  hasGeneratedId,
-  type JobVerdicts,
+  heldNotes,
   jobIdOfLetter,
-  planReplay,
-  type ReplayVerdict,
-  replayLetters,
+  type LetterOutcome,
+  refusalIn,
+  settleLetters,
 } from "@millrace/client-consumer";
 
 /** One for each login. */
@@ -32,7 +31,3 @@ export function sharedProducer(): Producer {
   producers.set(present, producer);
   return producer;
 }
-
-/** Finds out which of the chosen letters are of superseded jobs. */
-export const judgeJobs = (pages: Parameters<typeof JobVerdicts.of>[1]): Promise<JobVerdicts> =>
-  JobVerdicts.of({ client: cluster(), lookUpsOf: jobLookUpsBy(cluster()) }, pages);

@@ -309,7 +309,7 @@ function Failure({
         <>
           <h2>Failed at {fullTime(letter.failedAtMs)}</h2>
           <Snippet label="the error" code={letter.stack ?? letter.cause} />
-          <LetterActions letters={letters} chosen={[letter]} onDone={reload} />
+          <LetterActions chosen={[letter]} onDone={reload} />
         </>
       );
     }

@@ -226,16 +226,7 @@ function FailedJobs({
         const own = letters.open.filter(
           (letter) => letter.group === groupId && hasText(failedJobOf(letter), searchText()),
         );
-        return (
-          own[0] && (
-            <LetterActions
-              key={own[0].record.topic}
-              letters={letters}
-              chosen={own}
-              onDone={reload}
-            />
-          )
-        );
+        return own[0] && <LetterActions key={own[0].record.topic} chosen={own} onDone={reload} />;
       })}
       <JobList
         label="failed jobs"

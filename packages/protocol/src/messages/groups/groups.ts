@@ -198,28 +198,32 @@ export const offsetProgress = withOptional<"firstPass" | "isList" | "leaderEpoch
 
 export const offsetProgressBytes = optional(nullable(bytes(65536)), null);
 
-export const offsetCommitRequest = map({
-  groupId,
-  /** null: not a member. That is refused while the group has members. */
-  memberId: nullable(memberId),
-  /** Each partition at most once. */
-  partitions: array(
-    tuple({
-      topicId,
-      partition: count,
-      /** Since which the member has the partition; -1 without a member. */
-      epoch: integer(-1, 0x7fffffff),
-      /** The offset of the next record to process. */
-      offset: integer(0),
-      /** The leader epoch of the last processed record; -1 if unknown (KIP-320). */
-      leaderEpoch: optional(int32, -1),
-      /** The user's own, at most `offset.metadata.max.bytes`. */
-      metadata: optional(nullable(text()), null),
-      /** The member's progress beyond the offset: one `offset-progress` as CBOR; null for none. */
-      progress: offsetProgressBytes,
-    }),
-  ),
-});
+export const offsetCommitRequest = withOptional<"isOwn">()(
+  map({
+    groupId,
+    /** null: not a member. That is refused while the group has members. */
+    memberId: nullable(memberId),
+    /** Each partition at most once. */
+    partitions: array(
+      tuple({
+        topicId,
+        partition: count,
+        /** Since which the member has the partition; -1 without a member. */
+        epoch: integer(-1, 0x7fffffff),
+        /** The offset of the next record to process. */
+        offset: integer(0),
+        /** The leader epoch of the last processed record; -1 if unknown (KIP-320). */
+        leaderEpoch: optional(int32, -1),
+        /** The user's own, at most `offset.metadata.max.bytes`. */
+        metadata: optional(nullable(text()), null),
+        /** The member's progress beyond the offset: one `offset-progress` as CBOR; null for none. */
+        progress: offsetProgressBytes,
+      }),
+    ),
+    /** From a node: the offsets are its own, and no copy of another cluster's. */
+    isOwn: sparse<boolean | undefined>(boolean, undefined),
+  }),
+);
 
 export const offsetCommitResponse = map({
   partitions: array(tuple({ topicId, partition: count, errorCode: errorNumber, errorMessage })),

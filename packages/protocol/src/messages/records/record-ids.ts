@@ -65,7 +65,7 @@ export const findDuplicatesResponse = withOptional<"restsMs">()(
 /** The most `names` of one `searchRecords`. */
 export const SEARCHED_NAMES_MAX = 1_000;
 
-export const searchRecordsRequest = withOptional<"names" | "withBatch" | "withCounts" | "places">()(
+export const searchRecordsRequest = withOptional<"names" | "withBatch" | "withCounts">()(
   map({
     topicId,
     /** A partition that this broker leads. */
@@ -91,17 +91,12 @@ export const searchRecordsRequest = withOptional<"names" | "withBatch" | "withCo
     withBatch: sparse<boolean | undefined>(boolean, undefined),
     /** With `names`, asks for `counts`. */
     withCounts: sparse<boolean | undefined>(boolean, undefined),
-    /** `[offset, timestamp]` of records that the partition once had. Asks for `areLost` in place of a record. */
-    places: sparse<readonly { readonly offset: number; readonly timestamp: number }[] | undefined>(
-      array(tuple({ offset: integer(0), timestamp: safeInteger }), SEARCHED_NAMES_MAX),
-      undefined,
-    ),
   }),
 );
 
 const content = nullable(bytes(0x7fffffff));
 
-export const searchRecordsResponse = withOptional<"lastOffsets" | "batch" | "counts" | "areLost">()(
+export const searchRecordsResponse = withOptional<"lastOffsets" | "batch" | "counts">()(
   map({
     record: nullable(
       map({
@@ -126,7 +121,5 @@ export const searchRecordsResponse = withOptional<"lastOffsets" | "batch" | "cou
     batch: sparse<Uint8Array | undefined>(bytes(0x7fffffff), undefined),
     /** For each of `names`, the number of records from `offset` on that may have it. */
     counts: sparse<readonly number[] | undefined>(array(integer(0), SEARCHED_NAMES_MAX), undefined),
-    /** For each of `places`, whether the log has lost the record, so that another one can have its offset. */
-    areLost: sparse<readonly boolean[] | undefined>(array(boolean, SEARCHED_NAMES_MAX), undefined),
   }),
 );

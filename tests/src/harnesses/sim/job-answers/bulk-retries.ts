@@ -23,32 +23,25 @@ interface PriceRun extends Price {
   readonly offset: number;
   readonly isRetry: boolean;
   readonly isDone: boolean;
-  readonly atMs: number;
 }
 
 const prices = defineQueue("prices", { data: json<Price>(), retry: { attempts: 1 } });
 
-/** The planted bug: the search for an id's other jobs finds none. */
+/** The planted bug: a retry also sends the jobs that newer ones supersede. */
 function overlookNewerJobs(client: Millrace): void {
   const cluster = Client.clusterOf(client);
   const request = cluster.request.bind(cluster);
-  cluster.request = async (target, api, body, options) => {
-    const answer = await request(target, api, body, options);
-    const none = { lastOffsets: Array(100).fill(-1), counts: Array(100).fill(0) };
-    return api === "searchRecords" ? { ...answer, body: { ...answer.body, ...none } } : answer;
-  };
+  cluster.request = (target, api, body, options) =>
+    request(target, api, api === "settleLetters" ? { ...body, withHeld: true } : body, options);
 }
 
 export class BulkRetries {
   readonly #simulation: Simulation;
   readonly #hasBug: boolean;
   readonly #runs: PriceRun[] = [];
-  /** The time at which each version's `add` began. */
-  readonly #addedAtMs: number[] = [];
+  #versions = 0;
   /** The last version that each id has accepted. */
   readonly #accepted = new Map<string, number>();
-  /** The retries' warnings of old data, and their errors, which concern every id. */
-  readonly #warnings: { readonly atMs: number; readonly text: string | undefined }[] = [];
   #running: Promise<unknown> | undefined;
   #isRunning = false;
   #isMended = false;
@@ -108,34 +101,19 @@ export class BulkRetries {
     // A record whose lock was lost can succeed once, and still end as failed.
     const isDone = (run: PriceRun): boolean =>
       own.every((it) => it.offset !== run.offset || it.isDone);
-    const isWarnedOf = (newer: PriceRun): boolean =>
-      this.#warnings.some(
-        ({ atMs, text }) =>
-          atMs >= (this.#addedAtMs[newer.version] ?? 0) &&
-          (text === undefined
-            ? atMs <= retry.atMs + 60_000
-            : text.includes(`"${id}"`) || text.includes("and more")),
-      );
     return own
-      .filter(
-        (run) => run.version > version && run.offset < offset && isDone(run) && !isWarnedOf(run),
-      )
+      .filter((run) => run.version > version && run.offset < offset && isDone(run))
       .map(
         (newer) =>
-          `a bulk retry ran version ${version} of ${id} at offset ${offset}, after version ${newer.version} at ${newer.offset}, without a warning`,
+          `a bulk retry ran version ${version} of ${id} at offset ${offset}, after version ${newer.version} at ${newer.offset}`,
       );
   }
 
   async #withWorker(site: Site, use: (client: Millrace) => Promise<unknown>): Promise<void> {
-    const warn = (_: object, text: string): void => {
-      if (/old data (may replace|over) new/.test(text)) {
-        this.#warnings.push({ atMs: this.#simulation.nowMs, text });
-      }
-    };
     const client = new Millrace({
       runtime: punctualMachine(this.#simulation, `shop${++this.#names}`).runtime(),
       bootstrap: site.host.urls,
-      logger: { ...silentLogger, warn },
+      logger: silentLogger,
     });
     if (this.#hasBug) {
       overlookNewerJobs(client);
@@ -146,10 +124,10 @@ export class BulkRetries {
   }
 
   async #handle(job: JobOf<Price>): Promise<void> {
-    const { nowMs: atMs, random } = this.#simulation;
+    const { random } = this.#simulation;
     const isDone = this.#isMended || random.below(2) === 0;
     const isRetry = job.headers.some(({ key }) => key === REPLAY_ORIGIN_HEADER);
-    this.#runs.push({ ...job.data, offset: job.offset, isRetry, isDone, atMs });
+    this.#runs.push({ ...job.data, offset: job.offset, isRetry, isDone });
     await this.#simulation.sleep(random.below(3) * 100);
     if (!isDone) {
       throw new Error("the target is down");
@@ -162,7 +140,7 @@ export class BulkRetries {
     while (this.#isRunning) {
       const id = `sku${++this.#names}`;
       for (let left = ADDS_PER_ID; left > 0 && this.#isRunning; left--) {
-        const version = this.#addedAtMs.push(this.#simulation.nowMs) - 1;
+        const version = this.#versions++;
         const delayMs = 1 + random.below(2) * 300;
         const options = isUnique ? { id, unique: true } : { id, delayMs, replace: true };
         const added = await client
@@ -192,7 +170,7 @@ export class BulkRetries {
       await client
         .queue(prices)
         .retryFailed({ jobIds })
-        .catch(() => this.#warnings.push({ atMs: this.#simulation.nowMs, text: undefined }));
+        .catch(() => undefined);
       if (random.below(10) === 0) {
         await trim().catch(() => undefined);
       }

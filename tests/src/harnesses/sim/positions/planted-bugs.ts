@@ -3,7 +3,13 @@
 import { Consumer, type SavedPosition } from "@millrace/client-consumer";
 import { ClusterClient } from "@millrace/client-core";
 import { type CommitRequest, GroupCoordinator } from "@millrace/groups";
-import { type ApiName, DEAD_LETTER_MARKS_PREFIX, type RequestOf } from "@millrace/protocol";
+import {
+  type ApiName,
+  DEAD_LETTER_MARKS_PREFIX,
+  deadLetterHeaders,
+  Letter,
+  type RequestOf,
+} from "@millrace/protocol";
 
 /** Plants the bug, and returns the function that removes it. */
 type Bug = () => () => void;
@@ -58,7 +64,7 @@ export const bugs: Readonly<Record<string, Bug>> = {
   "saves-bare-offsets": wrapping(Consumer.prototype, "processedPositions", (args, call) =>
     (call(args) as SavedPosition[]).map(({ leaderEpoch, stamp, ...bare }) => bare),
   ),
-  "checks-no-origin": sending("searchRecords", (body) =>
-    body.places ? { ...body, places: [] } : body,
+  "checks-no-origin": wrapping(Letter.prototype, "number", (args, call) =>
+    args[0] === deadLetterHeaders.recordTimestamp ? Number.NaN : call(args),
   ),
 };

@@ -112,7 +112,7 @@ export function DeadLettersOf({ topic }: { readonly topic: string }): JSX.Elemen
   return (
     <>
       <Causes letters={open} chosen={cause} onChoose={setCause} />
-      <LetterActions letters={data} chosen={chosen} onDone={reload} />
+      <LetterActions chosen={chosen} onDone={reload} />
       <Table
         class="tall letters"
         label="Records that could not be processed"

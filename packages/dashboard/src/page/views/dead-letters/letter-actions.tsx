@@ -1,66 +1,37 @@
 // Replays or drops dead letters, after a confirmation.
 
-import type { DeadLetterTopic, FailedRecord } from "millrace";
+import type { FailedRecord } from "millrace";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { admin, cluster } from "../../data/cluster.js";
+import { cluster } from "../../data/cluster.js";
 import { count, plural } from "../../data/format.js";
 import { usePolling } from "../../data/polling.js";
 import {
+  countOf,
   describeReplay,
-  type JobVerdicts,
-  judgeJobs,
-  planReplay,
-  type ReplayVerdict,
-  replayLetters,
-  sharedProducer,
+  heldNotes,
+  type LetterOutcome,
+  refusalIn,
+  settleLetters,
 } from "../../data/records.js";
-import { hasLogin } from "../../data/shared.js";
 import { Button, notify } from "../../ui/bits.js";
 import { Dialog, Form } from "../../ui/dialog.js";
 
 interface Choice {
-  readonly letters: DeadLetterTopic;
+  /** Letters of one topic. */
   readonly chosen: readonly FailedRecord[];
 }
 
-/** Removes each letter from `open` once it is sent, so that a second try sends only the others. */
-async function replay(
-  letters: DeadLetterTopic,
-  open: Set<FailedRecord>,
-  {
-    verdicts,
-    permitted,
-    withHeld,
-  }: {
-    readonly verdicts: ReadonlyMap<FailedRecord, ReplayVerdict>;
-    readonly permitted: readonly FailedRecord[];
-    readonly withHeld: boolean;
-  },
-): Promise<number> {
-  const chosen = permitted.filter((letter) => open.has(letter));
-  // Ids may have got newer jobs while the dialog was open.
-  const jobs = await judgeJobs([{ letters, chosen }]);
-  for (const text of withHeld ? [] : jobs.heldNotes) {
-    notify(text);
-  }
-  const pages = [];
-  for await (const page of jobs.due([{ letters, chosen }], { withHeld })) {
-    pages.push({ ...page, verdicts });
-  }
-  const { errors, sentCount } = await replayLetters(pages, {
-    async send(record, letter) {
-      await sharedProducer().send(record);
-      open.delete(letter);
-    },
-    warn: (text) => notify(text),
-    guard: withHeld ? undefined : jobs.guard,
-  });
-  if (errors.length > 0) {
-    throw errors[0];
-  }
-  return sentCount;
-}
+const topicOf = ({ chosen }: Choice): string => chosen[0]?.record.topic ?? "";
+
+const settle = (
+  choice: Choice,
+  options: Parameters<typeof settleLetters>[1],
+): ReturnType<typeof settleLetters> =>
+  settleLetters(
+    { client: cluster(), topic: topicOf(choice) },
+    { ...options, letters: choice.chosen },
+  );
 
 export function LetterActions({
   onDone,
@@ -94,55 +65,54 @@ export function LetterActions({
 }
 
 function ReplayDialog({
-  chosen,
-  letters,
   onClose,
+  ...choice
 }: Choice & { readonly onClose: () => void }): JSX.Element {
   const [isForAll, setForAll] = useState(false);
-  const [open] = useState(() => new Set(chosen));
   const [allowed, setAllowed] = useState<readonly string[]>([]);
   const [withHeld, setWithHeld] = useState(false);
+  const query = { action: "replay", allow: allowed, isForAll, withHeld } as const;
   const plan = usePolling(
-    async () => {
-      const jobs = await judgeJobs([{ letters, chosen }]);
-      const sharesHeldJob = (letter: FailedRecord): boolean =>
-        !withHeld && jobs.sharesHeldJob(letter);
-      const request = { allowed, isForAll, isLoggedIn: await hasLogin(admin), sharesHeldJob };
-      return { jobs, verdicts: await planReplay(cluster(), chosen, request) };
-    },
+    () => settle(choice, { ...query, isDryRun: true }),
     0,
-    JSON.stringify([isForAll, allowed, withHeld]),
+    JSON.stringify(query),
   );
-  const { jobs, verdicts = new Map<FailedRecord, ReplayVerdict>() } = plan.data ?? {};
-  const notes = new Set([...verdicts.values()].flatMap(describeReplay));
-  const claimOf = (letter: FailedRecord): string | undefined => {
-    const source = letter.origin?.topic ?? "";
-    const { recipients, doubt } = verdicts.get(letter) ?? {};
-    const needsConsent = doubt === "unproven" && (isForAll || recipients === "none");
-    return needsConsent || allowed.includes(source) ? source : undefined;
-  };
-  const permitted = chosen.filter(
-    (letter) =>
-      (verdicts.get(letter)?.recipients ?? "none") !== "none" &&
-      (withHeld || !jobs?.isHeld(letter)),
+  const { count: dueCount = 0, outcomes = [] } = plan.data ?? {};
+  const refusal = outcomes.find(({ error }) => error)?.error?.errorMessage;
+  const notes = new Set([
+    ...outcomes.flatMap(describeReplay),
+    ...heldNotes(topicOf(choice), outcomes),
+    ...(refusal ? [refusal] : []),
+  ]);
+  const claims = outcomes.filter(
+    ({ doubt, fate, topic }) =>
+      allowed.includes(topic) || (doubt === "unproven" && (isForAll || fate === "open")),
   );
-  const topics = [...new Set(permitted.flatMap(({ origin }) => origin?.topic ?? []))];
-  const groups = [...new Set((plan.data ? permitted : chosen).flatMap(({ group }) => group ?? []))];
-  const reachesAll = permitted.some((letter) => verdicts.get(letter)?.recipients === "all");
-  const records = plural(permitted.length, "record");
+  const due = outcomes.filter(({ fate }) => fate !== "open");
+  const heldCount = countOf(outcomes, ({ hold }) => hold);
+  const topics = [...new Set(due.map(({ topic }) => topic))];
+  const groups = [
+    ...new Set((plan.data ? due : choice.chosen).flatMap(({ group }) => group ?? [])),
+  ];
+  const reachesAll = due.some(({ fate }) => fate === "all");
+  const records = plural(dueCount, "record");
   const submit = async (): Promise<void> => {
-    const sentCount = await replay(letters, open, { verdicts, permitted, withHeld });
-    notify(`${plural(sentCount, "record")} went back to the source topic.`);
+    const settled = await settle(choice, query);
+    // Ids may have got newer jobs while the dialog was open.
+    for (const text of withHeld ? [] : heldNotes(topicOf(choice), settled.outcomes)) {
+      notify(text);
+    }
+    const refused = refusalIn(settled);
+    if (refused !== undefined) {
+      throw refused;
+    }
+    notify(`${plural(settled.count, "record")} went back to the source topic.`);
     onClose();
   };
   return (
     <Dialog title={`Retry ${records}`} onClose={onClose}>
-      <Form action="Retry" disabled={permitted.length === 0} onSubmit={submit}>
-        <ClaimedSources
-          claims={chosen.flatMap((letter) => claimOf(letter) ?? [])}
-          allowed={allowed}
-          onChange={setAllowed}
-        />
+      <Form action="Retry" disabled={dueCount === 0} onSubmit={submit}>
+        <ClaimedSources claims={claims} allowed={allowed} onChange={setAllowed} />
         <p>
           Each record goes back to its topic{topics.length > 0 && ` (${topics.join(", ")})`},{" "}
           {reachesAll
@@ -152,7 +122,12 @@ function ReplayDialog({
         {Array.from(notes, (note) => (
           <p key={note}>{note}</p>
         ))}
-        {jobs && <HeldJobs jobs={jobs} isChecked={withHeld} onChange={setWithHeld} />}
+        {heldCount > 0 && (
+          <label class="check">
+            <input type="checkbox" checked={withHeld} onChange={() => setWithHeld(!withHeld)} />
+            Also run {plural(heldCount, "superseded job")}, although old data may then replace new
+          </label>
+        )}
         {plan.error !== undefined && (
           <p role="alert">The replay cannot be planned: {String(plan.error)}</p>
         )}
@@ -165,45 +140,19 @@ function ReplayDialog({
   );
 }
 
-/** Warns of the jobs that would put old data over new, and lets the user run them anyway. */
-function HeldJobs({
-  isChecked,
-  jobs: { heldCount, heldNotes, warnings },
-  onChange,
-}: {
-  readonly jobs: JobVerdicts;
-  readonly isChecked: boolean;
-  readonly onChange: (isChecked: boolean) => void;
-}): JSX.Element {
-  return (
-    <>
-      {[...(isChecked ? [] : heldNotes), ...warnings].map((note) => (
-        <p key={note}>{note}</p>
-      ))}
-      {heldCount > 0 && (
-        <label class="check">
-          <input type="checkbox" checked={isChecked} onChange={() => onChange(!isChecked)} />
-          Also run {plural(heldCount, "superseded job")}, although old data may then replace new
-        </label>
-      )}
-    </>
-  );
-}
-
 /** Lists the source topics that only the letters' headers name, for the user to confirm. */
 function ClaimedSources({
   allowed,
   claims,
   onChange,
 }: {
-  /** One source for each letter. */
-  readonly claims: readonly string[];
+  readonly claims: readonly LetterOutcome[];
   readonly allowed: readonly string[];
   readonly onChange: (allowed: readonly string[]) => void;
 }): JSX.Element | null {
   const counts = new Map<string, number>();
-  for (const source of claims) {
-    counts.set(source, (counts.get(source) ?? 0) + 1);
+  for (const claim of claims) {
+    counts.set(claim.topic, (counts.get(claim.topic) ?? 0) + claim.count);
   }
   const toggle = (source: string): void =>
     onChange(
@@ -229,15 +178,10 @@ function ClaimedSources({
   );
 }
 
-function DropDialog({
-  chosen,
-  letters,
-  onClose,
-}: Choice & { readonly onClose: () => void }): JSX.Element {
+function DropDialog({ chosen, onClose }: Choice & { readonly onClose: () => void }): JSX.Element {
   const subject = plural(chosen.length, "dead letter");
   const submit = async (): Promise<void> => {
-    await letters.demandFinish(chosen);
-    await letters.finish(chosen);
+    await settle({ chosen }, { action: "drop" });
     notify(`Removed ${subject}.`);
     onClose();
   };

@@ -93,7 +93,7 @@ export class Bank extends User {
     // Faults and promotions can make the projection or a replay fail.
     const printed = codeOf(printStatements(other, ACCOUNTS, stop.signal));
     const replay = async (): Promise<void> => {
-      await codeOf(replayStatements(client, ACCOUNTS, this.simulation.random.below(2) === 0));
+      await codeOf(replayStatements(client, this.simulation.random.below(2) === 0));
     };
     await Promise.all([
       ...[client, other].map((teller) =>

@@ -1,7 +1,7 @@
 // A projection of the bank's accounts, which fails on some entries. An operator replays their letters,
 // as the command line does, for its group or for all. Neither may change an account.
 
-import { planReplay, replayOf } from "@millrace/client-consumer";
+import { settleLetters } from "@millrace/client-consumer";
 import type { Millrace } from "millrace";
 import { Client } from "millrace/internal";
 
@@ -25,22 +25,7 @@ export async function printStatements(
   );
 }
 
-export async function replayStatements(
-  client: Millrace,
-  topic: string,
-  isForAll: boolean,
-): Promise<void> {
-  const letters = await client.deadLetters(STATEMENTS_DEAD);
-  const { open } = letters;
-  const verdicts = await planReplay(Client.clusterOf(client), open, {
-    isForAll,
-    isLoggedIn: false,
-    allowed: [],
-  });
-  const due = open.filter((letter) => verdicts.get(letter)?.recipients !== "none");
-  await using producer = client.producer();
-  await Promise.all(
-    due.map((letter) => producer.send(replayOf(letter, topic, verdicts.get(letter)))),
-  );
-  await letters.finish(due);
+export async function replayStatements(client: Millrace, isForAll: boolean): Promise<void> {
+  const source = { client: Client.clusterOf(client), topic: STATEMENTS_DEAD };
+  await settleLetters(source, { action: "replay", isForAll });
 }

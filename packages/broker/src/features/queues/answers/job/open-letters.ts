@@ -33,8 +33,11 @@ interface FailedCount {
   readonly unread: number;
 }
 
-export async function marksOf(broker: QueueBroker, topic: TopicImage): Promise<Marks> {
-  const groupId = deadLetterMarksGroup(topic);
+export async function marksOf(
+  broker: QueueBroker,
+  topic: TopicImage,
+  groupId = deadLetterMarksGroup(topic),
+): Promise<Marks> {
   const coordinator = await broker.groups.locate(groupId);
   const request = { groupId, partitions: null, withProgress: true };
   const { partitions } = await askNode(broker, coordinator, "offsetFetch", request);

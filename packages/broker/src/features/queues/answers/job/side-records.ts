@@ -14,10 +14,12 @@ import {
   type JobRun,
   jobIdAt,
   LETTER_OFFSET_HEADER,
+  parseFirstRecord,
   parseJobRecord,
   parseJobRun,
   priorityIn,
   RECORD_ID_HEADER,
+  REPLAY_FIRST_HEADER,
   resultsTopicOf,
 } from "@millrace/protocol";
 import { jobName, mayHaveName } from "../leader/named-records.js";
@@ -114,6 +116,20 @@ export async function recordOfLastResult(
     last = headerOf(found, JOB_RECORD_HEADER) ?? last;
   }
   return parseJobRecord(reader.topicName, last);
+}
+
+/** Resolves to the first record of each job of the name that has a result. */
+export async function jobsWithResult(reader: QueueReader, name: string): Promise<RecordPlace[]> {
+  const topic = resultsTopic(reader);
+  const wanted = { partition: 0, name, header: null, sinceMs: -1, wantsLast: false, maxBytes: 0 };
+  const jobs: RecordPlace[] = [];
+  for await (const found of topic ? search(reader, topic, wanted) : []) {
+    const job = parseJobRecord(reader.topicName, headerOf(found, JOB_RECORD_HEADER) ?? "");
+    if (job !== undefined && headerOf(found, JOB_ERROR_HEADER) === undefined) {
+      jobs.push(parseFirstRecord(reader.topicName, headerOf(found, REPLAY_FIRST_HEADER)) ?? job);
+    }
+  }
+  return jobs;
 }
 
 export interface Letter {

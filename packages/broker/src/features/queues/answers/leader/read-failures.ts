@@ -5,7 +5,12 @@ import { textBytes } from "@millrace/client-core";
 import { type DecodedRecord, deadLetterHeaders, murmur2 } from "@millrace/protocol";
 import type { NativeOperation } from "../../../../handlers/base/handler.js";
 import { BatchCursor } from "../../../../partitions/batch-cursor.js";
-import { type Failure, OpenLetters, openSpans } from "../../../../partitions/open-letters.js";
+import {
+  type CountedPartitions,
+  type Failure,
+  OpenLetters,
+  openSpans,
+} from "../../../../partitions/open-letters.js";
 import { COMMITTED, type Partition } from "../../../../partitions/partition.js";
 import { headerText } from "../../../../util/header-text.js";
 import type { QueueBroker } from "../../services.js";
@@ -39,11 +44,17 @@ function failureOf({ headers, offset: own }: DecodedRecord, partition: number): 
   return { queue, fingerprint: (murmur2(textBytes(name)) >>> 0) * OFFSET_RANGE + low };
 }
 
-export const readFailures: NativeOperation<"readFailures", QueueBroker> = {
+export const readFailures: NativeOperation<
+  "readFailures",
+  QueueBroker & { readonly countedPartitions: CountedPartitions }
+> = {
   authorize: { callers: "nodes" },
   audit: "none",
   quota: "exempt",
-  async handle({ figureReads, partitions, runtime: { clock, compute } }, request) {
+  async handle(
+    { countedPartitions, figureReads, partitions, runtime: { clock, compute } },
+    request,
+  ) {
     const partition = caughtUp(partitions.led(request.topicId, request.partition));
     const { highWatermark, logStartOffset, wholeLog } = partition;
     const letters = lettersOf(partition);
@@ -67,6 +78,7 @@ export const readFailures: NativeOperation<"readFailures", QueueBroker> = {
       // The offsets of a failed read are reported as unread.
       await figureReads.counts.get(key, readMissing).catch(() => undefined);
     }
+    countedPartitions.noteCount(letters);
     const failures = letters.failuresOf(request.queue);
     const { unreadCount } = letters;
     return {

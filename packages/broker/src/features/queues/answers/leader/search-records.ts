@@ -2,12 +2,12 @@
 // letter this way.
 
 import { textBytes } from "@millrace/client-core";
-import type { DecodedRecord, RequestOf, ResponseOf } from "@millrace/protocol";
+import type { DecodedRecord, ResponseOf } from "@millrace/protocol";
 import { cutBatch, LETTER_OFFSET_HEADER } from "@millrace/protocol";
 import { type Compute, createTextDecoder } from "@millrace/runtime";
 import type { NativeOperation } from "../../../../handlers/base/handler.js";
-import { BatchCursor, type OpenBatch } from "../../../../partitions/batch-cursor.js";
-import { COMMITTED, type Partition, UNCOMMITTED } from "../../../../partitions/partition.js";
+import type { OpenBatch } from "../../../../partitions/batch-cursor.js";
+import { COMMITTED } from "../../../../partitions/partition.js";
 import type { QueueBroker } from "../../services.js";
 import { caughtUp } from "../../storage/refusals.js";
 import { CONTENT_BYTES_MAX, copyOf } from "./job-content.js";
@@ -15,7 +15,6 @@ import { hasHeader, jobName, letterName, offsetsOfNames, visitNamed } from "./na
 
 type Found = NonNullable<ResponseOf<"searchRecords">["record"]>;
 
-const READ_BYTES = 32 * 1024;
 const HEADERS_MAX = 64;
 const HEADER_BYTES_MAX = 4_096;
 
@@ -50,26 +49,6 @@ function batchOf({ batch, record }: Match, compute: Compute): Uint8Array | undef
     : cutBatch(batch.bytes, { parts: [part], recordCount: 1 }, compute);
 }
 
-/** A record that retention, the tier or compaction has taken from the disk is not lost. */
-async function lostAmong(
-  { partitions, runtime }: QueueBroker,
-  partition: Partition,
-  places: NonNullable<RequestOf<"searchRecords">["places"]>,
-): Promise<boolean[]> {
-  const cursor = new BatchCursor(partition, runtime.compute, READ_BYTES);
-  const isCompacted = partitions.deleteRetentionMs(partition.topic) !== undefined;
-  const areLost: boolean[] = [];
-  for (const { offset, timestamp } of places) {
-    if (offset < partition.wholeLog.localStartOffset || offset >= partition.highWatermark) {
-      areLost.push(offset >= partition.wholeLog.logEndOffset);
-    } else {
-      const record = (await cursor.get(offset, UNCOMMITTED)).record(offset);
-      areLost.push(record === undefined ? !isCompacted : record.timestamp !== timestamp);
-    }
-  }
-  return areLost;
-}
-
 export const searchRecords: NativeOperation<"searchRecords", QueueBroker> = {
   authorize: { topic: "read", whole: ({ topicId }) => [{ topicId }] },
   audit: "none",
@@ -85,10 +64,6 @@ export const searchRecords: NativeOperation<"searchRecords", QueueBroker> = {
       const lastOffsets = offsets.map((own) => own.reduce((last, it) => Math.max(last, it), -1));
       const counts = request.withCounts ? offsets.map((own) => new Set(own).size) : undefined;
       return { body: { record: null, nextOffset: null, lastOffsets, counts } };
-    }
-    if (request.places !== undefined) {
-      const areLost = await lostAmong(broker, partition, request.places);
-      return { body: { record: null, nextOffset: null, areLost } };
     }
     const wanted = textBytes(header?.value ?? "");
     let found: Match | undefined;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { kindOfFailure } from "./dead-letter-topic.js";
+import { kindOfFailure } from "./failure-kind.js";
 
 describe("the kind of a failure", () => {
   it.each([

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { isNamedAfter } from "./replay-sources.js";
+import { isNamedAfter } from "./letter-sources.js";
 
 it.each(["orders-dead", "orders-dead-billing", "orders.DLT", "orders_dlq", "dlq.orders"])(
   "%s is named after orders",

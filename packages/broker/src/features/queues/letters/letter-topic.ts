@@ -1,0 +1,260 @@
+// A dead-letter topic during one request: its open letters, and the marks that finish them.
+
+import { errorFromItem } from "@millrace/client-core";
+import type { TopicImage } from "@millrace/controller";
+import {
+  contentChecksum,
+  type DecodedRecord,
+  deadLetterHeaders,
+  deadLetterMarksGroup,
+  encodeMarks,
+  HAS_RETRIES,
+  Letter,
+  type LetterSpan,
+  MillraceError,
+  mergeSpans,
+  type Offset,
+  type RequestOf,
+  supersededMarksGroup,
+  TOO_MANY_MARKS,
+} from "@millrace/protocol";
+import { firstIndexWhere, groupBy } from "@millrace/runtime";
+import { openSpans } from "../../../partitions/open-letters.js";
+import type { Steps } from "../../../requests/caller.js";
+import type { Call } from "../../../requests/operation.js";
+import { marksOf } from "../answers/job/open-letters.js";
+import { askNode } from "../answers/job/peer-requests.js";
+import type { QueueBroker } from "../services.js";
+import { type FoundRecord, PeerLog, spansOf } from "./peer-log.js";
+
+type Marks = Map<number, LetterSpan[]>;
+
+/** The offsets whose letters are finished together. */
+interface Marked extends LetterSpan {
+  readonly partition: number;
+}
+
+export class StoredLetter extends Letter implements Marked {
+  readonly partition: number;
+  readonly offset: Offset;
+  readonly timestamp: number;
+  readonly from: Offset;
+  /** The same for the letters of all groups about one record. The timestamp tells a recreated topic's records apart. */
+  readonly subject: string;
+  /** Present if the letter is kept without its value. */
+  readonly #checksum: number | undefined;
+
+  constructor(partition: number, { from, record }: FoundRecord, { isBrief = false } = {}) {
+    super(isBrief ? briefOf(record) : record);
+    const { place } = this;
+    this.partition = partition;
+    this.offset = record.offset;
+    this.timestamp = record.timestamp;
+    this.from = from;
+    this.subject = place
+      ? `${place.partition} ${place.offset} ${place.timestamp} ${place.topic}`
+      : this.name;
+    this.#checksum = isBrief ? contentChecksum(record.key, record.value) : undefined;
+  }
+
+  get to(): Offset {
+    return this.offset + 1;
+  }
+
+  get name(): string {
+    return `${this.partition}@${this.offset}`;
+  }
+
+  get isBrief(): boolean {
+    return this.#checksum !== undefined;
+  }
+
+  get checksum(): number {
+    return this.#checksum ?? contentChecksum(this.key, this.value);
+  }
+}
+
+/** Copies the small parts of a letter, so that they do not hold its batch in memory. */
+const briefOf = ({ headers, key, timestamp }: DecodedRecord): Omit<DecodedRecord, "offset"> => ({
+  timestamp,
+  key: key && new Uint8Array(key),
+  value: null,
+  headers: headers
+    .filter((header) => header.key.startsWith("__") && header.key !== deadLetterHeaders.stack)
+    .map((header) => ({ key: header.key, value: header.value && new Uint8Array(header.value) })),
+});
+
+function covers(spans: readonly LetterSpan[] = [], offset: Offset): boolean {
+  const index = firstIndexWhere(spans.length, (at) => (spans[at] as LetterSpan).to > offset);
+  return (spans[index]?.from ?? Number.POSITIVE_INFINITY) <= offset;
+}
+
+export class LetterTopic {
+  readonly broker: QueueBroker;
+  readonly image: TopicImage;
+  readonly logs: readonly PeerLog[];
+  /** Lets other requests run during long work. */
+  readonly steps: Steps;
+  /** When the request arrived. It may have waited for its turn since. */
+  readonly askedAtMs: number;
+  readonly #finished: Marks;
+  #superseded: Promise<Marks> | undefined;
+
+  private constructor(
+    broker: QueueBroker,
+    image: TopicImage,
+    call: Call,
+    logs: PeerLog[],
+    finished: Marks,
+  ) {
+    const { clock } = broker.runtime;
+    this.broker = broker;
+    this.image = image;
+    this.steps = call.caller.steps();
+    this.askedAtMs = Math.floor(clock.nowMs() - (clock.monotonicMs() - call.startedAtMs));
+    this.logs = logs;
+    this.#finished = finished;
+  }
+
+  static async open(broker: QueueBroker, image: TopicImage, call: Call): Promise<LetterTopic> {
+    const logs = await PeerLog.openAll(broker, image);
+    const { finished } = await marksOf(broker, image);
+    return new LetterTopic(broker, image, call, logs, new Map(finished));
+  }
+
+  /** Whether a letter behind an open one is finished. */
+  get hasLaterMarks(): boolean {
+    return [...this.#finished.values()].some((spans) => spans.some(({ from }) => from > 0));
+  }
+
+  openIn(partition: number, span: LetterSpan): LetterSpan[] {
+    return openSpans(this.#finished.get(partition) ?? [], span);
+  }
+
+  isOpen({ offset, partition }: Pick<StoredLetter, "offset" | "partition">): boolean {
+    return !covers(this.#finished.get(partition), offset);
+  }
+
+  /** Resolves to the open offsets of each partition whose letters may have one of the names. */
+  find(names: Pick<RequestOf<"findNames">, "failedOffsets" | "jobIds">): Promise<Offset[][]> {
+    const findIn = async (log: PeerLog): Promise<Offset[]> =>
+      (await log.find(names)).offsets
+        .flat()
+        .filter((offset) => this.isOpen({ partition: log.partition, offset }));
+    return Promise.all(this.logs.map(findIn));
+  }
+
+  /** Resolves to the letters at these offsets of each partition. */
+  async readAt(
+    offsets: readonly (readonly Offset[])[],
+    form: { readonly isBrief: boolean },
+  ): Promise<StoredLetter[]> {
+    const letters: StoredLetter[] = [];
+    for (const log of this.logs) {
+      for await (const { found } of log.read(spansOf(offsets[log.partition] ?? []))) {
+        for (const each of found) {
+          letters.push(new StoredLetter(log.partition, each, form));
+        }
+        await this.steps.next();
+      }
+    }
+    return letters;
+  }
+
+  /** @throws MillraceError `OFFSET_METADATA_TOO_LARGE` if the marks of these letters would not fit */
+  checkFinish(letters: readonly Marked[]): void {
+    for (const [partition, own] of groupBy(letters, (it) => it.partition)) {
+      const all = mergeSpans([...(this.#finished.get(partition) ?? []), ...own]);
+      if (encodeMarks(all) === undefined) {
+        const message = `${this.image.name}-${partition}: finished and open letters would alternate ${all.length} times, and ${TOO_MANY_MARKS}`;
+        throw new MillraceError("OFFSET_METADATA_TOO_LARGE", message);
+      }
+    }
+  }
+
+  /** Proves that `finish` can succeed. A partition's first marks need room at the coordinator. */
+  async prepareFinish(letters: readonly Marked[]): Promise<void> {
+    this.checkFinish(letters);
+    const unmarked = letters.filter(({ partition }) => !this.#finished.has(partition));
+    await this.finish(unmarked.map(({ partition }) => ({ partition, from: 0, to: 0 })));
+  }
+
+  /** @param hasRetries whether a job has run again under a generated id */
+  async finish(letters: readonly Marked[], hasRetries = false): Promise<void> {
+    const groupId = deadLetterMarksGroup(this.image);
+    await this.#commit(groupId, this.#finished, letters, hasRetries ? HAS_RETRIES : null);
+  }
+
+  /** Resolves to whether an earlier request has found the letter's job superseded. */
+  async wasSuperseded({ offset, partition }: StoredLetter): Promise<boolean> {
+    return covers((await this.#supersededMarks()).get(partition), offset);
+  }
+
+  /** Stores that verdict, because retention may delete its evidence. Without it, such a letter still stays open. */
+  async noteSuperseded(letters: readonly StoredLetter[]): Promise<void> {
+    const marks = letters.length > 0 ? await this.#supersededMarks() : new Map();
+    const added = letters.filter(({ offset, partition }) => !covers(marks.get(partition), offset));
+    // The finished letters before all open ones join them, so that old marks take no room.
+    const heads = [...new Set(added.map(({ partition }) => partition))].flatMap((partition) => {
+      const [head] = this.#finished.get(partition) ?? [];
+      return head?.from === 0 ? { partition, ...head } : [];
+    });
+    const groupId = supersededMarksGroup(this.image);
+    await this.#commit(groupId, marks, [...heads, ...added], null).catch((error: unknown) =>
+      this.broker.runtime.logger.warn(
+        { topic: this.image.name, error },
+        "cannot store which letters are superseded",
+      ),
+    );
+  }
+
+  #supersededMarks(): Promise<Marks> {
+    const groupId = supersededMarksGroup(this.image);
+    this.#superseded ??= marksOf(this.broker, this.image, groupId).then(
+      (it) => new Map(it.finished),
+    );
+    return this.#superseded;
+  }
+
+  /** The coordinator merges the marks with the stored ones, and ignores those of letters that the log has lost since. */
+  async #commit(
+    groupId: string,
+    marks: Marks,
+    letters: readonly Marked[],
+    metadata: string | null,
+  ): Promise<void> {
+    const { broker, image } = this;
+    const commit = async ([partition, own]: [number, Marked[]]): Promise<void> => {
+      const all = mergeSpans([
+        ...(marks.get(partition) ?? []),
+        ...own.map(({ from, to }) => ({ from, to })),
+      ]);
+      const encoded = encodeMarks(all);
+      if (encoded === undefined) {
+        throw new MillraceError("OFFSET_METADATA_TOO_LARGE", TOO_MANY_MARKS);
+      }
+      const { leaderEpoch = -1 } = this.logs[partition]?.bounds ?? {};
+      const entry = {
+        topicId: image.topicId,
+        partition,
+        epoch: -1,
+        leaderEpoch,
+        metadata,
+        ...encoded,
+      };
+      const request = { groupId, memberId: null, partitions: [entry], isOwn: true };
+      const coordinator = await broker.groups.locate(groupId);
+      const [result] = (await askNode(broker, coordinator, "offsetCommit", request)).partitions;
+      if (result !== undefined && result.errorCode !== 0) {
+        throw errorFromItem(result);
+      }
+      marks.set(partition, all);
+    };
+    await Promise.all(
+      Array.from(
+        groupBy(letters, (it) => it.partition),
+        commit,
+      ),
+    );
+  }
+}

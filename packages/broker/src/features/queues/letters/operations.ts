@@ -1,0 +1,229 @@
+// The requests about dead letters. The leader of a dead-letter topic's first partition owns all its letters (ADR 72).
+
+import { demandUpgradedBrokers, type TopicImage } from "@millrace/controller";
+import {
+  deadLetterMarksGroup,
+  kindOfFailure,
+  LETTER_TEXT_MAX,
+  MillraceError,
+  RecordBatchBuilder,
+  type RequestOf,
+  type ResponseOf,
+} from "@millrace/protocol";
+import { groupBy } from "@millrace/runtime";
+import type { HandlerResponse, NativeOperation } from "../../../handlers/base/handler.js";
+import { groupResource } from "../../../requests/authorization.js";
+import type { Call } from "../../../requests/operation.js";
+import { mapSliced } from "../../../requests/slices.js";
+import { KeyedSemaphore } from "../../../util/keyed-semaphore.js";
+import { itemError, noError } from "../../../util/wire-error.js";
+import { answerForId } from "../answers/job/job-answer.js";
+import { FAILED, type RecordPlace } from "../answers/job/job-rules.js";
+import { catchUp } from "../answers/job/peer-requests.js";
+import { QueueReader } from "../answers/job/queue-reader.js";
+import type { QueueBroker } from "../services.js";
+import { GroupKinds } from "./group-kinds.js";
+import { LetterPage } from "./letter-page.js";
+import { LetterTopic, type StoredLetter } from "./letter-topic.js";
+import { Settlement } from "./settlement.js";
+
+type Settled = ResponseOf<"settleLetters">;
+
+/** The pages that a broker holds in memory at once, for lists and for settlements each. */
+const PAGES_AT_ONCE = 4;
+const REMEMBERED_RESPONSES = 256;
+/** A larger list is compressed, so that a single large letter fits into a response. */
+const PLAIN_BYTES_MAX = 32 * 1024 * 1024;
+
+/** Orders the requests about letters on this broker. */
+export class LetterTurns {
+  readonly #pages = new KeyedSemaphore<"list" | "settle">(PAGES_AT_ONCE);
+  readonly #topics = new KeyedSemaphore<string>(1);
+  readonly #responses = new Map<string, Promise<Settled>>();
+
+  list<T>(work: () => Promise<T>): Promise<T> {
+    return this.#pages.run("list", work);
+  }
+
+  /** Runs the work after all earlier settlements of the topic. */
+  settle(topicId: string, work: () => Promise<Settled>): Promise<Settled> {
+    return this.#topics.run(topicId, () => this.#pages.run("settle", work));
+  }
+
+  /** Gives a request that is repeated after a lost response that response. */
+  once(requestName: string, work: () => Promise<Settled>): Promise<Settled> {
+    const responses = this.#responses;
+    const response = responses.get(requestName) ?? work();
+    response.catch(() => responses.delete(requestName));
+    if (responses.set(requestName, response).size > REMEMBERED_RESPONSES) {
+      responses.delete(responses.keys().next().value as string);
+    }
+    return response;
+  }
+}
+
+type Services = QueueBroker & { readonly letterTurns: LetterTurns };
+
+async function ownedTopic(broker: QueueBroker, topicId: string): Promise<TopicImage> {
+  await catchUp(broker);
+  const { image } = broker.controller;
+  demandUpgradedBrokers(image, "a request about dead letters");
+  broker.partitions.led(topicId, 0);
+  const topic = image.topicsById.get(topicId);
+  if (topic === undefined) {
+    throw new MillraceError("UNKNOWN_TOPIC_ID");
+  }
+  return topic;
+}
+
+async function causesOf(
+  letters: readonly StoredLetter[],
+  { caller }: Call,
+): Promise<ResponseOf<"listLetters">["causes"]> {
+  const cut = (text: string): string => text.slice(0, LETTER_TEXT_MAX);
+  const rows = await mapSliced(letters, caller, ({ cause, failedAtMs, group, origin }) => ({
+    kind: kindOfFailure(cut(cause)),
+    cause: cut(cause),
+    source: origin ? cut(origin.topic) : null,
+    group: group && cut(group),
+    lastMs: Math.max(0, Math.min(Math.floor(failedAtMs), Number.MAX_SAFE_INTEGER)),
+  }));
+  return Array.from(
+    groupBy(rows, (it) => JSON.stringify([it.kind, it.source, it.group])).values(),
+    (own) => {
+      const last = own.reduce((one, other) => (other.lastMs > one.lastMs ? other : one));
+      return {
+        ...last,
+        cause: own.every(({ cause }) => cause === last.cause) ? last.cause : last.kind,
+        count: own.length,
+      };
+    },
+  );
+}
+
+async function list(
+  topic: LetterTopic,
+  { cursor, filter, limit }: RequestOf<"listLetters">,
+  call: Call,
+): Promise<HandlerResponse<"listLetters">> {
+  const { chosen, isForeign, next } = await LetterPage.read(topic, {
+    cursor,
+    filter,
+    ...(limit > 0 && { limit }),
+  });
+  if (limit === 0 || chosen.length === 0) {
+    return { body: { letters: [], causes: await causesOf(chosen, call), isForeign, next } };
+  }
+  const { access } = call;
+  const kinds = new GroupKinds(topic);
+  // A writer of the source learns the kinds from a replay too.
+  await kinds.lookUp(
+    chosen.filter(
+      ({ group, origin }) =>
+        access.may("describe", "group", group ?? "") ||
+        access.may("write", "topic", origin?.topic ?? ""),
+    ),
+  );
+  const builder = new RecordBatchBuilder();
+  const letters = await mapSliced(chosen, call.caller, (letter) => {
+    const { from, offset, partition, timestamp } = letter;
+    builder.append(letter);
+    return { place: { partition, from, offset, timestamp }, groupKind: kinds.of(letter) };
+  });
+  const codec = builder.sizeBytes > PLAIN_BYTES_MAX ? "zstd" : "none";
+  const batch = await builder.buildCompressed({ compute: topic.broker.runtime.compute, codec });
+  return { body: { letters, causes: [], isForeign, next }, records: [batch] };
+}
+
+export const listLetters: NativeOperation<"listLetters", Services> = {
+  authorize: { topic: "read", whole: ({ topicId }) => [{ topicId }] },
+  audit: "none",
+  quota: "time",
+  async handle(broker, request, call) {
+    const image = await ownedTopic(broker, request.topicId);
+    return await broker.letterTurns.list(async () =>
+      list(await LetterTopic.open(broker, image, call), request, call),
+    );
+  },
+};
+
+/** Resolves to the record of the id's job; null if that has not failed. */
+async function failedRecordOf(
+  broker: QueueBroker,
+  { filter, jobId = "" }: RequestOf<"settleLetters">,
+  { access }: Call,
+): Promise<RecordPlace | null> {
+  const { group: groupId, source: topic } = filter;
+  if (groupId === undefined || topic === undefined) {
+    throw new MillraceError("INVALID_REQUEST", "jobId needs a filter with group and source");
+  }
+  const problem =
+    access.problemOf("read", "topic", topic) ?? access.problemOf("describe", "group", groupId);
+  if (problem !== undefined) {
+    throw problem;
+  }
+  const reader = new QueueReader(broker, { groupId, topic }, access);
+  const { job, record } = await answerForId(reader, {
+    jobId,
+    wantsNewest: false,
+    withResult: false,
+  });
+  return job?.state === FAILED && !job.isRemoved ? record : null;
+}
+
+async function settle(
+  broker: QueueBroker,
+  image: TopicImage,
+  {
+    failed,
+    ...request
+  }: RequestOf<"settleLetters"> & { readonly failed: RecordPlace | null | undefined },
+  call: Call,
+): Promise<Settled> {
+  const topic = await LetterTopic.open(broker, image, call);
+  const filter = failed === null ? { places: [] } : request.filter;
+  const page = await LetterPage.read(topic, {
+    cursor: request.cursor,
+    filter,
+    failed: failed ?? undefined,
+  });
+  const { isForeign, next, start } = page;
+  const settlement = new Settlement(topic, page, request, call.access);
+  try {
+    await (request.action === "replay" ? settlement.replay() : settlement.drop());
+    return { outcomes: settlement.outcomes, isForeign, start, next, ...noError };
+  } catch (error) {
+    if (!(error instanceof MillraceError)) {
+      throw error;
+    }
+    const outcomes = request.isDryRun
+      ? []
+      : settlement.outcomes.filter(({ fate }) => fate !== "open");
+    return { outcomes, isForeign, start, next: start, ...itemError(error) };
+  }
+}
+
+export const settleLetters: NativeOperation<"settleLetters", Services> = {
+  authorize: { topic: "read", group: "read", whole: ({ topicId }) => [{ topicId }] },
+  audit: "none",
+  quota: "time",
+  async handle(broker, given, call) {
+    // A turn may outlast the request's buffer.
+    const { key } = given.filter;
+    const request = { ...given, filter: { ...given.filter, key: key && new Uint8Array(key) } };
+    const { requestId, topicId } = request;
+    const image = await ownedTopic(broker, topicId);
+    call.access.demand([groupResource(deadLetterMarksGroup(image))]);
+    const work = async (): Promise<Settled> => {
+      // Calls that arrive together mean one failure, although the job may fail again before their turns.
+      const failed =
+        request.jobId === undefined ? undefined : await failedRecordOf(broker, request, call);
+      return await broker.letterTurns.settle(topicId, () =>
+        settle(broker, image, { ...request, failed }, call),
+      );
+    };
+    return {
+      body: await broker.letterTurns.once(`${topicId} ${requestId} ${call.access.writer}`, work),
+    };
+  },
+};

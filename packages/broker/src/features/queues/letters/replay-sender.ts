@@ -1,0 +1,225 @@
+// Writes the records of letters to one topic.
+
+import { textBytes } from "@millrace/client-core";
+import { partitionsAddedAtMs, type TopicImage } from "@millrace/controller";
+import {
+  isMillraceError,
+  murmur2,
+  type Offset,
+  partitionForKey,
+  REPLAY_FIRST_HEADER,
+  REPLAY_TARGET_HEADER,
+  RecordBatchBuilder,
+  type RecordHeader,
+} from "@millrace/protocol";
+import { groupBy } from "@millrace/runtime";
+import { headerText } from "../../../util/header-text.js";
+import { askNode, leaderOf, offsetAt } from "../answers/job/peer-requests.js";
+import type { QueueBroker } from "../services.js";
+import { hasKeyIndex } from "./audience.js";
+import type { StoredLetter } from "./letter-topic.js";
+import { PeerLog } from "./peer-log.js";
+
+/** A producer notices added partitions within this time. */
+const METADATA_AGE_MS = 300_000;
+const BATCH_BYTES_MAX = 512 * 1024;
+/** The clock of an earlier owner may have been this far behind. */
+const CLOCK_SLACK_MS = 5_000;
+
+export interface Replay {
+  readonly letter: StoredLetter;
+  readonly headers: readonly RecordHeader[];
+  /** For a job: it is sent only if its id has no record behind these ends of the partitions. */
+  readonly guard: { readonly jobId: string; readonly ends: readonly Offset[] } | undefined;
+  /** `"overtaken"`: its guard has failed. Undefined until the record has a fate. */
+  result?: "sent" | "overtaken" | Error;
+}
+
+/** The error concerns one record, so the other letters may still succeed. */
+const isOfOneRecord = (error: unknown): error is Error =>
+  isMillraceError(error) && /TOO_LARGE$|^INVALID_RECORD$/.test(error.code);
+
+const identityOf = (headers: readonly RecordHeader[]): string =>
+  `${headerText(headers, REPLAY_FIRST_HEADER)} ${headerText(headers, REPLAY_TARGET_HEADER)}`;
+
+export class ReplaySender {
+  readonly #broker: QueueBroker;
+  readonly #topic: TopicImage;
+  /** The time of the first attempt, if this request repeats one. */
+  readonly #repeatSinceMs: number | undefined;
+  /** By partition and job id, the offset behind the id's last replay from this request. */
+  readonly #sentTo = new Map<string, Offset>();
+  /** By partition and identity, the offset of each replay since that first attempt. */
+  readonly #earlier = new Map<number, Promise<Map<string, Offset>>>();
+
+  constructor(broker: QueueBroker, topic: TopicImage, repeatSinceMs: number | undefined) {
+    this.#broker = broker;
+    this.#topic = topic;
+    this.#repeatSinceMs = repeatSinceMs;
+  }
+
+  /** Sets each replay's `result`. @throws MillraceError the first error that concerns more than one record */
+  async send(replays: readonly Replay[]): Promise<void> {
+    const sendTo = async ([partition, own]: [number, Replay[]]): Promise<void> => {
+      await this.#recognize(partition, own);
+      await this.#sendAll(
+        partition,
+        own.filter(({ result }) => result === undefined),
+      );
+    };
+    const byPartition = groupBy(replays, ({ letter }) => this.#partitionOf(letter));
+    for (const outcome of await Promise.allSettled(Array.from(byPartition, sendTo))) {
+      if (outcome.status === "rejected") {
+        throw outcome.reason;
+      }
+    }
+  }
+
+  /** A replay goes to the member that has the other records of its key. */
+  #partitionOf(letter: StoredLetter): number {
+    const { name, partitions, topicId } = this.#topic;
+    if (partitions.length === 1) {
+      return 0;
+    }
+    const { carriedId, key, origin } = letter;
+    const own = origin?.topic === name ? partitions[origin.partition]?.partition : undefined;
+    if (key === null) {
+      return own ?? (murmur2(textBytes(carriedId ?? letter.name)) & 0x7fffffff) % partitions.length;
+    }
+    const addedAtMs = partitionsAddedAtMs(this.#broker.controller.image, topicId);
+    const isCountSame =
+      addedAtMs === undefined || (origin?.timestamp ?? 0) > addedAtMs + METADATA_AGE_MS;
+    // The earlier count is not stored, so each smaller one may have placed the key there.
+    const hasMoved = (from: number): boolean =>
+      !isCountSame &&
+      partitions.some((_, count) => count > from && partitionForKey(key, count) === from);
+    return own === undefined || hasMoved(own) || hasKeyIndex(this.#broker, this.#topic)
+      ? partitionForKey(key, partitions.length)
+      : own;
+  }
+
+  /** Finds the records that an earlier attempt has stored. The history of its id shows that for a job. */
+  async #recognize(partition: number, replays: readonly Replay[]): Promise<void> {
+    const sinceMs = this.#repeatSinceMs;
+    const plain = replays.filter(
+      ({ guard, letter }) => !guard && letter.first?.topic === this.#topic.name,
+    );
+    if (sinceMs === undefined || plain.length === 0) {
+      return;
+    }
+    const reading = this.#earlier.get(partition) ?? this.#readSince(partition, sinceMs);
+    this.#earlier.set(partition, reading);
+    const earlier = await reading;
+    for (const replay of plain) {
+      const { place } = replay.letter;
+      // The letter's own record may be an earlier replay.
+      if (
+        (earlier.get(identityOf(replay.headers)) ?? -1) >
+        (place?.partition === partition ? place.offset : -1)
+      ) {
+        replay.result = "sent";
+      }
+    }
+  }
+
+  async #readSince(partition: number, sinceMs: number): Promise<Map<string, Offset>> {
+    const earlier = new Map<string, Offset>();
+    const from = await offsetAt(
+      this.#broker,
+      this.#topic,
+      partition,
+      Math.max(0, sinceMs - CLOCK_SLACK_MS),
+    );
+    const log = await PeerLog.open(this.#broker, this.#topic, partition);
+    for await (const { headers, offset } of log.records(
+      from < 0 ? [] : [{ from, to: log.bounds.end }],
+    )) {
+      earlier.set(identityOf(headers), offset);
+    }
+    return earlier;
+  }
+
+  /** Halves a list until it fits into a batch, or until the record that the topic refuses is alone. */
+  async #sendAll(partition: number, replays: readonly Replay[]): Promise<void> {
+    const [first] = replays;
+    if (first === undefined) {
+      return;
+    }
+    const maxBytes = Math.min(
+      this.#broker.partitions.maxBatchBytes(this.#topic.name),
+      BATCH_BYTES_MAX,
+    );
+    const bytes = replays.reduce(
+      (sum, { letter }) => sum + (letter.key?.length ?? 0) + (letter.value?.length ?? 0),
+      0,
+    );
+    if (replays.length === 1 || bytes < maxBytes) {
+      try {
+        await this.#append(partition, replays);
+        return;
+      } catch (error) {
+        if (!isOfOneRecord(error)) {
+          throw error;
+        }
+        if (replays.length === 1) {
+          first.result = error;
+          return;
+        }
+      }
+    }
+    const half = replays.length >> 1;
+    for (const some of [replays.slice(0, half), replays.slice(half)]) {
+      await this.#sendAll(
+        partition,
+        some.filter(({ result }) => result === undefined),
+      );
+    }
+  }
+
+  async #append(partition: number, replays: readonly Replay[]): Promise<void> {
+    const broker = this.#broker;
+    const guards = replays.flatMap(({ guard }) =>
+      guard
+        ? {
+            jobId: guard.jobId,
+            from: this.#sentTo.get(`${partition} ${guard.jobId}`) ?? guard.ends[partition] ?? 0,
+          }
+        : [],
+    );
+    const request = { topicId: this.#topic.topicId, partition, guards };
+    const batch = await this.#batchOf(replays);
+    const { end, taken } = await askNode(
+      broker,
+      leaderOf(broker, this.#topic, partition),
+      "appendReplays",
+      request,
+      batch,
+    );
+    for (const replay of replays) {
+      if (taken.length === 0) {
+        replay.result = "sent";
+      } else if (replay.guard && taken.includes(replay.guard.jobId)) {
+        replay.result = "overtaken";
+      }
+    }
+    for (const { jobId } of taken.length === 0 ? guards : []) {
+      this.#sentTo.set(`${partition} ${jobId}`, end);
+    }
+    await this.#sendAll(
+      partition,
+      replays.filter(({ result }) => result === undefined),
+    );
+  }
+
+  /** A replay has a new time, or the retention of a quiet topic would take it at once. */
+  #batchOf(replays: readonly Replay[]): Promise<Uint8Array> {
+    const { partitions, runtime } = this.#broker;
+    const timestamp = Math.floor(runtime.clock.nowMs());
+    const builder = new RecordBatchBuilder();
+    for (const { headers, letter } of replays) {
+      builder.append({ key: letter.key, value: letter.value, headers, timestamp });
+    }
+    const fits = builder.sizeBytes <= partitions.maxBatchBytes(this.#topic.name);
+    return builder.buildCompressed({ compute: runtime.compute, codec: fits ? "none" : "zstd" });
+  }
+}
