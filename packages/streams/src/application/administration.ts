@@ -63,7 +63,7 @@ export async function describeApplication(
     throw new MillraceError("GROUP_ID_NOT_FOUND", message);
   }
   const admin = new Admin({ client });
-  const { edges, stores, topics } = manifest;
+  const { deadLetter, edges, stores, topics } = manifest;
   const group = await ifExists(admin.describeGroup(name, { signal }));
   const offsets = (await ifExists(admin.groupLag(name, { signal }))) ?? [];
   return {
@@ -73,6 +73,7 @@ export async function describeApplication(
     topics,
     stores,
     edges,
+    deadLetter,
     offsets,
     late: lateRecordsIn(offsets),
   };

@@ -1,5 +1,5 @@
 // The manifest records an application's topics and stores at its first start. It is the first
-// record of the topic `NAME.topology`. A later record changes only its `encodings` and `edges`.
+// record of the topic `NAME.topology`. A later record changes only its `encodings`, `edges` and `deadLetter`.
 
 import { topicDeletedError } from "@millrace/client-consumer";
 import { type ClusterClient, refusal } from "@millrace/client-core";
@@ -39,6 +39,8 @@ export interface Manifest {
   readonly encodings?: Encodings | undefined;
   /** For display only. An earlier release keeps none. */
   readonly edges?: readonly Edge[] | undefined;
+  /** The dead-letter topic, for display only. */
+  readonly deadLetter?: string | undefined;
 }
 
 export const changelogOf = (application: string): string => `${application}.changelog`;
@@ -82,6 +84,7 @@ export async function readManifest(
             ...manifest,
             encodings: stored?.encodings ?? manifest.encodings,
             edges: stored?.edges ?? manifest.edges,
+            deadLetter: stored?.edges ? stored.deadLetter : manifest.deadLetter,
           }
         : stored;
     },

@@ -99,7 +99,7 @@ export async function provision(
 
   checkEventTimes(internal, catalog);
   await checkEncodings(client, graph, stored, signal);
-  await recordEdges(client, graph, stored, signal);
+  await recordEdges(client, { graph, deadLetter }, stored, signal);
   await raiseLimits(client, catalog, internal, keyBySizes);
 
   if (deadLetter !== undefined) {
@@ -147,19 +147,19 @@ async function raiseLimits(
 /** Outputs may change between starts. Only the dashboard reads the edges, so a failure stops no run. */
 async function recordEdges(
   client: ClusterClient,
-  graph: Graph,
+  { deadLetter, graph }: { readonly graph: Graph; readonly deadLetter: string | undefined },
   stored: Manifest,
   signal: AbortSignalLike,
 ): Promise<void> {
   const edges = edgesOf(graph);
-  if (JSON.stringify(edges) === JSON.stringify(stored.edges)) {
+  if (JSON.stringify(edges) === JSON.stringify(stored.edges) && deadLetter === stored.deadLetter) {
     return;
   }
   try {
     await writeManifest(
       client,
       graph.name,
-      { ...stored, encodings: encodingsOf(graph), edges },
+      { ...stored, encodings: encodingsOf(graph), edges, deadLetter },
       signal,
     );
   } catch (error) {
