@@ -10,6 +10,7 @@ describe("the kind of a failure", () => {
     ["too old: 2026-03-01T10:07:33.123Z", "too old: #-#Z"],
     ["SMTP 550 mailbox bounce3@shop.example is full", "SMTP 550 mailbox # is full"],
     ["HTTP 404", "HTTP 404"],
+    ["the gateway returned 410 for order 503", "the gateway returned 410 for order #"],
     ["HTTP/1.1 503 for order 12", "HTTP/1.1 503 for order #"],
     ["Request failed with status code 409", "Request failed with status code 409"],
     ["statusCode: 409, order 31", "statusCode: 409, order #"],

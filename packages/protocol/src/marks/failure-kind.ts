@@ -1,7 +1,8 @@
 // Groups the causes of dead letters.
 
-/** Numbers that say what went wrong: `HTTP 404`, `status code 503`, `exit code 1`. */
-const codes = /\b(?:http(?:\/[\d.]+)?|status(?:code)?|smtp|code|errno|exit)\W{1,3}\d{1,3}\b/;
+/** Numbers that say what went wrong: `HTTP 404`, `status code 503`, `exit code 1`, `returned 410`. */
+const codes =
+  /\b(?:(?:http(?:\/[\d.]+)?|status(?:code)?|smtp|code|errno|exit)\W{1,3}\d{1,3}|(?:returned|answered|responded)(?: with)? [45]\d\d)\b/;
 /**
  * All else is about the one record: places (`orders-5@17`), mail addresses, UUIDs, hexadecimal
  * ids, and numbers, also as parts of a date, an address or an amount.
