@@ -29,7 +29,9 @@ const silent = {
   child: () => silent,
 };
 
-type Auth = { readonly username: string; readonly password: string } | { readonly token: string };
+export type Auth =
+  | { readonly username: string; readonly password: string }
+  | { readonly token: string };
 
 const runtime = createBrowserRuntime({
   logger: silent,
@@ -85,7 +87,11 @@ export async function switchTo(next: ClusterClient): Promise<void> {
 /** Returns an error's message for display. */
 export function reason(error: unknown): string {
   if (isMillraceError(error)) {
-    return error.reason === "" ? error.code : error.reason;
+    // The largest safe integer stands for no limit.
+    return (error.reason || error.code).replace(
+      /(from )?(-?\d+) to 9007199254740991/,
+      (_, from, least) => `${from ? "of " : ""}at least ${least}`,
+    );
   }
   return error instanceof Error ? error.message : String(error);
 }

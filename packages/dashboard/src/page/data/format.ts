@@ -57,6 +57,17 @@ export function duration(ms: number): string {
     : `${main} ${rest} ${next[0]}`;
 }
 
+/** All units, for a value of a setting: 10 h 30 min */
+export function exactDuration(ms: number): string {
+  let rest = ms;
+  const texts = [...units, ["ms", 1] as const].flatMap(([unit, size]) => {
+    const number = Math.floor(rest / size);
+    rest %= size;
+    return number === 0 ? [] : `${number} ${unit}`;
+  });
+  return texts.join(" ") || "0 s";
+}
+
 /** 5 min ago */
 export function ago(atMs: number, nowMs: number): string {
   const [value, unit] = duration(nowMs - atMs).split(" ");

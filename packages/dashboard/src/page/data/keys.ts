@@ -22,13 +22,16 @@ export const activeKeys = (): readonly (readonly [key: string, meaning: string])
   );
 
 const isTyping = (target: EventTarget | null): boolean =>
-  target instanceof Element && target.closest("input, textarea, select, dialog") !== null;
+  target instanceof Element && target.closest("input, textarea, select") !== null;
+
+/** The focus leaves a dialog when its button is disabled, and Esc must still close it. */
+const isInDialog = (): boolean => document.querySelector("dialog[open]") !== null;
 
 let isAfterG = false;
 
 addEventListener("keydown", (event) => {
   const hasModifier = event.ctrlKey || event.metaKey || event.altKey;
-  if (isTyping(event.target) || hasModifier || !areKeysOn.value) {
+  if (isTyping(event.target) || isInDialog() || hasModifier || !areKeysOn.value) {
     return;
   }
   const name = isAfterG ? `g ${event.key}` : event.key;

@@ -50,29 +50,22 @@ export interface Polled<T> {
   readonly data: T | undefined;
   /** The error of the last request. If `data` is from an earlier one, the page's frame says so. */
   readonly error: unknown;
-  reload(): void;
 }
 
-/**
- * Calls `load` at once, when `key` changes, after each action, and `everyMs` after each response.
- * @param load its signal aborts when the result is no longer needed
- * @param everyMs 0 for data that does not change by itself
- * @param key any value that JSON can express
- */
-export function usePolling<T>(
-  load: (signal: AbortSignal) => Promise<T>,
-  everyMs: number,
-  key: unknown = "",
-): Polled<T> {
+/** The signal aborts when the result is no longer needed. */
+type Load<T> = (signal: AbortSignal) => Promise<T>;
+
+function useLoaded<T>(load: Load<T>, key: unknown, everyMs: number | "once"): Polled<T> {
   const [id] = useState(() => ++lastId);
-  const { data, error, errorUpdatedAt, refetch } = useQuery(
+  const { data, error, errorUpdatedAt } = useQuery(
     {
       queryKey: [id, key],
       // The library takes no undefined as a result.
       queryFn: async ({ signal: stop }) => ({ value: await load(stop) }),
+      staleTime: everyMs === "once" ? "static" : 0,
       refetchInterval({ state }) {
         if (state.error === null) {
-          return everyMs;
+          return everyMs !== "once" && everyMs;
         }
         return isRefusal(state.error) ? REFUSED_EVERY_MS : FAILED_EVERY_MS;
       },
@@ -83,9 +76,17 @@ export function usePolling<T>(
   const failure = useRef<unknown>(undefined);
   failure.current =
     error ?? (data === undefined && errorUpdatedAt > 0 ? failure.current : undefined);
-  return {
-    data: voidsData(error) ? undefined : data?.value,
-    error: failure.current,
-    reload: () => void refetch(),
-  };
+  return { data: voidsData(error) ? undefined : data?.value, error: failure.current };
 }
+
+/**
+ * Calls `load` at once, when `key` changes, after each action, and `everyMs` after each response.
+ * @param everyMs 0 for data that does not change by itself
+ * @param key any value that JSON can express
+ */
+export const usePolling = <T>(load: Load<T>, everyMs: number, key: unknown = ""): Polled<T> =>
+  useLoaded(load, key, everyMs);
+
+/** Loads once for each `key`, so that a dialog acts on exactly what it has shown. */
+export const useSnapshot = <T>(load: Load<T>, key: unknown = ""): Polled<T> =>
+  useLoaded(load, key, "once");

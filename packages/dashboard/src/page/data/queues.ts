@@ -1,13 +1,24 @@
 // The figures of the queue views: each queue's jobs by state, and its settings.
 
-import { countDone, type PartitionVerdict, type QueueActivity } from "@millrace/client-admin";
-import type { DeadLetterTopic, QueueSettings, ScheduledRecords } from "millrace";
+import {
+  countDone,
+  countJobs,
+  type JobQuery,
+  type PartitionVerdict,
+  type QueueActivity,
+} from "@millrace/client-admin";
+import type { QueueSettings, ScheduledRecords } from "millrace";
 import { admin, cluster, reason } from "./cluster.js";
 import { count } from "./format.js";
-import { client } from "./records.js";
-import { readWork, reasonForWaiting, verdictsOn, workWatch } from "./work.js";
+import { reasonForWaiting, verdictsOn, workWatch } from "./work.js";
 
-export { endOf, type ListPosition, listJobs } from "@millrace/client-admin";
+export {
+  endOf,
+  findScheduled,
+  type JobList,
+  type ListPosition,
+  listJobs,
+} from "@millrace/client-admin";
 
 export interface QueueFigures extends QueueSettings {
   readonly topics: readonly string[];
@@ -18,6 +29,10 @@ export interface QueueFigures extends QueueSettings {
   readonly retrying: number;
   /** The delayed records that are on their way to its topics. */
   readonly delayed: number;
+  /** Undefined if they could not be counted, or the queue has no known dead-letter topic. */
+  readonly failed: number | undefined;
+  /** Whether `failed` may be too high. */
+  readonly isFailedUpperBound: boolean;
   readonly oldestTimestamp: number | null;
   readonly isFull: boolean;
 }
@@ -31,8 +46,12 @@ export interface QueueRow extends Partial<QueueFigures> {
 
 export const PAGE_QUEUES = 200;
 const TIMEOUT_MS = 5_000;
-/** A dead-letter topic with more open letters is not read to tell the queues apart. */
-const READ_LETTERS_MAX = 5_000;
+
+export const queryOf = (groupId: string, signal?: AbortSignal): JobQuery => ({
+  context: { client: cluster(), timeoutMs: 2 * TIMEOUT_MS, isIdleTimeout: true },
+  groupId,
+  options: { signal },
+});
 
 export interface QueuePage {
   readonly queues: readonly QueueRow[];
@@ -85,8 +104,14 @@ async function readFigures(groupId: string, { counts }: ScheduledRecords): Promi
     partitions.reduce((sum, each) => sum + each[state], 0);
   const topics = [...new Set(partitions.map(({ topic }) => topic))];
   const times = partitions.flatMap(({ oldestTimestamp }) => oldestTimestamp ?? []);
+  // As in `millrace queues list`, only a queue with its topic's name has a known dead-letter topic.
+  const ended = topics.includes(groupId)
+    ? await countJobs(queryOf(groupId), groupId).catch(() => undefined)
+    : undefined;
   return {
     ...settings,
+    failed: ended?.failed,
+    isFailedUpperBound: ended?.unreadFailed !== undefined,
     topics,
     waiting: sumOf("waiting"),
     isUpperBound: partitions.some(({ unreadWaiting }) => unreadWaiting),
@@ -100,30 +125,8 @@ async function readFigures(groupId: string, { counts }: ScheduledRecords): Promi
 
 /** Returns the text for the number of done jobs. A long log is read over several calls, which give lower bounds. */
 export async function readDoneCount(groupId: string, topics: readonly string[]): Promise<string> {
-  const query = { context: { client: cluster(), timeoutMs: TIMEOUT_MS }, groupId, options: {} };
+  const query = queryOf(groupId);
   const counts = await Promise.all(topics.map((topic) => countDone(query, { topic, stepsMax: 2 })));
   const sum = counts.reduce((total, own) => total + own.count, 0);
   return `${count(sum)}${counts.every(({ isComplete }) => isComplete) ? "" : "+"}`;
-}
-
-export interface FailedCounts {
-  readonly topics: readonly DeadLetterTopic[];
-  /** The number of each group's open dead letters. */
-  readonly byGroup: ReadonlyMap<string, number>;
-  /** False: some dead-letter topic could not be read, so the counts are lower bounds. */
-  readonly isComplete: boolean;
-}
-
-export async function readFailedCounts(): Promise<FailedCounts> {
-  const filled = (await readWork()).deadLetters.filter(({ open }) => open !== 0);
-  const readable = filled.filter(({ open }) => open !== null && open <= READ_LETTERS_MAX);
-  const topics: DeadLetterTopic[] = [];
-  for (const { topic } of readable) {
-    topics.push(await client.deadLetters(topic));
-  }
-  const byGroup = new Map<string, number>();
-  for (const { group } of topics.flatMap(({ open }) => open)) {
-    byGroup.set(group ?? "", (byGroup.get(group ?? "") ?? 0) + 1);
-  }
-  return { topics, byGroup, isComplete: readable.length === filled.length };
 }

@@ -1,28 +1,32 @@
 // Reads and sends records, over the page's connections. Loaded with the first view that does: it is
 // half of the client.
 
-import { Consumer, readDeadLetters } from "@millrace/client-consumer";
-import { type Millrace, Producer } from "millrace";
+import { Consumer } from "@millrace/client-consumer";
+import { Producer } from "millrace";
 import type { RecordSource } from "../records/read-ranges.js";
 import { cluster } from "./cluster.js";
 
 export {
+  countCauses,
   countOf,
   describeReplay,
   heldNotes,
   jobIdOfLetter,
+  type LetterCause,
+  type LetterFilter,
   type LetterOutcome,
+  listLetters,
   refusalIn,
+  type Settled,
   settleLetters,
 } from "@millrace/client-consumer";
 
 /** One for each login. */
 const producers = new WeakMap<object, Producer>();
 
-export const client: Pick<Millrace, "deadLetters"> & RecordSource = {
+export const client: RecordSource = {
   consumer: (options) =>
     new Consumer({ ...options, onExpired: "deliver", onReplay: "deliver", client: cluster() }),
-  deadLetters: (topic) => readDeadLetters(cluster(), topic),
 };
 
 export function sharedProducer(): Producer {

@@ -24,4 +24,12 @@ export {
   plainSetting,
 } from "@millrace/client-core";
 export type { ResponseOf } from "@millrace/protocol";
-export { aclCommand, headersOfOneSend, pasteable } from "@millrace/protocol";
+export {
+  aclCommand,
+  deadLetterTopicOf,
+  delayedJobId,
+  headersOfOneSend,
+  parseScheduleId,
+  pasteable,
+} from "@millrace/protocol";
+export { groupBy } from "@millrace/runtime";

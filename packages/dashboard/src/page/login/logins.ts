@@ -2,6 +2,7 @@
 
 import { isMillraceError } from "millrace";
 import {
+  type Auth,
   admin,
   adminOf,
   connect,
@@ -18,10 +19,10 @@ export const SESSION_HOURS = 12;
 /** Tokens need a controller, and the dashboard must also open without one. */
 const TOKEN_TIMEOUT_MS = 4_000;
 
-let isByPassword = false;
+let isTyped = false;
 
-/** Returns whether the page acts with a token, which may not change users, tokens or ACLs. */
-export const isByToken = (): boolean => userName.value !== undefined && !isByPassword;
+/** Returns whether the page acts with its stored token, which may not change users, tokens or ACLs. */
+export const isByToken = (): boolean => userName.value !== undefined && !isTyped;
 
 addEventListener("storage", ({ key }) => {
   if (key?.endsWith(SESSION_KEY) === true) {
@@ -37,21 +38,21 @@ export function forgetRefusedSession(): void {
   }
 }
 
-/** Rejects for an unknown user or a wrong password. */
-export async function connectAs(username: string, password: string): Promise<void> {
-  const next = connect({ username, password });
+/** Rejects for an unknown user, a wrong password or an invalid token. */
+export async function connectAs(auth: Auth): Promise<void> {
+  const next = connect(auth);
   try {
     await adminOf(next).describeCluster();
   } catch (error) {
     await next.close();
     throw error;
   }
-  isByPassword = true;
+  isTyped = true;
   await switchTo(next);
 }
 
 export async function logIn(username: string, password: string, stays: boolean): Promise<void> {
-  await connectAs(username, password);
+  await connectAs({ username, password });
   let session = "";
   if (stays) {
     try {
@@ -67,6 +68,21 @@ export async function logIn(username: string, password: string, stays: boolean):
   }
   store(SESSION_KEY, session);
   userName.value = username;
+  isLoginNeeded.value = false;
+}
+
+/** Logs in with a token of the cluster or of an identity provider. The token is not stored. */
+export async function logInByToken(token: string): Promise<void> {
+  await connectAs({ token });
+  const question = {
+    principal: null,
+    operation: "describe",
+    resourceType: "cluster",
+    name: "",
+  } as const;
+  const { principal } = await admin.acls.check(question);
+  store(SESSION_KEY, "");
+  userName.value = principal;
   isLoginNeeded.value = false;
 }
 

@@ -33,7 +33,7 @@ function Prompt({ onEnd }: { readonly onEnd: () => void }): JSX.Element {
       <Form
         action="Confirm"
         disabled={password === ""}
-        onSubmit={() => connectAs(username, password).then(onEnd)}
+        onSubmit={() => connectAs({ username, password }).then(onEnd)}
       >
         <TextField
           label={`Password of ${username}`}

@@ -3,7 +3,7 @@
 import type { LimitedKey } from "millrace";
 import type { JSX } from "preact";
 import { admin } from "../data/cluster.js";
-import { count, duration, plural } from "../data/format.js";
+import { count, duration, exactDuration, plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import type { QueueDetails as Queue } from "../data/queues.js";
 import { link } from "../data/router.js";
@@ -29,7 +29,7 @@ function limitText(queue: Queue, keys: readonly LimitedKey[]): string {
   }
   return rateLimit === null
     ? "Too many jobs are running, held back or waiting for a retry, so no new job starts."
-    : `The rate limit allows ${plural(rateLimit.max, "job")} in ${duration(rateLimit.perMs)}.`;
+    : `The rate limit allows ${plural(rateLimit.max, "job")} in ${exactDuration(rateLimit.perMs)}.`;
 }
 
 export function Bottleneck({

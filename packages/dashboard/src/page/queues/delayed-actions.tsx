@@ -1,20 +1,20 @@
 // Runs a delayed record now, or removes it. Neither can be undone, so both ask first.
 
-import type { ScheduledRecord } from "millrace";
 import type { JSX } from "preact";
 import { admin } from "../data/cluster.js";
 import { fullTime } from "../data/format.js";
 import { Button, notify } from "../ui/bits.js";
 import { Dialog, Form } from "../ui/dialog.js";
+import type { DelayedJob } from "./job-pages.js";
 import { shownId } from "./shown-id.js";
 
 export interface DelayedChange {
   readonly action: "Run now" | "Remove";
-  readonly record: ScheduledRecord;
+  readonly record: DelayedJob;
 }
 
 export function DelayedButtons(props: {
-  readonly record: ScheduledRecord;
+  readonly record: DelayedJob;
   readonly look?: string;
   readonly onChoose: (change: DelayedChange) => void;
 }): JSX.Element {
@@ -25,7 +25,7 @@ export function DelayedButtons(props: {
         <Button
           key={action}
           look={look}
-          aria-label={`${action} ${record.recordId ?? record.id}`}
+          aria-label={`${action} ${record.jobId}`}
           onClick={() => onChoose({ action, record })}
         >
           {action}…
@@ -40,8 +40,8 @@ export function DelayedDialog({
   onClose,
   record,
 }: DelayedChange & { readonly onClose: () => void }): JSX.Element {
-  const { deliverAt, id, recordId = id, topic } = record;
-  const name = shownId(recordId);
+  const { deliverAt, id, jobId, topic } = record;
+  const name = shownId(jobId);
   const removes = action === "Remove";
   const submit = async (): Promise<void> => {
     const isChanged = await (removes

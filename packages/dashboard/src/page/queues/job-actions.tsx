@@ -2,8 +2,8 @@
 
 import type { QueueJob } from "millrace";
 import type { JSX } from "preact";
-import { admin, reason } from "../data/cluster.js";
-import { Button, notify } from "../ui/bits.js";
+import { admin } from "../data/cluster.js";
+import { attempt, Button, notify } from "../ui/bits.js";
 import { Dialog, Form } from "../ui/dialog.js";
 import { shownId } from "./shown-id.js";
 
@@ -16,19 +16,14 @@ export function JobButtons(props: {
   readonly job: QueueJob;
   readonly look?: string;
   readonly onRemove: (job: QueueJob) => void;
-  readonly onChange: () => void;
 }): JSX.Element {
-  const { groupId, job, look = "", onChange, onRemove } = props;
+  const { groupId, job, look = "", onRemove } = props;
   const name = shownId(job.jobId);
-  const retry = async (): Promise<void> => {
-    try {
+  const retry = (): Promise<void> =>
+    attempt(`run ${name}`, async () => {
       const isChanged = await admin.queues.retryNow(groupId, job);
       notify(`${name} ${isChanged ? "is due now" : "was not waiting for a retry any more"}.`);
-      onChange();
-    } catch (error) {
-      notify(`Could not run ${name}: ${reason(error)}`);
-    }
-  };
+    });
   return (
     <span class="actions">
       {job.state === "retrying" && (

@@ -10,20 +10,10 @@ import type { Job } from "./job-pages.js";
 import { progressText, When } from "./job-texts.js";
 import { shownId } from "./shown-id.js";
 
-export function identityOf(job: Job, groupId = ""): { name: string; topic: string; href: string } {
-  if (job.state === "delayed") {
-    const { deliverAt, id, recordId, topic } = job;
-    const query =
-      recordId === undefined ? { delayed: id, due: deliverAt } : { id: recordId, state: "delayed" };
-    return { name: recordId ?? id, topic, href: link(["queues", groupId, topic], query) };
-  }
-  const { offset, partition, topic } =
-    "letter" in job ? (job.letter.origin ?? job.letter.record) : job;
-  return {
-    name: "letter" in job ? (job.jobId ?? `${partition}:${offset}`) : job.jobId,
-    topic,
-    href: link(["queues", groupId, topic, partition, offset]),
-  };
+export function linkToJob(job: Job, groupId = ""): string {
+  return job.state === "delayed"
+    ? link(["queues", groupId, job.topic], { id: job.jobId, delayed: job.id })
+    : link(["queues", groupId, job.topic, job.partition, job.offset]);
 }
 
 const timeTitles: Partial<Record<Job["state"], string>> = {
@@ -35,16 +25,14 @@ const timeTitles: Partial<Record<Job["state"], string>> = {
 
 /** Undefined for a job that started under another leader. */
 function timeOf(job: Job): number | undefined {
-  if ("letter" in job) {
-    return job.letter.failedAtMs;
+  if (job.state === "failed") {
+    return job.failedAt ?? job.timestamp;
   }
   if (job.state === "delayed") {
     return job.deliverAt;
   }
   return job.state === "running" ? job.startedAt : (job.finishedAt ?? job.retryAt ?? job.timestamp);
 }
-
-const priorityOf = (job: Job): number | undefined => ("letter" in job ? undefined : job.priority);
 
 /** A column that only jobs in their topic have. */
 const stored = (
@@ -77,12 +65,9 @@ const stateColumns: Partial<Record<Job["state"], readonly Column<Job>[]>> = {
     ),
   ],
   failed: [
-    {
-      title: "Cause",
-      class: "job-error",
-      cell: (job) =>
-        "letter" in job && <span title={job.letter.cause}>{shownCause(job.letter.cause)}</span>,
-    },
+    stored("Cause", "job-error", ({ error = "" }) => (
+      <span title={error}>{shownCause(error)}</span>
+    )),
   ],
 };
 
@@ -97,15 +82,17 @@ export function columnsOf(
     {
       title: "Job",
       class: "name",
-      cell: (job) => {
-        const { href, name } = identityOf(job, groupId);
-        return groupId === undefined ? shownId(name) : <a href={href}>{shownId(name)}</a>;
-      },
+      cell: (job) =>
+        groupId === undefined ? (
+          shownId(job.jobId)
+        ) : (
+          <a href={linkToJob(job, groupId)}>{shownId(job.jobId)}</a>
+        ),
     },
-    jobs.some((job) => identityOf(job).topic !== groupId) && {
+    jobs.some((job) => job.topic !== groupId) && {
       title: "Topic",
       class: "minor",
-      cell: (job) => identityOf(job).topic,
+      cell: (job) => job.topic,
     },
     {
       title: timeTitles[state] ?? (jobs.some((job) => "finishedAt" in job) ? "Finished" : "Added"),
@@ -126,16 +113,15 @@ export function columnsOf(
       class: "data wide",
       cell: ({ value }) => <BytesPreview bytes={value} absent="tombstone" />,
     },
-    jobs.some((job) => priorityOf(job) !== undefined) && {
+    jobs.some((job) => job.priority !== undefined) && {
       title: "Priority",
       isNumber: true,
-      cell: (job) => priorityOf(job) ?? 0,
+      cell: (job) => job.priority ?? 0,
     },
     state !== "delayed" && {
       title: "Attempts",
       isNumber: true,
-      cell: (job) =>
-        job.state !== "delayed" && (("letter" in job ? job.letter : job).attempts ?? "–"),
+      cell: (job) => job.state !== "delayed" && (job.attempts ?? "–"),
     },
     state !== "done" &&
       state !== "failed" && { title: "Actions", class: "job-buttons", cell: actionsOf },

@@ -2,26 +2,18 @@
 
 import type { QueueJob } from "millrace";
 import type { JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
-import { count, plural } from "../data/format.js";
+import { useState } from "preact/hooks";
+import { plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { route, setQuery } from "../data/router.js";
-import { Button, Pending, Problem } from "../ui/bits.js";
+import { Button, Pending } from "../ui/bits.js";
+import { Pages } from "../ui/navigation.js";
 import { Table } from "../ui/table.js";
 import { DelayedButtons, type DelayedChange, DelayedDialog } from "./delayed-actions.js";
 import { JobButtons, RemoveDialog } from "./job-actions.js";
-import { columnsOf, identityOf } from "./job-columns.js";
-import {
-  hasText,
-  isPartial,
-  type Job,
-  type JobPage,
-  type JobSource,
-  LISTED_BYTES,
-  PAGE_JOBS,
-  readPage,
-  SEARCHED_JOBS_MAX,
-} from "./job-pages.js";
+import { columnsOf, linkToJob } from "./job-columns.js";
+import { type Job, type JobSource, type Matches, PAGE_JOBS, readMatches } from "./job-pages.js";
+import { shownId } from "./shown-id.js";
 
 export const searchText = (): string => route.value.query.get("q") ?? "";
 
@@ -50,110 +42,81 @@ export interface JobListProps<J> {
   /** The queue whose job pages the rows link to. */
   readonly groupId?: string;
   readonly source: JobSource<J>;
-  readonly includes?: ((job: J) => boolean) | undefined;
-  /** The page is read again when this value changes. */
-  readonly revision?: unknown;
 }
 
 /** Each search begins at its first page. */
 export const JobList = <J extends Job>(props: JobListProps<J>): JSX.Element => (
-  <Pages key={`${props.label} ${searchText()}`} {...props} />
+  <JobPages key={`${props.label} ${searchText()}`} {...props} />
 );
 
-/** `partial` counts the jobs that may match in a part that the search has not seen. */
-async function searchPage<J extends Job>(
-  { includes, source }: Pick<JobListProps<J>, "includes" | "source">,
-  after: J | undefined,
-  text: string,
-): Promise<JobPage<J> & { readonly partial: number }> {
-  let partial = 0;
-  const page = await readPage(source, after, (job) => {
-    const isIncluded = includes?.(job) !== false;
-    const isMatch = isIncluded && hasText(job, text);
-    partial += Number(isIncluded && !isMatch && isPartial(job));
-    return isMatch;
-  });
-  return { ...page, partial };
-}
+const UNSURE_SHOWN = 10;
 
-function Pages<J extends Job>({
-  groupId,
-  includes,
-  label,
-  revision,
-  source,
-}: JobListProps<J>): JSX.Element {
+export const Unsure = ({ jobs }: { readonly jobs: readonly Job[] }): JSX.Element | null =>
+  jobs.length === 0 ? null : (
+    <p class="job-text" role="status">
+      {plural(jobs.length, "job")} could not be read whole, and may match too:{" "}
+      {jobs
+        .slice(0, UNSURE_SHOWN)
+        .map(({ jobId }) => shownId(jobId))
+        .join(", ")}
+      {jobs.length > UNSURE_SHOWN ? ", …" : "."}
+    </p>
+  );
+
+function JobPages<J extends Job>({ groupId, label, source }: JobListProps<J>): JSX.Element {
   const text = searchText();
-  const [starts, setStarts] = useState<readonly (J | undefined)[]>([]);
+  // The last job of each page before this one.
+  const [ends, setEnds] = useState<readonly J[]>([]);
   const [change, setChange] = useState<DelayedChange>();
   const [removed, setRemoved] = useState<QueueJob>();
-  // A search reads many jobs, so it does not repeat by itself.
-  const { data, error, reload } = usePolling(
-    () => searchPage({ source, includes }, starts.at(-1), text),
-    text === "" ? 2_000 : 0,
-    starts,
+  const [progress, setProgress] = useState<Matches<J>>();
+  // One job more than a page shows that another page follows.
+  const search = { text, after: ends.at(-1), most: PAGE_JOBS + 1, onProgress: setProgress };
+  const { data, error } = usePolling(
+    (signal) => readMatches(source, { ...search, signal }).finally(() => setProgress(undefined)),
+    text === "" ? 2_000 : 15_000,
+    ends.length,
   );
-  useEffect(() => (revision === undefined ? undefined : reload()), [revision]);
-  if (data === undefined) {
-    return <Pending error={error} />;
-  }
-  const { jobs, next, partial } = data;
-  const closeDialog = (): void => {
-    setChange(undefined);
-    setRemoved(undefined);
-    reload();
-  };
-  const actionsOf = (job: Job): JSX.Element | undefined => {
-    if (job.state === "delayed") {
-      return <DelayedButtons record={job} look="link" onChoose={setChange} />;
-    }
-    return "letter" in job || groupId === undefined ? undefined : (
-      <JobButtons groupId={groupId} job={job} look="link" onRemove={setRemoved} onChange={reload} />
+  const found = data ?? progress;
+  const jobs = found?.jobs.slice(0, PAGE_JOBS) ?? [];
+  const actionsOf = (job: Job): JSX.Element | false =>
+    job.state === "delayed" ? (
+      <DelayedButtons record={job} look="link" onChoose={setChange} />
+    ) : (
+      groupId !== undefined && (
+        <JobButtons groupId={groupId} job={job} look="link" onRemove={setRemoved} />
+      )
     );
-  };
   return (
     <>
-      <Problem error={error} />
-      {jobs[0] === undefined ? (
-        <p class="quiet">
-          No {label}
-          {text === "" ? "" : " match"}
-          {(partial > 0 || next !== undefined) && " in what was searched"}.
-        </p>
-      ) : (
+      {found === undefined && <Pending error={error} />}
+      {!data && progress && <p role="status">Searched {plural(progress.searched, "job")}…</p>}
+      {jobs.length > 0 && (
         <Table
           class="jobs"
           label={label}
           columns={columnsOf(jobs, groupId, actionsOf)}
           rows={jobs}
-          keyOf={(job) => identityOf(job).href}
+          keyOf={linkToJob}
         />
       )}
-      {partial > 0 && (
-        <p role="status">
-          {plural(partial, "longer job")} may match: the search has read only the first{" "}
-          {LISTED_BYTES} bytes of each key and value.
+      {data?.jobs.length === 0 && (
+        <p class="quiet">
+          No {ends.length > 0 && "further "}
+          {label}
+          {text === "" ? "" : " match"}.
         </p>
       )}
-      {(starts.length > 0 || next !== undefined) && (
-        <nav class="actions" aria-label="Pages">
-          <Button disabled={starts.length === 0} onClick={() => setStarts(starts.slice(0, -1))}>
-            Previous
-          </Button>
-          <Button disabled={next === undefined} onClick={() => setStarts([...starts, next])}>
-            Next
-          </Button>
-          <span class="quiet">
-            Page {starts.length + 1}
-            {next !== undefined &&
-              jobs.length < PAGE_JOBS &&
-              ` has searched ${count(SEARCHED_JOBS_MAX)}; the next page goes on.`}
-          </span>
-        </nav>
-      )}
-      {change && <DelayedDialog {...change} onClose={closeDialog} />}
+      <Unsure jobs={data?.unsure ?? []} />
+      <Pages
+        of={label}
+        page={ends.length}
+        hasNext={(data?.jobs.length ?? 0) > PAGE_JOBS}
+        onPage={(page) => setEnds([...ends, ...jobs.slice(-1)].slice(0, page))}
+      />
+      {change && <DelayedDialog {...change} onClose={() => setChange(undefined)} />}
       {removed && groupId !== undefined && (
-        <RemoveDialog groupId={groupId} job={removed} onClose={closeDialog} />
+        <RemoveDialog groupId={groupId} job={removed} onClose={() => setRemoved(undefined)} />
       )}
     </>
   );

@@ -1,23 +1,41 @@
 import { expect, it } from "vitest";
-import { readPage } from "./job-pages.js";
+import { readMatches } from "./job-pages.js";
 
-async function pagesOf(length, matches) {
-  const all = Array.from({ length }, (_, index) => index);
-  const source = async (after, limit) => all.slice((after ?? -1) + 1).slice(0, limit);
-  const pages = [await readPage(source, undefined, matches)];
-  while (pages.at(-1).next !== undefined) {
-    pages.push(await readPage(source, pages.at(-1).next, matches));
-  }
-  expect(pages.flatMap(({ jobs }) => jobs)).toEqual(all.filter(matches));
-  return pages.map(({ jobs }) => jobs.length);
+const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
+
+/** Its lists have 256 bytes of each value, and it cannot complete the job "lost". */
+function sourceOf(values: readonly string[], ids: Record<number, string> = {}) {
+  const jobs = values.map((text, offset) => ({
+    state: "waiting",
+    jobId: ids[offset] ?? "job",
+    offset,
+    key: null,
+    value: bytes(text.slice(0, 256)),
+    valueBytes: text.length,
+  }));
+  return {
+    list: async (after, { limit }) => jobs.slice((after?.offset ?? -1) + 1).slice(0, limit),
+    complete: async (job) =>
+      job.jobId === "lost" ? job : { ...job, value: bytes(values[job.offset]) },
+  };
 }
 
-it("shows each job once, and offers no empty last page", async () => {
-  expect(await pagesOf(0, () => true)).toEqual([0]);
-  expect(await pagesOf(50, () => true)).toEqual([25, 25]);
-  expect(await pagesOf(3_000, (job) => job % 100 === 0)).toEqual([25, 5]);
+const search = { text: "needle", most: 26, signal: new AbortController().signal };
+const offsetsOf = (jobs) => jobs.map(({ offset }) => offset);
+
+it("goes on to the end of a long list, and from a given job", async () => {
+  const source = sourceOf(
+    Array.from({ length: 25_000 }, (_, at) => (at % 12_499 === 1 ? "Needle" : "")),
+  );
+  const { jobs, searched } = await readMatches(source, search);
+  expect([offsetsOf(jobs), searched]).toEqual([[1, 12_500, 24_999], 25_000]);
+  const later = await readMatches(source, { ...search, after: jobs[0], most: 1 });
+  expect(offsetsOf(later.jobs)).toEqual([12_500]);
 });
 
-it("continues a long search on the next page", async () => {
-  expect(await pagesOf(25_000, (job) => job === 10_000 || job === 24_999)).toEqual([0, 1, 1]);
+it("searches whole values, and names the jobs that it could not read whole", async () => {
+  const long = "x".repeat(300);
+  const source = sourceOf([long, `${long}needle`, `${long}needle`], { 2: "lost" });
+  const { jobs, unsure } = await readMatches(source, search);
+  expect([offsetsOf(jobs), offsetsOf(unsure)]).toEqual([[1], [2]]);
 });

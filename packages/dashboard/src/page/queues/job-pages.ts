@@ -1,91 +1,90 @@
 // Turns a list that the brokers give in steps into pages of the jobs that match a search.
 
-import type { FailedRecord, QueueJob, ScheduledRecord } from "millrace";
+import type { QueueJob, ScheduledRecord } from "millrace";
+import type { ListPosition } from "../data/queues.js";
 
-export interface FailedJob extends Pick<QueueJob, "key" | "value"> {
-  readonly state: "failed";
-  readonly jobId: string | undefined;
-  readonly letter: FailedRecord;
+export type DelayedJob = ScheduledRecord & { readonly state: "delayed"; readonly jobId: string };
+export type StoredJob = QueueJob & { readonly position?: ListPosition };
+export type Job = StoredJob | DelayedJob;
+
+export interface JobSource<J> {
+  /** Returns up to `limit` jobs behind `after`; fewer only at the end of the list. */
+  list(
+    after: J | undefined,
+    options: { limit: number; withValue: boolean; signal: AbortSignal },
+  ): Promise<readonly J[]>;
+  /** Reads the whole key and value of a listed job, as far as the brokers give them. */
+  complete(job: J): Promise<J>;
+  /** Default: all listed jobs belong to the view. */
+  readonly includes?: (job: J) => boolean;
 }
 
-export type DelayedJob = ScheduledRecord & { readonly state: "delayed" };
-export type Job = QueueJob | DelayedJob | FailedJob;
-
-/** Returns up to `limit` jobs behind `after`; fewer only at the end of the list. */
-export type JobSource<J> = (after: J | undefined, limit: number) => Promise<readonly J[]>;
-
-export interface JobPage<J> {
+export interface Matches<J> {
   readonly jobs: readonly J[];
-  /** The job behind which the next page begins; undefined on the last page. */
-  readonly next: J | undefined;
+  /** The jobs that could not be read whole, and may match in the rest. */
+  readonly unsure: readonly J[];
+  readonly searched: number;
 }
 
 export const PAGE_JOBS = 25;
-/** A page ends early after this many jobs, so that a search in a long queue responds. */
-export const SEARCHED_JOBS_MAX = 10_000;
-const STEP_JOBS = 1_000;
+const STEP_JOBS = 500;
+/** A list has this many bytes of each key and value, unless it asks for whole values. */
+const LISTED_BYTES = 256;
 
 const decoder = new TextDecoder();
 
-export function hasText(job: Job, text: string): boolean {
+function hasText(job: Job, text: string): boolean {
   const parts = [job.key, job.value].map((bytes) => (bytes === null ? "" : decoder.decode(bytes)));
-  const names = "letter" in job ? [job.jobId, job.letter.cause] : [job.recordId];
-  const notes = "offset" in job ? [job.jobId, job.error, job.worker] : [];
-  return [...names, ...notes, ...parts].some((part = "") =>
+  const notes = job.state === "delayed" ? [] : [job.error, job.worker];
+  return [job.jobId, job.recordId, ...notes, ...parts].some((part = "") =>
     part.toLowerCase().includes(text.toLowerCase()),
   );
 }
 
-/** A list has this many bytes of each key and value. */
-export const LISTED_BYTES = 256;
+const isPartial = (job: Job): boolean =>
+  (job.value?.length ?? 0) < job.valueBytes || job.key?.length === LISTED_BYTES;
 
-/** Whether a list has only the start of the job's key or value. */
-export const isPartial = (job: Job): boolean =>
-  !("letter" in job) &&
-  ((job.value?.length ?? 0) < job.valueBytes || job.key?.length === LISTED_BYTES);
+/** A match keeps no more than a list shows, because a search may have many. */
+const abridged = <J extends Job>(job: J): J => ({
+  ...job,
+  value: job.value?.slice(0, LISTED_BYTES) ?? null,
+});
 
-export async function readPage<J>(
-  source: JobSource<J>,
-  after: J | undefined,
-  matches: (job: J) => boolean,
-): Promise<JobPage<J>> {
-  const jobs: J[] = [];
-  let last = after;
-  for (let searched = 0; searched < SEARCHED_JOBS_MAX; ) {
-    const limit =
-      searched === 0 ? PAGE_JOBS + 1 : Math.min(STEP_JOBS, SEARCHED_JOBS_MAX - searched);
-    const step = await source(last, limit);
-    jobs.push(...step.filter(matches));
-    if (jobs.length > PAGE_JOBS) {
-      return { jobs: jobs.slice(0, PAGE_JOBS), next: jobs[PAGE_JOBS - 1] };
-    }
-    if (step.length < limit) {
-      return { jobs, next: undefined };
-    }
-    searched += limit;
-    last = step.at(-1);
-  }
-  return { jobs, next: last };
+interface Search<J> {
+  readonly text: string;
+  readonly after?: J | undefined;
+  readonly most: number;
+  readonly signal: AbortSignal;
+  readonly onProgress?: (matches: Matches<J>) => void;
 }
 
-/**
- * Reads the whole list, and returns its first `most` matches.
- * @param goesOn gets the number of jobs read so far, and ends the search by returning false
- */
-export async function readMatches<J>(
+/** Reads on until it has `most` matches, or the list ends. */
+export async function readMatches<J extends Job>(
   source: JobSource<J>,
-  { matches, most }: { readonly matches: (job: J) => boolean; readonly most: number },
-  goesOn: (searched: number) => boolean,
-): Promise<J[]> {
-  const jobs: J[] = [];
-  let last: J | undefined;
-  for (let searched = 0; jobs.length < most && goesOn(searched); searched += STEP_JOBS) {
-    const step = await source(last, STEP_JOBS);
-    jobs.push(...step.filter(matches));
-    if (step.length < STEP_JOBS) {
-      break;
+  { after, most, onProgress, signal, text }: Search<J>,
+): Promise<Matches<J>> {
+  const found = { jobs: [] as J[], unsure: [] as J[], searched: 0 };
+  let last = after;
+  for (let limit = Math.min(most, STEP_JOBS); ; limit = STEP_JOBS) {
+    const step = await source.list(last, { limit, withValue: text !== "", signal });
+    for (const listed of step.filter(source.includes ?? (() => true))) {
+      signal.throwIfAborted();
+      const job =
+        isPartial(listed) && !hasText(listed, text) ? await source.complete(listed) : listed;
+      if (hasText(job, text)) {
+        found.jobs.push(abridged(job));
+      } else if (isPartial(job)) {
+        found.unsure.push(abridged(job));
+      }
+      found.searched += 1;
+      if (found.jobs.length === most) {
+        return found;
+      }
+    }
+    if (step.length < limit) {
+      return found;
     }
     last = step.at(-1);
+    onProgress?.({ ...found, jobs: [...found.jobs] });
   }
-  return jobs.slice(0, most);
 }

@@ -10,7 +10,6 @@ import { When } from "./job-texts.js";
 interface Props {
   readonly groupId: string;
   readonly job: QueueJob;
-  readonly onChange: () => void;
 }
 
 export function JobReport(props: Props): JSX.Element | null {
@@ -19,13 +18,10 @@ export function JobReport(props: Props): JSX.Element | null {
   return state === "failed" || state === "removed" ? null : <Unfinished {...props} />;
 }
 
-function Unfinished({ groupId, job, onChange }: Props): JSX.Element {
-  const [isRemoving, setRemoving] = useState(false);
+function Unfinished({ groupId, job }: Props): JSX.Element {
+  // The page may turn to a later job of the id while the dialog is open.
+  const [removed, setRemoved] = useState<QueueJob>();
   const { error, failedAt } = job;
-  const close = (): void => {
-    setRemoving(false);
-    onChange();
-  };
   return (
     <>
       {error !== undefined && (
@@ -49,13 +45,10 @@ function Unfinished({ groupId, job, onChange }: Props): JSX.Element {
           changed since.
         </p>
       )}
-      <JobButtons
-        groupId={groupId}
-        job={job}
-        onRemove={() => setRemoving(true)}
-        onChange={onChange}
-      />
-      {isRemoving && <RemoveDialog groupId={groupId} job={job} onClose={close} />}
+      <JobButtons groupId={groupId} job={job} onRemove={setRemoved} />
+      {removed && (
+        <RemoveDialog groupId={groupId} job={removed} onClose={() => setRemoved(undefined)} />
+      )}
     </>
   );
 }

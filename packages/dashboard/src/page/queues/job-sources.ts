@@ -1,20 +1,11 @@
 // The lists of jobs, by state.
 
-import type { DeadLetterTopic, FailedRecord, ListJobsOptions, QueueJob } from "millrace";
-import { admin, cluster } from "../data/cluster.js";
-import { endOf, type ListPosition, listJobs } from "../data/queues.js";
-import { jobIdOfLetter } from "../data/records.js";
-import { shownBytes } from "../schemas/decoded-records.js";
-import type { DelayedJob, FailedJob, JobSource } from "./job-pages.js";
-
-const LIST_TIMEOUT_MS = 10_000;
-const positions = new WeakMap<QueueJob, ListPosition>();
-
-const queryOf = (groupId: string) => ({
-  context: { client: cluster(), timeoutMs: LIST_TIMEOUT_MS, isIdleTimeout: false },
-  groupId,
-  options: {},
-});
+import type { QueueJob, ScheduledRecord } from "millrace";
+import { admin } from "../data/cluster.js";
+import { endOf, findScheduled, type JobList, listJobs, queryOf } from "../data/queues.js";
+import { delayedJobId, parseScheduleId } from "../data/shared.js";
+import { findRecord } from "../records/find-record.js";
+import type { DelayedJob, JobSource, StoredJob } from "./job-pages.js";
 
 /** Reads a done job's result, which also has its attempts and times. */
 export const readEnd = (
@@ -23,57 +14,59 @@ export const readEnd = (
 ): ReturnType<typeof endOf> =>
   endOf(queryOf(groupId), { jobId, topic }, { offset, partition, timestamp, topic });
 
-/** A list of done jobs is that of one topic. */
-export const storedJobs =
-  (
-    groupId: string,
-    state: ListJobsOptions["state"] | "done",
-    topic?: string,
-  ): JobSource<QueueJob> =>
-  async (last, limit) => {
-    const listed = await listJobs(queryOf(groupId), {
+/** A list of done or failed jobs is that of one topic. */
+export const storedJobs = (
+  groupId: string,
+  state: Exclude<JobList["state"], "delayed">,
+  topic?: string,
+): JobSource<StoredJob> => ({
+  async list(last, { signal, ...options }) {
+    const listed = await listJobs(queryOf(groupId, signal), {
+      ...options,
       state,
       topic,
-      limit,
-      after: last && positions.get(last),
+      after: last?.position,
     });
-    return listed.map(({ position, status }) => {
-      positions.set(status as QueueJob, position);
-      return status as QueueJob;
-    });
+    return listed.map(({ content, position, status }) => ({
+      ...(status as QueueJob),
+      ...(content && { value: content.value }),
+      position,
+    }));
+  },
+  async complete(job) {
+    const found = await findRecord(job.topic, job.partition, job.offset);
+    return "record" in found ? { ...job, key: found.record.key, value: found.record.value } : job;
+  },
+});
+
+function delayedJobOf(record: ScheduledRecord): DelayedJob {
+  const id = parseScheduleId(record.id);
+  return {
+    ...record,
+    state: "delayed",
+    jobId: record.recordId ?? (id?.token ? delayedJobId(id) : record.id),
   };
-
-/** Without `topic` the list has the delayed records of all topics. */
-export const delayedJobs =
-  (topic?: string): JobSource<DelayedJob> =>
-  async (after, limit) => {
-    const { records } = await admin.scheduled.list({ topic, after, limit });
-    return records.map((record) => ({ ...record, state: "delayed" }));
-  };
-
-/** The newest failure comes first. */
-const byFailure = ({ letter: a }: FailedJob, { letter: b }: FailedJob): number =>
-  b.failedAtMs - a.failedAtMs ||
-  a.record.topic.localeCompare(b.record.topic) ||
-  a.record.partition - b.record.partition ||
-  b.record.offset - a.record.offset;
-
-export function failedJobOf(letter: FailedRecord): FailedJob {
-  const { record } = letter;
-  const [key, value] = [shownBytes(record, "key"), shownBytes(record, "value")];
-  return { state: "failed", jobId: jobIdOfLetter(letter), key, value, letter };
 }
 
-export function failedJobs(
-  groupId: string,
-  topics: readonly DeadLetterTopic[],
-): JobSource<FailedJob> {
-  const jobs = topics
-    .flatMap(({ open }) => open.filter(({ group }) => group === groupId))
-    .map(failedJobOf)
-    .sort(byFailure);
-  return (after, limit) =>
-    Promise.resolve(
-      jobs.filter((job) => after === undefined || byFailure(after, job) < 0).slice(0, limit),
-    );
+/** Resolves to exactly the delayed record with this id of the broker's, with its whole value. */
+export async function findDelayed(
+  topic: string,
+  scheduledId: string,
+): Promise<DelayedJob | undefined> {
+  const id = parseScheduleId(scheduledId);
+  const found =
+    id && (await findScheduled(queryOf("").context, { topic, id, withValue: true }, {}));
+  return (
+    found?.record && delayedJobOf({ ...found.record, value: found.value ?? found.record.value })
+  );
 }
+
+/** Without `topics` the list has the delayed records of all topics. */
+export const delayedJobs = (topics?: readonly string[]): JobSource<DelayedJob> => ({
+  async list(after, { limit, signal }) {
+    const topic = topics?.length === 1 ? topics[0] : undefined;
+    return (await admin.scheduled.list({ topic, after, limit, signal })).records.map(delayedJobOf);
+  },
+  complete: async (job) => (await findDelayed(job.topic, job.id)) ?? job,
+  includes: ({ topic }) => topics?.includes(topic) !== false,
+});

@@ -1,23 +1,26 @@
 // One job: its state, its record, its failure, and what can be done with it.
 
-import type { JobPosition, JobStatus, QueueJob, ScheduledRecord } from "millrace";
+import type { FailedRecord, JobPosition, JobStatus, QueueJob } from "millrace";
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
 import { admin } from "../data/cluster.js";
-import { count, fullTime } from "../data/format.js";
-import { usePolling } from "../data/polling.js";
-import { readFailedCounts } from "../data/queues.js";
+import { isGone } from "../data/errors.js";
+import { fullTime } from "../data/format.js";
+import { type Polled, usePolling } from "../data/polling.js";
+import { jobIdOfLetter } from "../data/records.js";
 import { link, route } from "../data/router.js";
-import { BytesPreview } from "../records/bytes-preview.js";
+import { deadLetterTopicOf } from "../data/shared.js";
 import { findRecord } from "../records/find-record.js";
 import { RecordPanel } from "../records/record-panel.js";
 import { ValueView } from "../records/value-view.js";
+import { loadSchemas } from "../schemas/decoded-records.js";
 import { Empty, Pending, Problem, Snippet, State } from "../ui/bits.js";
-import { LetterActions } from "../views/dead-letters/letter-actions.js";
+import { type Choice, LetterActions } from "../views/dead-letters/letter-actions.js";
 import { DelayedButtons, type DelayedChange, DelayedDialog } from "./delayed-actions.js";
+import { lettersOfJobs } from "./failed-jobs.js";
 import type { DelayedJob } from "./job-pages.js";
 import { JobReport } from "./job-report.js";
-import { readEnd } from "./job-sources.js";
+import { findDelayed, readEnd } from "./job-sources.js";
 import { progressText, When } from "./job-texts.js";
 import { shownId } from "./shown-id.js";
 
@@ -34,59 +37,49 @@ const tones = {
 
 type Found = Exclude<JobStatus, { readonly state: "delayed" }> | DelayedJob | null;
 
-/** The brokers look up only record ids, so a record without one is sought among those of its time. */
-async function findDelayed(
-  topic: string,
-  id: string,
-  dueMs: number,
-): Promise<ScheduledRecord | undefined> {
-  let after: Pick<ScheduledRecord, "deliverAt" | "id"> | undefined = { id, deliverAt: dueMs - 1 };
-  while (after !== undefined && after.deliverAt <= dueMs) {
-    const records: readonly ScheduledRecord[] = (
-      await admin.scheduled.list({ topic, after, limit: 500 })
-    ).records;
-    const found = records.find((record) => record.id === id);
-    if (found !== undefined) {
-      return found;
-    }
-    after = records.at(-1);
-  }
-  return undefined;
-}
-
 async function findJob(
   groupId: string,
   [topic = "", partition, offset]: readonly string[],
   query: URLSearchParams,
 ): Promise<Found> {
-  const [recordId, delayedId] = [query.get("id"), query.get("delayed")];
-  const asJob = (record?: ScheduledRecord): Found =>
-    record ? { ...record, state: "delayed" } : null;
-  if (delayedId !== null) {
-    return asJob(await findDelayed(topic, delayedId, Number(query.get("due"))));
-  }
   // An older job of the id may wait in the topic, and the brokers would describe that one.
-  const successor =
-    recordId !== null && query.get("state") === "delayed"
-      ? await admin.scheduled.get({ topic, recordId })
-      : undefined;
-  if (successor !== undefined) {
-    return asJob(successor);
+  const delayed = await findDelayed(topic, query.get("delayed") ?? "");
+  if (delayed !== undefined) {
+    return delayed;
   }
+  const jobId = query.get("id");
   const name =
-    recordId === null
+    jobId === null
       ? { topic, partition: Number(partition), offset: Number(offset) }
-      : { topic, jobId: recordId };
+      : { topic, jobId };
   const job = await admin.queues.job(groupId, name);
   if (job.state === "delayed") {
-    const { deliverAt, recordId: ownId, scheduledId } = job;
-    return asJob(
-      await (ownId === ""
-        ? findDelayed(topic, scheduledId, deliverAt)
-        : admin.scheduled.get({ topic, recordId: ownId })),
-    );
+    return (await findDelayed(topic, job.scheduledId)) ?? null;
   }
   return job.offset === null ? null : job;
+}
+
+/** Resolves to the open letter of a job that may have failed. It outlasts the job's record. */
+async function findLetter(
+  groupId: string,
+  job: Found | undefined,
+  signal: AbortSignal,
+): Promise<Choice | null> {
+  if (
+    (job?.state !== "failed" && job?.state !== "unknown") ||
+    job.partition === null ||
+    job.offset === null
+  ) {
+    return null;
+  }
+  const { offset, partition, topic } = job;
+  const found = await lettersOfJobs(groupId, {
+    topic,
+    jobs: [{ ...job, partition, offset }],
+    signal,
+  }).catch((error: unknown) => (isGone(error) ? null : Promise.reject(error)));
+  await loadSchemas(found?.letters?.map(({ record }) => record) ?? []);
+  return found?.letters?.length ? found : null;
 }
 
 export function JobView({
@@ -97,25 +90,32 @@ export function JobView({
   readonly rest: readonly string[];
 }): JSX.Element {
   const { query } = route.value;
-  const {
-    data: job,
-    error,
-    reload,
-  } = usePolling(() => findJob(groupId, rest, query), 2_000, location.hash);
-  if (job === undefined) {
-    return <Pending error={error} />;
+  const { data: job, error } = usePolling(
+    () => findJob(groupId, rest, query),
+    2_000,
+    location.hash,
+  );
+  const place = job && "offset" in job && [job.state, job.topic, job.partition, job.offset];
+  const failure = usePolling((signal) => findLetter(groupId, job, signal), 5_000, place);
+  if (job === undefined || (job?.state === "unknown" && failure.data === undefined)) {
+    return <Pending error={error ?? failure.error} />;
   }
-  const jobId = job !== null && "jobId" in job ? job.jobId : query.get("id");
+  const letter = failure.data?.letters?.[0];
+  const jobId =
+    job !== null && "jobId" in job
+      ? job.jobId
+      : ((letter && jobIdOfLetter(letter)) ?? query.get("id"));
+  const state = letter ? "failed" : job?.state;
   return (
     <>
       <div class="head job-head">
         <h1>
           <a href={link(["queues", groupId])}>{groupId}</a> <span>/</span>{" "}
-          {shownId(jobId ?? query.get("delayed") ?? rest.slice(1).join(":"))}
+          {shownId(jobId ?? rest.slice(1).join(":"))}
         </h1>
-        {job && <State tone={tones[job.state]}>{job.state}</State>}
+        {state && <State tone={tones[state]}>{state}</State>}
+        {job?.state === "failed" && <LatestRun groupId={groupId} job={job} />}
       </div>
-      <Problem error={error} />
       {job === null ? (
         <Empty title="The job was not found">
           <p>
@@ -125,7 +125,7 @@ export function JobView({
           </p>
         </Empty>
       ) : (
-        <Details groupId={groupId} job={job} onChange={reload} />
+        <Details groupId={groupId} job={job} failure={failure} />
       )}
     </>
   );
@@ -134,11 +134,12 @@ export function JobView({
 function Details(props: {
   readonly groupId: string;
   readonly job: NonNullable<Found>;
-  readonly onChange: () => void;
+  readonly failure: Polled<Choice | null>;
 }): JSX.Element {
-  const { groupId, job, onChange } = props;
+  const { failure, groupId, job } = props;
+  const letter = failure.data?.letters?.[0];
   if (job.state === "delayed") {
-    return <Delayed record={job} onChange={onChange} />;
+    return <Delayed record={job} />;
   }
   if (job.offset === -1) {
     return <p>The job was removed while it was delayed.</p>;
@@ -149,13 +150,19 @@ function Details(props: {
   }
   return (
     <>
-      <Facts facts={job.state === "unknown" ? [["Topic", job.topic]] : factsOf(job)} />
-      {job.state !== "unknown" && <JobReport groupId={groupId} job={job} onChange={onChange} />}
-      {job.state === "failed" && <LatestRun groupId={groupId} job={job} />}
-      {(job.state === "failed" || job.state === "unknown") && (
-        <Failure key={job.offset} groupId={groupId} job={job} {...position} />
-      )}
-      <StoredRecord {...position} />
+      <Facts
+        facts={
+          job.state === "unknown"
+            ? [
+                ["Topic", job.topic],
+                ["Attempts", letter?.attempts],
+              ]
+            : factsOf(job)
+        }
+      />
+      {job.state !== "unknown" && <JobReport groupId={groupId} job={job} />}
+      {(job.state === "failed" || job.state === "unknown") && <Failure job={job} {...failure} />}
+      <StoredRecord {...position} letter={letter} hasFailed={job.state === "failed"} />
     </>
   );
 }
@@ -245,99 +252,77 @@ function Facts({ facts }: { readonly facts: readonly Fact[] }): JSX.Element {
   );
 }
 
-function Delayed({
-  onChange,
-  record,
-}: {
-  readonly onChange: () => void;
-  readonly record: ScheduledRecord;
-}): JSX.Element {
+function Delayed({ record }: { readonly record: DelayedJob }): JSX.Element {
   const [change, setChange] = useState<DelayedChange>();
-  const { deliverAt, key, topic, value, valueBytes } = record;
-  const close = (): void => {
-    setChange(undefined);
-    onChange();
-  };
+  const { key, value } = record;
   return (
     <>
-      <Facts
-        facts={[
-          ["Topic", topic],
-          ["Due", fullTime(deliverAt)],
-        ]}
-      />
+      <Facts facts={[["Topic", record.topic], timeFact("Due", record.deliverAt)]} />
       <DelayedButtons record={record} onChoose={setChange} />
-      <h2>
-        Value
-        {value !== null &&
-          value.length < valueBytes &&
-          `: the first ${value.length} of ${count(valueBytes)} bytes`}
-      </h2>
-      <p class="data job-text">
-        <BytesPreview bytes={value} length={1_000} absent="tombstone" />
-      </p>
-      <h2>Key</h2>
-      <p class="data job-text">
-        <BytesPreview bytes={key} length={1_000} absent="none" />
-      </p>
-      {change && <DelayedDialog {...change} onClose={close} />}
+      <div class="job-result">
+        <ValueView bytes={value} label="Value" />
+      </div>
+      <div class="job-result">
+        <ValueView bytes={key} label="Key" />
+      </div>
+      {change && <DelayedDialog {...change} onClose={() => setChange(undefined)} />}
     </>
   );
 }
 
 function Failure({
-  groupId,
+  data,
+  error,
   job,
-  offset,
-  partition,
-  topic,
-}: JobPosition & { readonly groupId: string; readonly job: JobStatus }): JSX.Element {
-  const { data, error, reload } = usePolling(readFailedCounts, 10_000);
-  if (data === undefined) {
-    return <Problem error={error} />;
-  }
-  for (const letters of data.topics) {
-    const letter = letters.open.find(
-      ({ group, origin }) =>
-        group === groupId &&
-        origin?.topic === topic &&
-        origin.partition === partition &&
-        origin.offset === offset,
-    );
-    if (letter !== undefined) {
-      return (
-        <>
-          <h2>Failed at {fullTime(letter.failedAtMs)}</h2>
-          <Snippet label="the error" code={letter.stack ?? letter.cause} />
-          <LetterActions chosen={[letter]} onDone={reload} />
-        </>
-      );
-    }
-  }
-  return (
+}: Polled<Choice | null> & { readonly job: JobStatus }): JSX.Element {
+  const letter = data?.letters?.[0];
+  return data && letter ? (
+    <>
+      <h2>Failed at {fullTime(letter.failedAtMs)}</h2>
+      <Snippet label="the error" code={letter.stack ?? letter.cause} />
+      <LetterActions subject="1" choose={() => data} />
+    </>
+  ) : (
     <>
       {"error" in job && job.error !== undefined && <Snippet label="the error" code={job.error} />}
-      <p class="quiet">
-        {data.isComplete
-          ? "No open dead letter of this job was found."
-          : "Some dead-letter topics are too long or unreadable for this page. Retry the job with millrace queues retry."}
-      </p>
+      {data === null ? (
+        <p class="quiet">No open dead letter of this job is in {deadLetterTopicOf(job.topic)}.</p>
+      ) : (
+        <Problem error={error} />
+      )}
     </>
   );
 }
 
-function StoredRecord({ offset, partition, topic }: JobPosition): JSX.Element {
-  const { data, error } = usePolling(
-    () => findRecord(topic, partition, offset),
-    0,
-    `${topic} ${partition} ${offset}`,
-  );
+function StoredRecord(
+  props: JobPosition & { readonly letter?: FailedRecord | undefined; readonly hasFailed?: boolean },
+): JSX.Element {
+  const { hasFailed, letter, offset, partition, topic } = props;
+  const { data, error } = usePolling(() => findRecord(topic, partition, offset), 0, [
+    topic,
+    partition,
+    offset,
+  ]);
   if (data === undefined) {
     return <Problem error={error} />;
   }
-  return "record" in data ? (
-    <RecordPanel record={data.record} onSendAgain={undefined} />
-  ) : (
-    <p class="quiet">The topic does not have this record.</p>
+  const own = "record" in data ? data.record : undefined;
+  const record = own ?? letter?.record;
+  const { expiresAt = Number.POSITIVE_INFINITY } = own ?? {};
+  return (
+    <>
+      {hasFailed && !letter && expiresAt < Date.now() && (
+        <p>
+          The job's time to live ended at {fullTime(expiresAt)}. A job fails without running after
+          that.
+        </p>
+      )}
+      {!own && (
+        <p class="quiet">
+          The topic does not have this record{letter && " any more, so this is its dead letter"}.
+        </p>
+      )}
+      {record && <RecordPanel record={record} onSendAgain={undefined} />}
+    </>
   );
 }

@@ -1,27 +1,23 @@
 // One queue: its jobs by state, and its pause.
 
-import type { QueueJob, QueueSettings } from "millrace";
+import type { QueueSettings } from "millrace";
 import type { JSX } from "preact";
-import { useRef, useState } from "preact/hooks";
-import { admin, reason } from "../data/cluster.js";
-import { count, duration, plural } from "../data/format.js";
-import { type Polled, usePolling } from "../data/polling.js";
-import {
-  type FailedCounts,
-  type QueueFigures,
-  readDoneCount,
-  readFailedCounts,
-  readQueue,
-} from "../data/queues.js";
+import { useRef } from "preact/hooks";
+import { admin } from "../data/cluster.js";
+import { isGone } from "../data/errors.js";
+import { count, exactDuration, plural } from "../data/format.js";
+import { usePolling } from "../data/polling.js";
+import { type QueueFigures, readDoneCount, readQueue } from "../data/queues.js";
 import { link, route } from "../data/router.js";
-import { Button, notify, Pending, Problem, State } from "../ui/bits.js";
-import { LetterActions } from "../views/dead-letters/letter-actions.js";
+import { attempt, Button, Empty, Pending, Problem, State } from "../ui/bits.js";
 import { AttemptsChart } from "./attempts-chart.js";
 import { Bottleneck } from "./bottleneck.js";
+import { FailedJobs } from "./failed-jobs.js";
 import { JobList, JobSearch, searchText } from "./job-list.js";
-import { type DelayedJob, hasText, type JobSource } from "./job-pages.js";
-import { delayedJobs, failedJobOf, failedJobs, storedJobs } from "./job-sources.js";
+import type { Job, JobSource } from "./job-pages.js";
+import { delayedJobs, storedJobs } from "./job-sources.js";
 import { ListActions } from "./list-actions.js";
+import { Schedules } from "./schedules.js";
 import { shownId } from "./shown-id.js";
 
 const tabs = {
@@ -34,11 +30,8 @@ const tabs = {
 } as const;
 const states = Object.keys(tabs) as (keyof typeof tabs)[];
 
-export function failedCountOf(groupId: string, failed: FailedCounts | undefined): string {
-  return failed === undefined
-    ? "–"
-    : `${count(failed.byGroup.get(groupId) ?? 0)}${failed.isComplete ? "" : "+"}`;
-}
+export const failedCountOf = ({ failed, isFailedUpperBound }: Partial<QueueFigures>): string =>
+  failed === undefined ? "–" : `${isFailedUpperBound ? "≤ " : ""}${count(failed)}`;
 
 export const jobCountOf = (
   queue: Partial<QueueFigures>,
@@ -46,54 +39,47 @@ export const jobCountOf = (
 ): string => `${state === "waiting" && queue.isUpperBound ? "≤ " : ""}${count(queue[state] ?? 0)}`;
 
 export function QueueView({ groupId }: { readonly groupId: string }): JSX.Element {
-  const { data: queue, error, reload } = usePolling(() => readQueue(groupId), 2_000);
-  const failed = usePolling(readFailedCounts, 10_000);
+  const { data: queue, error } = usePolling(() => readQueue(groupId), 2_000);
   const done = usePolling(
     async () => queue && (await readDoneCount(groupId, queue.topics)),
     5_000,
     queue?.topics.join(),
   );
-  const [revision, setRevision] = useState<number>();
   const firstTab = useRef<keyof typeof tabs>(undefined);
   if (queue === undefined) {
-    return <Pending error={error} />;
+    return isGone(error) ? (
+      <Empty title={`There is no queue ${groupId}`}>
+        <a href={link(["queues"])}>All queues</a>
+      </Empty>
+    ) : (
+      <Pending error={error} />
+    );
   }
   // The view stays on its first tab while the counts change.
-  firstTab.current ??= states.find((each) =>
-    each === "failed" ? failed.data?.byGroup.has(groupId) : each !== "done" && queue[each] > 0,
-  );
+  firstTab.current ??= states.find((each) => each !== "done" && (queue[each] ?? 0) > 0);
   const linked = route.value.query.get("state");
   const state = states.find((each) => each === linked) ?? firstTab.current ?? "waiting";
   const { topics } = queue;
-  const ended = { failed: failedCountOf(groupId, failed.data), done: done.data ?? "–" };
-  const refresh = (): void => {
-    reload();
-    setRevision(Date.now());
-  };
-  const listOf = <J extends QueueJob | DelayedJob>(
+  const ended = { failed: failedCountOf(queue), done: done.data ?? "–" };
+  const listOf = <J extends Job>(
     listed: Exclude<typeof state, "failed" | "done">,
     source: JobSource<J>,
-    includes: (job: J) => boolean = () => true,
-  ): JSX.Element => {
-    const list = { groupId, source, includes };
-    return (
-      <>
-        <ListActions
-          {...list}
-          key={listed}
-          state={listed}
-          text={searchText()}
-          total={queue[listed]}
-          onDone={refresh}
-        />
-        <JobList {...list} label={`${listed} jobs`} revision={revision} />
-      </>
-    );
-  };
+  ): JSX.Element => (
+    <>
+      <ListActions
+        key={listed}
+        groupId={groupId}
+        source={source}
+        state={listed}
+        text={searchText()}
+        total={queue[listed]}
+      />
+      <JobList groupId={groupId} source={source} label={`${listed} jobs`} />
+    </>
+  );
   return (
     <>
-      <Head groupId={groupId} queue={queue} onChange={reload} />
-      <Problem error={error} />
+      <Head groupId={groupId} queue={queue} />
       <Bottleneck groupId={groupId} queue={queue} />
       <AttemptsChart activity={queue.activity} />
       <nav class="tabs job-states" aria-label="States">
@@ -111,11 +97,8 @@ export function QueueView({ groupId }: { readonly groupId: string }): JSX.Elemen
       <JobSearch />
       {searchText() !== "" &&
         topics.map((topic) => <JobWithId key={topic} groupId={groupId} topic={topic} />)}
-      {state === "failed" && <FailedJobs groupId={groupId} failed={failed} />}
-      {state === "delayed" &&
-        listOf(state, delayedJobs(topics.length === 1 ? topics[0] : undefined), ({ topic }) =>
-          topics.includes(topic),
-        )}
+      {state === "failed" && <FailedJobs groupId={groupId} queue={queue} />}
+      {state === "delayed" && listOf(state, delayedJobs(topics))}
       {state === "done" &&
         topics.map((topic) => (
           <JobList
@@ -129,6 +112,9 @@ export function QueueView({ groupId }: { readonly groupId: string }): JSX.Elemen
         state !== "done" &&
         state !== "delayed" &&
         listOf(state, storedJobs(groupId, state))}
+      {topics.map((topic) => (
+        <Schedules key={topic} topic={topic} />
+      ))}
     </>
   );
 }
@@ -136,9 +122,8 @@ export function QueueView({ groupId }: { readonly groupId: string }): JSX.Elemen
 function Head(props: {
   readonly groupId: string;
   readonly queue: QueueFigures & { readonly workers: number };
-  readonly onChange: () => void;
 }): JSX.Element {
-  const { groupId, onChange } = props;
+  const { groupId } = props;
   const { maxRunning, maxRunningPerKey, paused, prioritized, rateLimit, topics, workers } =
     props.queue;
   const { limitPerKey, lockMs, pausedKeys } = props.queue;
@@ -149,21 +134,22 @@ function Head(props: {
         ? "unfinished jobs expire"
         : props.queue.keepUnfinished && "keeps unfinished jobs",
     rateLimit:
-      rateLimit && `at most ${plural(rateLimit.max, "job")} in ${duration(rateLimit.perMs)}`,
+      rateLimit && `at most ${plural(rateLimit.max, "job")} in ${exactDuration(rateLimit.perMs)}`,
     maxRunning: maxRunning && `at most ${count(maxRunning)} running`,
     maxRunningPerKey: maxRunningPerKey && `at most ${count(maxRunningPerKey)} running per key`,
     limitPerKey:
       limitPerKey &&
-      `at most ${plural(limitPerKey.max, "job")} per key in ${duration(limitPerKey.perMs)}`,
+      `at most ${plural(limitPerKey.max, "job")} per key in ${exactDuration(limitPerKey.perMs)}`,
     pausedKeys: pausedKeys && plural(pausedKeys.length, "paused key"),
-    lockMs: lockMs && `locks of ${duration(lockMs)}`,
+    lockMs: lockMs && `locks of ${exactDuration(lockMs)}`,
   };
   const action = paused ? "resume" : "pause";
-  const toggle = (): void => {
-    admin.queues[action](groupId).then(onChange, (error: unknown) =>
-      notify(`Could not ${action} ${groupId}: ${reason(error)}`),
-    );
-  };
+  const toggle = (): Promise<void> =>
+    attempt(`${action} ${groupId}`, async () => {
+      // The broker takes settings for a queue that is still to come, which a deleted one must not get.
+      await admin.describeGroup(groupId);
+      await admin.queues[action](groupId);
+    });
   return (
     <div class="head">
       <h1>
@@ -203,37 +189,5 @@ function JobWithId({
         The job {shownId(recordId)} of {topic}: {data.state}
       </a>
     </p>
-  );
-}
-
-function FailedJobs({
-  failed,
-  groupId,
-}: {
-  readonly failed: Polled<FailedCounts>;
-  readonly groupId: string;
-}): JSX.Element {
-  const { data, error, reload } = failed;
-  if (data === undefined) {
-    return <Pending error={error} />;
-  }
-  return (
-    <>
-      {!data.isComplete && (
-        <Problem error="Some dead-letter topics are too long or unreadable for this list. The view Dead letters has them." />
-      )}
-      {data.topics.map((letters) => {
-        const own = letters.open.filter(
-          (letter) => letter.group === groupId && hasText(failedJobOf(letter), searchText()),
-        );
-        return own[0] && <LetterActions key={own[0].record.topic} chosen={own} onDone={reload} />;
-      })}
-      <JobList
-        label="failed jobs"
-        groupId={groupId}
-        source={failedJobs(groupId, data.topics)}
-        revision={data}
-      />
-    </>
   );
 }

@@ -1,26 +1,19 @@
 // All queues with their jobs by state, the schedules, and the delayed records.
 
-import type { ScheduleListing } from "millrace";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { admin } from "../data/cluster.js";
 import { count, duration, plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
-import {
-  type FailedCounts,
-  PAGE_QUEUES,
-  type QueueRow,
-  readFailedCounts,
-  readQueues,
-} from "../data/queues.js";
+import { PAGE_QUEUES, type QueueRow, readQueues } from "../data/queues.js";
 import { link } from "../data/router.js";
-import { Button, Empty, Pending, Problem, Snippet, State } from "../ui/bits.js";
+import { Empty, Pending, Problem, Snippet, State } from "../ui/bits.js";
+import { Pages } from "../ui/navigation.js";
 import { type Column, Table } from "../ui/table.js";
 import { JobView } from "./job.js";
 import { JobList, JobSearch } from "./job-list.js";
 import { delayedJobs } from "./job-sources.js";
-import { When } from "./job-texts.js";
 import { failedCountOf, jobCountOf, QueueView } from "./queue.js";
+import { Schedules } from "./schedules.js";
 import "./jobs.css";
 
 const code = `const queue = client.queue(defineQueue("emails"));
@@ -38,7 +31,7 @@ const figure = (
     row[state] === undefined ? <em title={row.failure}>unknown</em> : jobCountOf(row, state),
 });
 
-const queueColumns = (failed: FailedCounts | undefined): readonly Column<QueueRow>[] => [
+const queueColumns: readonly Column<QueueRow>[] = [
   {
     title: "Name",
     class: "name wide",
@@ -55,7 +48,7 @@ const queueColumns = (failed: FailedCounts | undefined): readonly Column<QueueRo
   figure("Running", "running"),
   figure("Retrying", "retrying"),
   figure("Delayed", "delayed"),
-  { title: "Failed", isNumber: true, cell: ({ groupId }) => failedCountOf(groupId, failed) },
+  { title: "Failed", isNumber: true, cell: failedCountOf },
   {
     title: "Oldest",
     isNumber: true,
@@ -63,21 +56,6 @@ const queueColumns = (failed: FailedCounts | undefined): readonly Column<QueueRo
     cell: ({ oldestTimestamp = null }) =>
       oldestTimestamp === null ? "–" : duration(Math.max(0, Date.now() - oldestTimestamp)),
   },
-];
-
-const scheduleColumns: readonly Column<ScheduleListing>[] = [
-  { title: "Id", class: "wide", cell: ({ id }) => id },
-  {
-    title: "Topic",
-    class: "name minor",
-    cell: ({ topic }) => <a href={link(["topics", topic])}>{topic}</a>,
-  },
-  {
-    title: "Runs",
-    cell: ({ cron, everyMs, timeZone }) =>
-      everyMs === undefined ? `${cron} (${timeZone})` : `every ${duration(everyMs)}`,
-  },
-  { title: "Next run", cell: ({ nextAt }) => <When atMs={nextAt} /> },
 ];
 
 export function QueuesView({
@@ -97,55 +75,9 @@ export function QueuesView({
   );
 }
 
-interface PagesProps {
-  readonly of: string;
-  /** From 0. */
-  readonly page: number;
-  readonly hasNext: boolean;
-  readonly onPage: (page: number) => void;
-}
-
-function Pages({ hasNext, of, onPage, page }: PagesProps): JSX.Element | null {
-  return page === 0 && !hasNext ? null : (
-    <nav class="actions" aria-label={`Pages of ${of}`}>
-      <Button disabled={page === 0} onClick={() => onPage(page - 1)}>
-        Previous
-      </Button>
-      <Button disabled={!hasNext} onClick={() => onPage(page + 1)}>
-        Next
-      </Button>
-      <span class="quiet">Page {page + 1}</span>
-    </nav>
-  );
-}
-
-function Schedules(): JSX.Element {
-  // The last id of each page before this one.
-  const [ends, setEnds] = useState<readonly string[]>([]);
-  const after = ends.at(-1);
-  const { data, error } = usePolling(() => admin.schedules.page({ after }), 5_000, after);
-  const { next, schedules = [] } = data ?? {};
-  return schedules.length === 0 && after === undefined ? (
-    <Problem error={error} />
-  ) : (
-    <>
-      <h2>Schedules</h2>
-      <Problem error={error} />
-      <Table label="Schedules" columns={scheduleColumns} rows={schedules} keyOf={({ id }) => id} />
-      <Pages
-        of="schedules"
-        page={ends.length}
-        hasNext={next !== undefined}
-        onPage={(page) => setEnds([...ends, next ?? ""].slice(0, page))}
-      />
-    </>
-  );
-}
-
 function AllQueues(): JSX.Element {
   const [page, setPage] = useState(0);
   const { data, error } = usePolling(() => readQueues(page), 2_000, page);
-  const failed = usePolling(readFailedCounts, 10_000);
   if (data === undefined) {
     return <Pending error={error} />;
   }
@@ -159,7 +91,6 @@ function AllQueues(): JSX.Element {
         <h1>Queues</h1>
         <span class="fill">{plural(queueCount, "queue")}</span>
       </div>
-      <Problem error={error ?? failed.error} />
       {full.length === 0 ? null : (
         <Problem
           error={`${full.join(", ")}: no new records are handed out, because too many are running or wait for a retry.`}
@@ -173,7 +104,7 @@ function AllQueues(): JSX.Element {
       ) : (
         <Table
           label="Queues"
-          columns={queueColumns(failed.data)}
+          columns={queueColumns}
           rows={queues}
           keyOf={({ groupId }) => groupId}
         />

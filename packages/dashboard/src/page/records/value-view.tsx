@@ -17,9 +17,9 @@ export function ValueView({
   readonly label: string;
 }): JSX.Element {
   const detected = useMemo(() => formatOf(bytes), [bytes]);
-  const [chosen, setChosen] = useState<{ bytes: unknown; format: Format }>();
+  const [chosen, setChosen] = useState<{ detected: Format; format: Format }>();
   const [isWhole, setWhole] = useState(false);
-  const format = chosen?.bytes === bytes ? chosen.format : detected;
+  const format = chosen?.detected === detected ? chosen.format : detected;
   const isCut = !isWhole && bytes !== null && bytes.length > SHOWN_BYTES;
   const tokens = useMemo(
     () =>
@@ -44,7 +44,7 @@ export function ValueView({
               (each) => each === "Hex" || each === "Text" || each === detected,
             )}
             chosen={format}
-            onChoose={(each) => setChosen({ bytes, format: each })}
+            onChoose={(each) => setChosen({ detected, format: each })}
           />
         )}
         {bytes === null ? null : (

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { layersOf } from "./layers.js";
+import { layersOf, routesOf } from "./layers.js";
 
 test("a table lies beside the stream that joins it", () => {
   const edges = [
@@ -22,4 +22,17 @@ test("a cycle and a box without edges are still shown", () => {
       .flat()
       .sort(),
   ).toEqual(["a", "b", "c"]);
+});
+
+test("an edge that skips a row has a place of its own there", () => {
+  const { paths, rows } = routesOf(
+    [],
+    [
+      ["a", "b"],
+      ["b", "c"],
+      ["a", "c"],
+    ],
+  );
+  expect(rows).toEqual([["a"], ["b", "lane 2 0"], ["c"]]);
+  expect(paths[2]).toEqual(["a", "lane 2 0", "c"]);
 });

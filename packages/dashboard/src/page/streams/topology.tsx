@@ -4,14 +4,19 @@ import type { ApplicationDescription } from "@millrace/streams/internal";
 import type { JSX } from "preact";
 import { count } from "../data/format.js";
 import { link } from "../data/router.js";
-import { type Edge, layersOf } from "./layers.js";
+import { type Edge, isLane, routesOf } from "./layers.js";
 import "./topology.css";
 
-const WIDTH = 164;
 const HEIGHT = 52;
-const COLUMN = WIDTH + 12;
-const ROW = HEIGHT + 32;
+const ROW = HEIGHT + 40;
+const GAP = 12;
+const LANE_WIDTH = 16;
 
+/** A box is as wide as its name, because names often differ only at their ends. */
+const widthOf = (id: string): number =>
+  isLane(id) ? LANE_WIDTH : Math.max(164, 24 + 8.5 * (id.length - id.indexOf(":") - 1));
+
+/** The middle of a box's upper edge. */
 interface Point {
   readonly x: number;
   readonly y: number;
@@ -24,12 +29,16 @@ const edgesOf = ({ edges, stores }: ApplicationDescription): readonly Edge[] =>
     topics.map((topic): Edge => [`topic:${topic}`, `store:${name}`]),
   );
 
-/** An arrow that skips rows bends around their boxes. */
-function arrow(from: Point, to: Point): string {
-  const [startX, startY, endX] = [from.x + WIDTH / 2, from.y + HEIGHT, to.x + WIDTH / 2];
-  const bend = to.y - from.y > ROW ? COLUMN * 0.8 : 0;
-  const curve = `C${startX + bend} ${startY + 20} ${endX + bend} ${to.y - 26} ${endX} ${to.y - 6}`;
-  return `M${startX} ${startY}${curve}v6m-4 -6l4 6l4 -6`;
+/** An arrow bends only between rows, where no box is. */
+function arrow(points: readonly Point[]): string {
+  const steps = points.map(({ x, y }, index) => {
+    const last = points[index - 1];
+    const bend = y - (ROW - HEIGHT) / 2;
+    return last === undefined
+      ? `M${x} ${y + HEIGHT}`
+      : `V${last.y + HEIGHT}C${last.x} ${bend} ${x} ${bend} ${x} ${y - 6}v6`;
+  });
+  return `${steps.join("")}m-4 -6l4 6l4 -6`;
 }
 
 function Box({
@@ -67,31 +76,48 @@ export function Topology({
 }): JSX.Element {
   const edges = edgesOf(application);
   const inputs = application.topics.filter(({ role }) => role !== "changelog");
-  const rows = layersOf(
+  const { paths, rows } = routesOf(
     inputs.map(({ name }) => `topic:${name}`),
     edges,
   );
-  const columns = Math.max(1, ...rows.map(({ length }) => length));
+  const rowWidths = rows.map((row) => row.reduce((sum, id) => sum + widthOf(id) + GAP, -GAP));
+  const width = Math.max(0, ...rowWidths);
   const places = new Map<string, Point>();
-  for (const [row, boxes] of rows.entries()) {
-    for (const [column, id] of boxes.entries()) {
-      places.set(id, { x: (column + (columns - boxes.length) / 2) * COLUMN, y: row * ROW });
+  for (const [index, row] of rows.entries()) {
+    let left = (width - (rowWidths[index] ?? 0)) / 2;
+    for (const id of row) {
+      places.set(id, { x: left + widthOf(id) / 2, y: index * ROW });
+      left += widthOf(id) + GAP;
     }
   }
+  const { deadLetter } = application;
   return (
     <section class="topology" aria-label="Topology">
-      <svg width={(columns - 1) * COLUMN + WIDTH} height={(rows.length - 1) * ROW + HEIGHT}>
+      <svg width={width} height={(rows.length - 1) * ROW + HEIGHT}>
         <title>{edges.map((edge) => edge.join(" feeds ")).join("\n")}</title>
-        {edges.map((edge) => {
-          const [from, to] = edge.map((id) => places.get(id));
-          return from && to && <path key={edge.join()} d={arrow(from, to)} />;
-        })}
-        {Array.from(places, ([id, place]) => (
-          <foreignObject key={id} {...place} width={WIDTH} height={HEIGHT}>
-            <Box id={id} application={application} />
-          </foreignObject>
+        {paths.map((path) => (
+          <path key={path.join()} d={arrow(path.flatMap((id) => places.get(id) ?? []))} />
         ))}
+        {[...places]
+          .filter(([id]) => !isLane(id))
+          .map(([id, { x, y }]) => (
+            <foreignObject
+              key={id}
+              x={x - widthOf(id) / 2}
+              y={y}
+              width={widthOf(id)}
+              height={HEIGHT}
+            >
+              <Box id={id} application={application} />
+            </foreignObject>
+          ))}
       </svg>
+      {deadLetter !== undefined && (
+        <p>
+          Records that fail in any step go to{" "}
+          <a href={link(["dead-letters", deadLetter])}>{deadLetter}</a>.
+        </p>
+      )}
     </section>
   );
 }

@@ -2,6 +2,7 @@
 
 import type { JSX } from "preact";
 import { link, route, setQuery } from "../data/router.js";
+import { Button } from "./bits.js";
 
 /** A tab's label, and its step in the address. The first tab has none. */
 type Tab = readonly [label: string, step: string | undefined, ...rest: unknown[]];
@@ -39,3 +40,25 @@ export const NameFilter = ({ of }: { readonly of: string }): JSX.Element => (
     onInput={(event) => setQuery({ q: event.currentTarget.value })}
   />
 );
+
+interface PagesProps {
+  readonly of: string;
+  /** From 0. */
+  readonly page: number;
+  readonly hasNext: boolean;
+  readonly onPage: (page: number) => void;
+}
+
+export function Pages({ hasNext, of, onPage, page }: PagesProps): JSX.Element | null {
+  return page === 0 && !hasNext ? null : (
+    <nav class="actions" aria-label={`Pages of ${of}`}>
+      <Button disabled={page === 0} onClick={() => onPage(page - 1)}>
+        Previous
+      </Button>
+      <Button disabled={!hasNext} onClick={() => onPage(page + 1)}>
+        Next
+      </Button>
+      <span class="quiet">Page {page + 1}</span>
+    </nav>
+  );
+}

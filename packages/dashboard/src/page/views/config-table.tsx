@@ -9,7 +9,7 @@ import {
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { admin } from "../data/cluster.js";
-import { bytes, duration } from "../data/format.js";
+import { bytes, exactDuration } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { pasteable, plainSetting, type RemovalPlan } from "../data/shared.js";
 import { attempt, Button, notify, Pending, Problem } from "../ui/bits.js";
@@ -108,7 +108,7 @@ function readable({ key, value }: ConfigEntry): JSX.Element {
   const isLong = Number.isInteger(number) && number >= 1000;
   const meaning =
     isLong && key.endsWith(".ms")
-      ? duration(number)
+      ? exactDuration(number)
       : isLong && key.includes("bytes")
         ? bytes(number)
         : "";

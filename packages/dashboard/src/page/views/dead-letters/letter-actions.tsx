@@ -2,86 +2,124 @@
 
 import type { FailedRecord } from "millrace";
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import { cluster } from "../../data/cluster.js";
 import { count, plural } from "../../data/format.js";
-import { usePolling } from "../../data/polling.js";
+import { type Polled, useSnapshot } from "../../data/polling.js";
 import {
   countOf,
   describeReplay,
   heldNotes,
+  type LetterFilter,
   type LetterOutcome,
   refusalIn,
+  type Settled,
   settleLetters,
 } from "../../data/records.js";
-import { Button, notify } from "../../ui/bits.js";
+import { Button, notify, Pending } from "../../ui/bits.js";
 import { Dialog, Form } from "../../ui/dialog.js";
 
-interface Choice {
-  /** Letters of one topic. */
-  readonly chosen: readonly FailedRecord[];
+/** All letters of the topic that meet the filter, or exactly the given ones. */
+export interface Choice {
+  readonly topic: string;
+  readonly filter?: LetterFilter;
+  readonly letters?: readonly FailedRecord[];
 }
 
-const topicOf = ({ chosen }: Choice): string => chosen[0]?.record.topic ?? "";
+/** Called once for each dialog, which keeps its letters while the list behind it changes. */
+type Choose = (signal: AbortSignal) => Choice | Promise<Choice>;
+type Query = Parameters<typeof settleLetters>[1];
 
-const settle = (
-  choice: Choice,
-  options: Parameters<typeof settleLetters>[1],
-): ReturnType<typeof settleLetters> =>
-  settleLetters(
-    { client: cluster(), topic: topicOf(choice) },
-    { ...options, letters: choice.chosen },
-  );
+interface DialogProps {
+  readonly choose: Choose;
+  readonly onClose: () => void;
+}
 
-export function LetterActions({
-  onDone,
-  ...choice
-}: Choice & { readonly onDone: () => void }): JSX.Element {
-  // The dialog keeps the letters that it has asked about, while the list behind it changes.
-  const [asked, setAsked] = useState<Choice & { readonly drops: boolean }>();
-  const { chosen } = choice;
-  const withOrigin = chosen.filter(({ origin }) => origin !== undefined);
-  const close = (): void => {
-    setAsked(undefined);
-    onDone();
-  };
-  const Confirmation = asked?.drops ? DropDialog : ReplayDialog;
+interface Plan {
+  readonly topic: string;
+  /** The outcome of a dry run. */
+  readonly planned: Settled;
+  /** Leaves the letters open that have arrived since the dry run. */
+  carryOut(onProgress: (count: number) => void): Promise<Settled>;
+}
+
+function usePlan(choose: Choose, query: Query): Polled<Plan> {
+  const choice = useRef<Choice>(undefined);
+  return useSnapshot(async (signal): Promise<Plan> => {
+    choice.current ??= await choose(signal);
+    const { topic, ...chosen } = choice.current;
+    const source = { client: cluster(), topic };
+    const planned = await settleLetters(
+      { ...source, signal },
+      { ...query, ...chosen, isDryRun: true },
+    );
+    const start = chosen.letters ? undefined : planned.start;
+    return {
+      topic,
+      planned,
+      carryOut: (onProgress) => settleLetters(source, { ...query, ...chosen, start, onProgress }),
+    };
+  }, query);
+}
+
+export function LetterActions(props: {
+  /** The letters in the buttons' words, such as "12" or "all matches". */
+  readonly subject: string;
+  readonly disabled?: boolean;
+  readonly choose: Choose;
+}): JSX.Element {
+  const { choose, disabled = false, subject } = props;
+  const [action, setAction] = useState<"retry" | "remove">();
+  const Confirmation = action === "remove" ? DropDialog : ReplayDialog;
   return (
-    <div class="actions">
-      <Button
-        icon="again"
-        look="main"
-        disabled={withOrigin.length === 0}
-        onClick={() => setAsked({ ...choice, chosen: withOrigin, drops: false })}
-      >
-        Retry {count(withOrigin.length)}…
-      </Button>
-      <Button disabled={chosen.length === 0} onClick={() => setAsked({ ...choice, drops: true })}>
-        Remove {count(chosen.length)}…
-      </Button>
-      {asked && <Confirmation {...asked} onClose={close} />}
+    <div class="actions letter-actions">
+      {!disabled && (
+        <>
+          <Button icon="again" look="main" onClick={() => setAction("retry")}>
+            Retry {subject}…
+          </Button>
+          <Button onClick={() => setAction("remove")}>Remove {subject}…</Button>
+        </>
+      )}
+      {action && <Confirmation choose={choose} onClose={() => setAction(undefined)} />}
     </div>
   );
 }
 
-function ReplayDialog({
-  onClose,
-  ...choice
-}: Choice & { readonly onClose: () => void }): JSX.Element {
+const Progress = ({
+  done,
+  total,
+}: {
+  readonly done: number | undefined;
+  readonly total: number;
+}): JSX.Element | null =>
+  done === undefined ? null : (
+    <p class="foot">
+      <progress max={total} value={done} aria-label="Done so far" />
+      {count(done)} of {count(total)}
+    </p>
+  );
+
+const isOpen = ({ fate }: LetterOutcome): boolean => fate === "open";
+const restText = (rest: number): string =>
+  rest > 0 ? ` ${count(rest)} had left the list already.` : "";
+
+function ReplayDialog({ choose, onClose }: DialogProps): JSX.Element {
+  const [done, setDone] = useState<number>();
   const [isForAll, setForAll] = useState(false);
   const [allowed, setAllowed] = useState<readonly string[]>([]);
   const [withHeld, setWithHeld] = useState(false);
-  const query = { action: "replay", allow: allowed, isForAll, withHeld } as const;
-  const plan = usePolling(
-    () => settle(choice, { ...query, isDryRun: true }),
-    0,
-    JSON.stringify(query),
-  );
-  const { count: dueCount = 0, outcomes = [] } = plan.data ?? {};
-  const refusal = outcomes.find(({ error }) => error)?.error?.errorMessage;
+  const { data: plan, error } = usePlan(choose, {
+    action: "replay",
+    allow: allowed,
+    isForAll,
+    withHeld,
+  });
+  const { count: dueCount = 0, outcomes = [] } = plan?.planned ?? {};
+  const refusal = outcomes.find((outcome) => outcome.error)?.error?.errorMessage;
   const notes = new Set([
     ...outcomes.flatMap(describeReplay),
-    ...heldNotes(topicOf(choice), outcomes),
+    ...(plan ? heldNotes(plan.topic, outcomes) : []),
     ...(refusal ? [refusal] : []),
   ]);
   const claims = outcomes.filter(
@@ -91,27 +129,31 @@ function ReplayDialog({
   const due = outcomes.filter(({ fate }) => fate !== "open");
   const heldCount = countOf(outcomes, ({ hold }) => hold);
   const topics = [...new Set(due.map(({ topic }) => topic))];
-  const groups = [
-    ...new Set((plan.data ? due : choice.chosen).flatMap(({ group }) => group ?? [])),
-  ];
+  const groups = [...new Set(due.flatMap(({ group }) => group ?? []))];
   const reachesAll = due.some(({ fate }) => fate === "all");
-  const records = plural(dueCount, "record");
-  const submit = async (): Promise<void> => {
-    const settled = await settle(choice, query);
+  const submit = async ({ carryOut, topic }: Plan): Promise<void> => {
+    setDone(0);
+    const settled = await carryOut(setDone);
     // Ids may have got newer jobs while the dialog was open.
-    for (const text of withHeld ? [] : heldNotes(topicOf(choice), settled.outcomes)) {
+    for (const text of withHeld ? [] : heldNotes(topic, settled.outcomes)) {
       notify(text);
     }
     const refused = refusalIn(settled);
     if (refused !== undefined) {
       throw refused;
     }
-    notify(`${plural(settled.count, "record")} went back to the source topic.`);
+    notify(
+      `${plural(settled.count, "record")} went back to the source topic.${restText(dueCount - settled.count - (countOf(settled.outcomes, isOpen) - countOf(outcomes, isOpen)))}`,
+    );
     onClose();
   };
   return (
-    <Dialog title={`Retry ${records}`} onClose={onClose}>
-      <Form action="Retry" disabled={dueCount === 0} onSubmit={submit}>
+    <Dialog title={`Retry ${plan ? plural(dueCount, "record") : "records"}`} onClose={onClose}>
+      <Form
+        action="Retry"
+        disabled={dueCount === 0}
+        onSubmit={async () => plan && (await submit(plan))}
+      >
         <ClaimedSources claims={claims} allowed={allowed} onChange={setAllowed} />
         <p>
           Each record goes back to its topic{topics.length > 0 && ` (${topics.join(", ")})`},{" "}
@@ -128,13 +170,12 @@ function ReplayDialog({
             Also run {plural(heldCount, "superseded job")}, although old data may then replace new
           </label>
         )}
-        {plan.error !== undefined && (
-          <p role="alert">The replay cannot be planned: {String(plan.error)}</p>
-        )}
+        {plan === undefined && <Pending error={error} />}
         <label class="check">
           <input type="checkbox" checked={isForAll} onChange={() => setForAll(!isForAll)} />
           Send to all groups, also those that have succeeded
         </label>
+        <Progress done={done} total={dueCount} />
       </Form>
     </Dialog>
   );
@@ -178,17 +219,24 @@ function ClaimedSources({
   );
 }
 
-function DropDialog({ chosen, onClose }: Choice & { readonly onClose: () => void }): JSX.Element {
-  const subject = plural(chosen.length, "dead letter");
+function DropDialog({ choose, onClose }: DialogProps): JSX.Element {
+  const [done, setDone] = useState<number>();
+  const { data: plan, error } = usePlan(choose, { action: "drop" });
+  const total = plan?.planned.count ?? 0;
   const submit = async (): Promise<void> => {
-    await settle({ chosen }, { action: "drop" });
-    notify(`Removed ${subject}.`);
+    const removed = (await plan?.carryOut(setDone))?.count ?? 0;
+    notify(`Removed ${plural(removed, "dead letter")}.${restText(total - removed)}`);
     onClose();
   };
   return (
-    <Dialog title={`Remove ${subject}`} onClose={onClose}>
-      <Form action="Remove" look="danger" onSubmit={submit}>
+    <Dialog
+      title={`Remove ${plan ? plural(total, "dead letter") : "dead letters"}`}
+      onClose={onClose}
+    >
+      <Form action="Remove" look="danger" disabled={total === 0} onSubmit={submit}>
         <p>The dead letters leave this list, and no group gets their records again.</p>
+        {plan === undefined && <Pending error={error} />}
+        <Progress done={done} total={total} />
       </Form>
     </Dialog>
   );

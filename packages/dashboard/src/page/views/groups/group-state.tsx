@@ -9,6 +9,7 @@ const tones = { stable: "good", empty: "plain", assigning: "warn", reconciling: 
 const stallTexts = {
   "no-members": "stalled: no members",
   "no-progress": "stalled",
+  "ended-hold": "stalled: its hold has ended",
   "missing-topic": "stalled: a topic is missing",
 } as const;
 

@@ -5,7 +5,7 @@ import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { admin } from "../../data/cluster.js";
 import { count, fullTime, isUtc, plural } from "../../data/format.js";
-import { usePolling } from "../../data/polling.js";
+import { useSnapshot } from "../../data/polling.js";
 import { typedMoment } from "../../data/typed-time.js";
 import { typedInteger } from "../../records/positions.js";
 import { notify, Problem } from "../../ui/bits.js";
@@ -64,13 +64,12 @@ export function MoveGroup({
   const { error, target } = useMemo(() => targetOf(choice, text), [choice, text]);
   const atMs =
     typeof target === "object" && "timestamp" in target ? Number(target.timestamp) : undefined;
-  const plan = usePolling(
+  const plan = useSnapshot(
     async () =>
       target === undefined
         ? []
         : admin.planGroupMove(groupId, target, topic === "" ? {} : { topic }),
-    0,
-    JSON.stringify([target, topic]),
+    [target, topic],
   );
   const moves = plan.data ?? [];
   const move = async (): Promise<void> => {
