@@ -91,6 +91,12 @@ export const fullSteps = [
   verify("bun", "runtime bun apps/sdk/"),
   verify("windows", "windows", "wine"),
   verify("s3", "s3", "seaweedfs"),
+  verify(
+    "browser-s3",
+    "s3 tests/dist/harnesses/browser/main.js --only S3",
+    "chromium",
+    "seaweedfs",
+  ),
   verify("fuzz", "fuzz"),
   verify("kill-compacted", "crash --rounds 5 --compacted"),
   verify("power-cut-compacted", "crash --rounds 5 --compacted --power-cut", "shipped-node", "gcc"),

@@ -114,7 +114,9 @@ async function readPages(page: Page, { look }: Scene): Promise<void> {
   await look("done");
   await follow(page, "Failed 3");
   await search(page, "umbrella");
-  await page.getByRole("button", { name: "Retry 2…" }).waitFor();
+  await press(page, "Retry all matches…");
+  await page.getByRole("heading", { name: "Retry 2 records" }).waitFor();
+  await press(page, "Close");
   await look("dead-search");
   await openQueue(page);
 }

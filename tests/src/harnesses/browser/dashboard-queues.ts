@@ -75,25 +75,28 @@ async function changeDelayedJobs(page: Page, { look }: Scene): Promise<void> {
   await press(page, "Run now tomorrow");
   await press(page, "Run now");
   await page.getByRole("link", { name: "Waiting 31" }).waitFor();
-  await follow(page, /^\d+-\d+-/);
+  await follow(page, /^job-\d+-/);
   await page.getByRole("heading", { name: "Value" }).waitFor();
-  await press(page, /^Remove \d/);
+  await press(page, /^Remove job-/);
   await press(page, "Remove");
   await page.getByText("The job was not found").waitFor();
   await follow(page, group);
 }
 
 async function retryDeadJob(page: Page, { look }: Scene): Promise<void> {
-  await follow(page, "Failed 1");
-  await follow(page, "broken");
+  await follow(page, "Failed –");
+  await follow(page, "dead letters");
+  await page.getByText("not an image").first().waitFor();
+  await page.goBack();
+  await search(page, "broken");
+  await follow(page, "The job broken of thumbnails: failed");
   await page.getByText(/not an image\s+at /).waitFor();
   await look();
   await press(page, "Retry 1…");
   await page.getByText("for the group that failed: resizers").waitFor();
   await look();
   await press(page, "Retry");
-  await page.getByText("No open dead letter").waitFor();
-  await page.getByRole("link", { name: /^The latest run of this job/ }).waitFor();
+  await page.locator(".job-head").getByText("waiting").waitFor();
 }
 
 async function countForAnotherGroup(client: Millrace, recordId: string): Promise<number> {
@@ -114,7 +117,7 @@ export async function inspectQueue(
   const worker = await fillQueue(client);
   await follow(page, "Queues");
   // The columns are workers, waiting, running, retrying, delayed and failed.
-  await page.getByRole("row", { name: /^resizers thumbnails 1 30 1 1 2 1 / }).waitFor();
+  await page.getByRole("row", { name: /^resizers thumbnails 1 30 1 1 2 – / }).waitFor();
   await page.getByRole("row", { name: /^sweep thumbnails every/ }).waitFor();
   await look();
   const size = page.viewportSize() ?? { width: 1280, height: 800 };

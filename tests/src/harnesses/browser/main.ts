@@ -21,14 +21,23 @@ import { otherBrowsersScenario } from "./other-browsers.js";
 import { pageScenario } from "./page-scenario.js";
 import { proxyScenario } from "./proxy-scenario.js";
 import { queueScenario } from "./queue-scenario.js";
+import { realSizeScenario } from "./real-sizes/run.js";
 import { Report } from "./report.js";
 import { tlsProxyScenario } from "./tls-proxy-scenario.js";
 
-const { others, proxies, quick } = commandOptions(
+const { only, others, pictures, proxies, quick } = commandOptions(
   "browser",
   "Tests the SDK and the dashboard in Chromium.",
   {
-    quick: { kind: "flag", help: "only one page that sends and reads through a restart" },
+    quick: {
+      kind: "flag",
+      help: "only one page through a restart, and a few cases of the dashboard",
+    },
+    only: {
+      kind: "text",
+      help: "only the dashboard's cases at real sizes that match this pattern",
+    },
+    pictures: { kind: "text", help: "a folder for screenshots of those cases" },
     proxies: { kind: "flag", help: "only the manual's configurations for nginx and Caddy" },
     others: { kind: "flag", help: "only the dashboard and the guide, in Firefox and WebKitGTK" },
   },
@@ -80,7 +89,10 @@ async function inChromium(report: Report, folder: string): Promise<void> {
       await tlsProxyScenario({ browser, report, dataDirectory: folder });
       await proxyScenario({ browser, report, dataDirectory: folder });
     } else {
-      await directScenarios(browser, report, folder);
+      if (only === undefined) {
+        await directScenarios(browser, report, folder);
+      }
+      await realSizeScenario({ browser, report, folder, quick, only, pictures });
     }
   } finally {
     await browser.close();

@@ -23,7 +23,7 @@ const views = {
   topics: "mails-dead",
   "topics/orders": "first order",
   "dead-letters/mails-dead": FAILURE,
-  "queues/mails?state=dead": FAILURE,
+  "queues/mails?state=failed": FAILURE,
   cluster: "127.0.0.1",
 };
 

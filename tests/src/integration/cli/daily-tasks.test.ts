@@ -17,6 +17,20 @@ async function consumed(...words) {
   return stdout.split("\n").slice(0, -1);
 }
 
+it("consume --until ends before a time, without waiting for a later record", async () => {
+  const topic = await keyed.create();
+  const startMs = Date.now() - 60_000;
+  const lines = [0, 1, 2, 3, 4].map((at) =>
+    JSON.stringify({ value: `${at}`, timestamp: startMs + at * 1_000 }),
+  );
+  await run(["produce", topic, "--input-format", "records"], lines.join("\n"));
+  const timeOf = (at) => new Date(startMs + at * 1_000).toISOString();
+  const read = async (...words) =>
+    (await run(["consume", topic, ...words])).stdout.trim().split("\n").sort();
+  expect(await read("--from", timeOf(1), "--until", timeOf(3))).toEqual(["1", "2"]);
+  expect(await read("--until", timeOf(1_000))).toEqual(["0", "1", "2", "3", "4"]);
+});
+
 it("produce --partitioner round-robin takes turns", async () => {
   const topic = await keyed.create();
   await run(["produce", topic, "--partitioner", "round-robin"], "a\nb\nc\nd\n");
