@@ -10,14 +10,13 @@ export async function claimQueueTopic(
   cluster: ClusterClient,
   queue: string,
   { name, topicId }: { readonly name: string; readonly topicId: string | null },
-  retentionMs?: number,
 ): Promise<void> {
   try {
     if (topicId !== null) {
       await cluster.request(
         "controller",
         "claimQueueTopic",
-        { queue, topicId, retentionMs },
+        { queue, topicId },
         { timeoutMs: CLAIM_TIMEOUT_MS },
       );
     }

@@ -133,7 +133,7 @@ export type {
   GroupOffset,
   GroupOffsetChange,
 } from "./groups/groups.js";
-export type { QueuePartition } from "./groups/queues.js";
+export { deleteDefinedQueue, type QueuePartition } from "./groups/queues.js";
 export { brokerFactsOf } from "./internal/broker-facts.js";
 export {
   type ClusterFigures,

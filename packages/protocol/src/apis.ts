@@ -17,6 +17,7 @@ import * as nodes from "./messages/nodes.js";
 import * as jobs from "./messages/queues/jobs.js";
 import * as letters from "./messages/queues/letters.js";
 import * as queueControl from "./messages/queues/queue-control.js";
+import * as definitions from "./messages/queues/queue-definitions.js";
 import * as queues from "./messages/queues/queues.js";
 import * as schedules from "./messages/queues/schedules.js";
 import * as scheduling from "./messages/queues/scheduling.js";
@@ -140,6 +141,7 @@ const clientApis = {
   createQueue: forClients(1124, queues.createQueueRequest, queues.createQueueResponse),
   sweepQueue: forClients(1126, queueControl.sweepQueueRequest, queueControl.sweepQueueResponse),
   awaitJobs: forClients(1171, direct(jobs.awaitJobsRequest), direct(jobs.awaitJobsResponse)),
+  ensureQueue: forClients(1022, definitions.ensureQueueRequest, definitions.ensureQueueResponse),
   claimQueueTopic: forClients(
     1176,
     queueControl.claimQueueTopicRequest,
@@ -251,6 +253,7 @@ const adminApis = () =>
     ),
     describeStats: forClients(1000, stats.describeStatsRequest, stats.describeStatsResponse),
     describeWork: forClients(1020, work.describeWorkRequest, work.describeWorkResponse),
+    deleteQueue: forClients(1023, definitions.deleteQueueRequest, definitions.deleteQueueResponse),
     drainBroker: forClients(1010, replicas.drainBrokerRequest, replicas.drainBrokerResponse),
     describeBalance: forClients(
       1130,

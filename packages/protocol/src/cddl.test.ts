@@ -33,6 +33,7 @@ import * as nodes from "./messages/nodes.js";
 import * as jobs from "./messages/queues/jobs.js";
 import * as letters from "./messages/queues/letters.js";
 import * as queueControl from "./messages/queues/queue-control.js";
+import * as definitions from "./messages/queues/queue-definitions.js";
 import * as queues from "./messages/queues/queues.js";
 import * as schedules from "./messages/queues/schedules.js";
 import * as scheduling from "./messages/queues/scheduling.js";
@@ -132,6 +133,7 @@ function modules(): MessageModule[] {
     "cluster/fitness": fitness,
     "cluster/holds": holds,
     "groups/work": work,
+    "queues/queue-definitions": definitions,
     nodes,
     "records/transactions": transactions,
     "groups/group-records": groupRecords,

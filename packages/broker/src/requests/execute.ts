@@ -3,7 +3,7 @@
 import { MillraceError } from "@millrace/protocol";
 import type { Needs } from "../broker-services.js";
 import type { Exchange } from "./exchange.js";
-import type { Call, Operation } from "./operation.js";
+import { type Call, createCall, type Operation } from "./operation.js";
 import { throttled } from "./throttled.js";
 
 export type PipelineServices = Needs<"audit" | "callers" | "controller" | "quotas" | "runtime">;
@@ -37,6 +37,30 @@ export function execute<
   const run = (): Reply | Promise<Reply> => reply(broker, operation, exchange);
   const delayed = throttled(broker, exchange, { allowance, quota: operation.quota, run });
   return refuse === undefined ? delayed : delayed.catch(refuse);
+}
+
+/** Serves a part of a request as a request of its own, with that one's permission and audit entry. */
+export async function asPart<Request, Response, Services extends PipelineServices>(
+  broker: Services,
+  { caller }: Call,
+  {
+    name,
+    operation,
+    request,
+  }: {
+    readonly name: string;
+    readonly operation: Operation<Request, Response, Call, Services>;
+    readonly request: NoInfer<Request>;
+  },
+): Promise<Response> {
+  const exchange = {
+    name,
+    request,
+    call: createCall(broker, caller),
+    encode: (it: Response) => it,
+    sizeOf: () => 0,
+  };
+  return await reply(broker, operation, exchange);
 }
 
 function callerProblem(

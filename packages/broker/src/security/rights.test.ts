@@ -453,6 +453,8 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
   }),
   schemaRegistry: () => ({ method: "GET", path: "/subjects", body: null }),
   describeWork: () => ({ groupId: null, after: null }),
+  ensureQueue: () => ({ queue: TOPIC, role: "sender", topics: [], settings: {} }),
+  deleteQueue: () => ({ queue: TOPIC, topics: [TOPIC] }),
   describeStats: () => ({
     points: 0,
     intervalSeconds: 1,
@@ -731,7 +733,9 @@ async function expectRights(
 ): Promise<void> {
   const needs = operationsOf(api.needs);
   // This request names a queue's group, topic and topic of results by one name.
-  const scope = api.name === "awaitJobs" ? ({ name: TOPIC, patternType: "prefixed" } as const) : {};
+  const scope = ["awaitJobs", "deleteQueue"].includes(api.name)
+    ? ({ name: TOPIC, patternType: "prefixed" } as const)
+    : {};
   const asked = async (given: readonly AclRule[]): Promise<boolean> => {
     const rules = given.map((each) => ({
       ...each,

@@ -59,3 +59,17 @@ export function describeQueue(
       );
   });
 }
+
+const DELETION_TIMEOUT_MS = 30_000;
+
+/** Deletes a queue of `defineQueue` with these topics, its settings and its group. */
+export async function deleteDefinedQueue(
+  client: AdminContext["client"],
+  request: { readonly queue: string; readonly topics: readonly string[] },
+  options: CallOptions,
+): Promise<void> {
+  const context = { client, timeoutMs: DELETION_TIMEOUT_MS };
+  await atCoordinator(context, { groupId: request.queue, options }, (nodeId, attempt) =>
+    client.request({ nodeId }, "deleteQueue", request, attempt),
+  );
+}

@@ -19,6 +19,7 @@ import { unregisterBroker } from "./brokers/unregister-broker.js";
 import type { CommandHandler } from "./command.js";
 import { alterMirror } from "./features/alter-mirror.js";
 import { claimSnapshot, commitCopy, endBackup, requestBackup } from "./features/backups.js";
+import { deleteQueue } from "./features/delete-queue.js";
 import { alterQueue } from "./features/queue-objects.js";
 import { beginRestore, reportRestore } from "./features/restore-topic.js";
 import { alterGroupConfig } from "./features/share-groups.js";
@@ -81,6 +82,7 @@ export const commands = {
   endKeyCheck,
   alterQueue,
   claimRetention,
+  deleteQueue,
   raiseRetention,
   endHolds,
   alterHoldRefusals,

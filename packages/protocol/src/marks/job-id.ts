@@ -67,3 +67,10 @@ export const asJobToken = (text: string | null | undefined): string | undefined 
 export const resultsTopicOf = (queue: string): string => `${queue}-results`;
 
 export const deadLetterTopicOf = (queue: string): string => `${queue}-dead`;
+
+/** Returns the names that the topics of a defined queue have. */
+export const topicsOfQueue = (queue: string): string[] => [
+  queue,
+  resultsTopicOf(queue),
+  deadLetterTopicOf(queue),
+];

@@ -8,6 +8,8 @@ import type { FigureReads } from "./storage/figure-reads.js";
 export type QueueBroker = Needs<
   | "advertisedUrl"
   | "callers"
+  | "audit"
+  | "extensions"
   | "config"
   | "controller"
   | "keptPositions"

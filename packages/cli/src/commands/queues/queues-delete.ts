@@ -1,7 +1,7 @@
 // `millrace queues delete NAME`: deletes a defined queue, which is a group and a topic of one name,
 // with its results, its dead letters and its settings. Deleting only the group would make a later worker run all finished jobs again.
 
-import type { Admin, QueueSettings } from "@millrace/client-admin";
+import { deleteDefinedQueue } from "@millrace/client-admin";
 import { pasteable } from "@millrace/protocol";
 import { counted } from "@millrace/runtime";
 import { CliError } from "../../cli-error.js";
@@ -18,32 +18,6 @@ import { dependentsOf, describeLosses, describeReaders } from "./topic-dependent
 interface DeleteOptions extends ClientOptions {
   readonly yes?: boolean;
   readonly keepDeadLetters?: boolean;
-}
-
-/** Only the settings that are set are changed, so that other queues need no permission for that. */
-async function resetSettings({ queues }: Admin, name: string, signal: AbortSignal): Promise<void> {
-  const settings = await queues.settings(name, { signal });
-  const unlimit = () =>
-    queues.setLimits(name, { maxRunning: null, maxRunningPerKey: null }, { signal });
-  const resets: Record<keyof QueueSettings, () => Promise<void>> = {
-    maxRunning: unlimit,
-    maxRunningPerKey: unlimit,
-    prioritized: () => queues.setPrioritized(name, false, { signal }),
-    keepUnfinished: () => queues.setKeepUnfinished(name, false, { signal }),
-    rateLimit: () => queues.setRateLimit(name, null, { signal }),
-    limitPerKey: () => queues.setLimits(name, { limitPerKey: null }, { signal }),
-    lockMs: () => queues.setLimits(name, { lockMs: null }, { signal }),
-    async pausedKeys() {
-      for (const key of settings.pausedKeys ?? []) {
-        await queues.resume(name, { key, signal });
-      }
-    },
-    paused: () => queues.resume(name, { signal }),
-  };
-  const needed = Object.entries(resets).filter(([key]) => settings[key as keyof QueueSettings]);
-  for (const reset of new Set(needed.map(([, each]) => each))) {
-    await reset();
-  }
 }
 
 async function deleteQueue(
@@ -85,12 +59,7 @@ async function deleteQueue(
     if (!(await isConfirmed(context, options, question, "deleted"))) {
       return;
     }
-    // The group goes last: the topic must not be left without it, and another run can go on while it exists.
-    for (const topic of topics) {
-      await admin.deleteTopic(topic, { signal });
-    }
-    await resetSettings(admin, name, signal);
-    await admin.deleteGroup(name, { signal });
+    await deleteDefinedQueue(client, { queue: name, topics }, { signal });
     terminal.out(
       options.json
         ? jsonText({ queue: name, ...dependents, deletedTopics: own, keptTopics: foreign })

@@ -51,6 +51,8 @@ export const definedTopicOf = (image: MetadataImage, groupId: string): TopicId |
 /** Adds to a queue's object; `isDeleted` ends its subscriptions. Deleted topics leave it, and an empty object is deleted. */
 export interface QueueChange extends Partial<QueueObject> {
   readonly groupId: string;
+  /** The topics that the same batch of records creates. */
+  readonly newTopicIds?: readonly TopicId[];
 }
 
 /** Returns the object after the change: null if it is deleted, and undefined if it stays as it is. */
@@ -64,10 +66,13 @@ export function changedQueue(
   ];
   const all = change.isDeleted === true ? [] : joined("subscriptions");
   const subscriptions = all.length > SUBSCRIPTIONS_MAX || all.includes("*") ? ["*"] : all;
-  const createdTopicIds = joined("createdTopicIds").filter((id) => image.topicsById.has(id));
+  const createdTopicIds = joined("createdTopicIds")
+    .filter((id) => image.topicsById.has(id))
+    .concat(change.newTopicIds ?? []);
   const expiresUnfinished =
     change.isDeleted !== true && (change.expiresUnfinished ?? before?.expiresUnfinished ?? false);
-  const isRenewed = (change.subscriptions ?? change.createdTopicIds ?? []).length > 0;
+  const isRenewed =
+    (change.subscriptions ?? change.createdTopicIds ?? change.newTopicIds ?? []).length > 0;
   const isDeleted = change.isDeleted ?? (!isRenewed && before?.isDeleted === true);
   const isEmpty = subscriptions.length + createdTopicIds.length === 0 && !expiresUnfinished;
   const after = isEmpty ? null : { subscriptions, createdTopicIds, expiresUnfinished, isDeleted };

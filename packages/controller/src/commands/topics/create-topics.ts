@@ -31,10 +31,12 @@ import {
   success,
   type TopicPolicy,
 } from "../command.js";
+import { alterQueue } from "../features/queue-objects.js";
 import { tieringProblem } from "../features/tiering.js";
 import { ReplicaRoom } from "../replica-room.js";
 import { newTopicPolicy, policyFor } from "../settings/effective-policy.js";
 import { defaultReplicationFactor, minInsyncDefault } from "../settings/replication-defaults.js";
+import { markDefinedRetention, RETENTION_KEY } from "./defined-retention.js";
 import { markNewTopic } from "./retention-segments.js";
 
 /** By partition. */
@@ -55,6 +57,8 @@ export interface NewTopic {
   readonly config: Readonly<Record<string, string>>;
   /** Only brokers write to an internal topic, and it cannot be deleted. Default false. */
   readonly isInternal?: boolean;
+  /** The queue whose definition creates the topic. All topics of a request have the same one. */
+  readonly queue?: string;
 }
 
 export interface CreateTopicsRequest {
@@ -124,7 +128,30 @@ export function createTopics(
     }
     return { ...success, name: topic.name, topicId, ...shape };
   });
-  return { ok: true, records, response };
+  return { ok: true, records: [...records, ...queueRecords(image, request, response)], response };
+}
+
+/** Records that the new topics may be deleted with their queue, and that its definition has set their retention. */
+function queueRecords(
+  image: MetadataImage,
+  { topics }: CreateTopicsRequest,
+  created: readonly CreatedTopic[],
+): MetadataRecord[] {
+  const groupId = topics[0]?.queue;
+  const own = created.flatMap(({ topicId }, index) =>
+    topicId === null ? [] : { topicId, retentionMs: topics[index]?.config[RETENTION_KEY] },
+  );
+  if (groupId === undefined || own.length === 0) {
+    return [];
+  }
+  const claim = alterQueue(image, { groupId, newTopicIds: own.map(({ topicId }) => topicId) });
+  // A queue works without its object.
+  return [
+    ...(claim.ok ? claim.records : []),
+    ...own.flatMap(({ retentionMs, topicId }) =>
+      retentionMs === undefined ? [] : markDefinedRetention(topicId, Number(retentionMs)),
+    ),
+  ];
 }
 
 function duplicateNames(topics: readonly NewTopic[]): Set<string> {

@@ -42,7 +42,7 @@ export const ifAny = <T>(schema: Schema<T>): Schema<T | undefined> =>
 /** The states of a job. Their indexes are their numbers on the wire. */
 export const jobStates = ["waiting", "running", "retrying", "done", "failed"] as const;
 
-const queueRateLimit = map({
+export const queueRateLimit = map({
   /** The most deliveries in any period. */
   max: integer(1, 0x7fffffff),
   /** The length of the period. */

@@ -1,4 +1,4 @@
-// Lets a queue's definition raise its topic's retention. A client first asks with `validateOnly`, so it
+// Lets a queue's definition raise its topic's retention. A first question with `validateOnly` means that the caller
 // needs the right to change settings only if there is something to raise.
 
 import { MillraceError } from "@millrace/protocol";

@@ -1,0 +1,167 @@
+// Creates what a defined queue lacks, and applies its definition. Any broker takes the request, because a
+// sender may have no right to find the queue's coordinator. Each part needs the rights of its own request,
+// and has that request's entry in the audit log.
+
+import { MillraceError, pasteable, type RequestOf, topicsOfQueue } from "@millrace/protocol";
+import { type TopicConfigKeyName, topicConfigKeys } from "@millrace/storage";
+import { createTopics } from "../../../../handlers/admin/create-topics.js";
+import type { NativeOperation } from "../../../../handlers/base/handler.js";
+import { topicResource } from "../../../../requests/authorization.js";
+import { asPart } from "../../../../requests/execute.js";
+import type { Call } from "../../../../requests/operation.js";
+import { demandSuccess } from "../../../cluster-requests.js";
+import type { QueueBroker } from "../../services.js";
+import { applySettings, askCoordinator } from "./defined-settings.js";
+import { raiseRetention } from "./raise-retention.js";
+
+type Request = RequestOf<"ensureQueue">;
+type DefinedTopic = Request["topics"][number];
+
+const CREATION_TIMEOUT_MS = 20_000;
+
+/** @throws MillraceError `INVALID_REQUEST` */
+export function demandOwnTopics(queue: string, names: readonly string[]): void {
+  const foreign = names.find((name) => !topicsOfQueue(queue).includes(name));
+  if (foreign !== undefined) {
+    throw new MillraceError(
+      "INVALID_REQUEST",
+      `queue ${queue} has no topic with the name ${foreign}`,
+    );
+  }
+}
+
+export const ensureQueue: NativeOperation<"ensureQueue", QueueBroker> = {
+  authorize: {
+    topic: "describe",
+    whole: ({ queue, topics }) => [queue, ...topics.map(({ name }) => name)].map(topicResource),
+  },
+  audit: "none",
+  quota: "time",
+  async handle(broker, request, call) {
+    const { queue, role, topics } = request;
+    const { access } = call;
+    demandOwnTopics(
+      queue,
+      topics.map(({ name }) => name),
+    );
+    await createMissing(broker, request, call);
+    const topicId = broker.controller.image.topicsByName.get(queue)?.topicId;
+    if (topicId === undefined) {
+      throw new MillraceError("UNKNOWN_TOPIC_ID", `the topic ${queue} has just been deleted`);
+    }
+    // A sender needs no permission to read.
+    if (!access.problemOf("read", "group", queue) && !access.problemOf("read", "topic", queue)) {
+      await askCoordinator(broker, "createQueue", { groupId: queue, topicId, partitions: null });
+    }
+    const warnings = await applySettings(broker, request, call);
+    for (const topic of role === "sender" ? [] : topics) {
+      const conflict = conflictOf(broker, queue, topic);
+      if (conflict !== undefined) {
+        return { body: { topicId, warnings, conflict } };
+      }
+      warnings.push(...(await applyRetention(broker, topic, call)));
+      // The worker would do a job in vain.
+      const forbidden = access.problemOf("write", "topic", topic.name);
+      if (role === "worker" && topic.name !== queue && forbidden !== undefined) {
+        throw forbidden;
+      }
+    }
+    return { body: { topicId, warnings, conflict: null } };
+  },
+};
+
+/** An existing topic needs neither the controller, nor a permission to create it. */
+async function createMissing(
+  broker: QueueBroker,
+  { queue, topics }: Request,
+  call: Call,
+): Promise<void> {
+  const isMissing = ({ name }: DefinedTopic): boolean =>
+    !broker.controller.image.topicsByName.has(name);
+  if (topics.some(isMissing)) {
+    await broker.freshMetadata.whenCurrent();
+  }
+  const missing = topics.filter(isMissing).map(({ config, name, partitions }) => ({
+    name,
+    partitions,
+    replicationFactor: -1,
+    config,
+    queue,
+  }));
+  if (missing.length > 0) {
+    const request = { topics: missing, validateOnly: false, timeoutMs: CREATION_TIMEOUT_MS };
+    const { body } = await asPart(broker, call, {
+      name: "createTopics",
+      operation: createTopics,
+      request,
+    });
+    await broker.freshMetadata.whenCurrent();
+    demandSuccess(
+      body.topics.filter(
+        ({ name, topicId }) => topicId !== null || !broker.controller.image.topicsByName.has(name),
+      ),
+    );
+  }
+}
+
+/** The topic may have another purpose, so nothing but its retention is changed. */
+function conflictOf(
+  { partitions }: QueueBroker,
+  queue: string,
+  { config, name, needs }: DefinedTopic,
+): string | undefined {
+  const entries = partitions.configEntries(name);
+  const actualOf = (key: string): string =>
+    entries[key] ?? String(topicConfigKeys[key as TopicConfigKeyName]?.default);
+  const key = needs.find((it) => actualOf(it) !== config[it]);
+  return (
+    key &&
+    `queue ${queue} stores its ${name.slice(queue.length + 1)} in topic ${name}, which needs ${key}=${config[key]} and has ${actualOf(key)}; if the topic has another purpose, give the queue another name`
+  );
+}
+
+/** Raises a retention that no operator has set, and resolves to the warnings about any other difference. */
+async function applyRetention(
+  broker: QueueBroker,
+  { config, name: topic, retentionOption: option }: DefinedTopic,
+  call: Call,
+): Promise<string[]> {
+  const [retentionMs, actual] = [
+    Number(config["retention.ms"]),
+    broker.partitions.config(topic).retentionMs,
+  ];
+  if (option === null || retentionMs === actual) {
+    return [];
+  }
+  if (!Number.isSafeInteger(retentionMs) || retentionMs < -1) {
+    throw new MillraceError("INVALID_REQUEST", `${option} needs a retention.ms from -1 on`);
+  }
+  const command = pasteable`millrace topics alter ${topic} --set ${`retention.ms=${retentionMs}`}`;
+  if (actual < 0 || (retentionMs >= 0 && actual > retentionMs)) {
+    return call.access.problemOf("describeConfigs", "topic", topic)
+      ? []
+      : [
+          `${option} never lowers a retention, and ${topic} has retention.ms=${actual}; to lower it, run: ${command}`,
+        ];
+  }
+  const raise = async (validateOnly: boolean): Promise<string> => {
+    const request = { topic, retentionMs, validateOnly };
+    return (
+      await asPart(broker, call, { name: "raiseRetention", operation: raiseRetention, request })
+    ).body.outcome;
+  };
+  let outcome = await raise(true);
+  if (outcome === "raised") {
+    outcome = await raise(false).catch((cause: unknown) => {
+      const message = `${option} is longer than the retention of ${topic}, which this client may not raise; grant it alterConfigs on the topic, call ready() as a user who has that right, or run: ${command}`;
+      const isForbidden =
+        cause instanceof MillraceError && cause.code === "TOPIC_AUTHORIZATION_FAILED";
+      throw isForbidden ? new MillraceError(cause.code, message) : cause;
+    });
+  }
+  return outcome === "kept"
+    ? [
+        `${topic} has a shorter retention.ms of its own, which ${option} does not change; to raise it, run: ${command}`,
+      ]
+    : [];
+}
