@@ -179,6 +179,7 @@ const serverOnly = new Set([
   "@millrace/testing",
   "@millrace/streams",
   "@millrace/nestjs",
+  "@millrace/postgres",
 ]);
 let failures = 0;
 try {

@@ -90,6 +90,7 @@ export const tools = {
   iproute: debian("tc", "iproute2"),
   maven: debian("mvn", "maven", "default-jdk-headless"),
   nginx: debian("nginx", "nginx"),
+  pgbouncer: debian("/usr/sbin/pgbouncer", "pgbouncer"),
   postgresql: debian("/usr/lib/postgresql/*/bin/initdb", "postgresql"),
   prometheus: debian("promtool", "prometheus"),
   python: debian("python3", "python3"),

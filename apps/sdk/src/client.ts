@@ -235,6 +235,11 @@ export abstract class Client implements AsyncDisposable {
     return client.#shutdown.demandOpen();
   }
 
+  /** @internal Returns the function through which sends reach the client's `tracing`, if it has one. */
+  static sendTracerOf(client: Client): SendTracer | undefined {
+    return client.#tracing?.aroundSend;
+  }
+
   /** The cluster's id; null until a broker has responded. */
   get clusterId(): string | null {
     return this.#cluster.clusterId;

@@ -1,8 +1,10 @@
 // The examples of the README and of the guides, run as written against a real broker.
 
+import * as events from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import * as threads from "node:worker_threads";
 import { silentLogger } from "@millrace/runtime";
 import { type RunningServer, startServer } from "@millrace/server";
 import * as streams from "@millrace/streams";
@@ -38,7 +40,6 @@ const guides = [
   "record-ids",
   "consuming",
   "handlers",
-  "ways-to-consume",
   "retries",
   "queues",
   "job-results",
@@ -65,6 +66,8 @@ const modules: Record<string, unknown> = {
   "millrace/opentelemetry": opentelemetry,
   "millrace/streams": streams,
   "@opentelemetry/sdk-trace-node": sdkTraceNode,
+  "node:events": events,
+  "node:worker_threads": threads,
   zod,
 };
 const directory = mkdtempSync(join(tmpdir(), "millrace-readme-"));

@@ -5,6 +5,8 @@
 export { closeLimit, withClientDefaults } from "@millrace/client-core";
 export { Client } from "../client.js";
 export { keyOn } from "../keys/key-on.js";
+export { EncodedResult, resultSerdeOf } from "../queue/encoded-result.js";
+export { Queue } from "../queue/queue.js";
 export {
   type PartSchema,
   SchemaNeeded,

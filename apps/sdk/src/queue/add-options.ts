@@ -23,7 +23,9 @@ import {
   RECORD_COPY_HEADER,
   RECORD_ID_HEADER,
   RECORD_MARK_HEADER,
+  REPLAY_FIRST_HEADER,
   recordIdProblem,
+  SEND_ID_HEADER,
 } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { TypedProducerRecord } from "../typed/typed-record.js";
@@ -178,6 +180,8 @@ const idHeaders = new Set([
   RECORD_COPY_HEADER,
   RECORD_ID_HEADER,
   RECORD_MARK_HEADER,
+  REPLAY_FIRST_HEADER,
+  SEND_ID_HEADER,
 ]);
 
 function headersOf(options: AddOptions): AddOptions["headers"] {

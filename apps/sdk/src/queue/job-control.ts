@@ -1,6 +1,6 @@
 // Cancels a delayed job, retries failed ones, and clears a queue.
 
-import { changeRecordOrJob, type JobQuery } from "@millrace/client-admin";
+import { changeRecordOrJob, findJob, type JobQuery } from "@millrace/client-admin";
 import {
   type FailedJobSource,
   type LetterFilter,
@@ -9,10 +9,34 @@ import {
 import { underSignal } from "@millrace/client-core";
 import type { QueueParts } from "./queue-parts.js";
 
+/** The queues whose `cancel` no longer looks for a job that it has missed. */
+const advised = new WeakSet<QueueParts>();
+
 /** Resolves to false if no job with this id is delayed. It needs only the right to write the topic. */
-export function cancelDelayed(query: JobQuery, jobId: string): Promise<boolean> {
+export async function cancelDelayed(
+  parts: QueueParts,
+  query: JobQuery,
+  jobId: string,
+): Promise<boolean> {
   const { context, groupId: topic, options } = query;
-  return changeRecordOrJob(context, { record: { topic, recordId: jobId }, time: null }, options);
+  const change = { record: { topic, recordId: jobId }, time: null };
+  const isCancelled = await changeRecordOrJob(context, change, options);
+  if (!isCancelled && !advised.has(parts)) {
+    const state = await findJob(query, { topic, jobId }).then(
+      ({ status }) => status.state,
+      () => undefined,
+    );
+    // A caller without the right to see jobs is not refused again and again.
+    if (state === undefined) {
+      advised.add(parts);
+    } else if (["waiting", "running", "retrying"].includes(state)) {
+      advised.add(parts);
+      parts.warnOnce(
+        `cancel ends only a delayed job, and a ${state} job goes on; remove(jobId) ends any unfinished one`,
+      );
+    }
+  }
+  return isCancelled;
 }
 
 const failedJobsOf = (

@@ -28,6 +28,7 @@ import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 import { retry } from "@millrace/runtime";
 import type { Decoding } from "../typed/typed-consumer.js";
 import { readQueueRecord, type TypedQueueRecord } from "../typed/typed-queue.js";
+import { EncodedResult, setResultSerde } from "./encoded-result.js";
 import { type JobCompletion, type JobFailure, JobFailures } from "./job-events.js";
 import { checkedJobId } from "./job-id.js";
 import type { LocalWorkers } from "./local-workers.js";
@@ -174,6 +175,9 @@ export class JobWorker<Data, Result = unknown> {
       if (definition.prioritized === true) {
         Object.assign(job, { priority: priorityIn(record.headers) ?? 0 });
       }
+      if (this.#parts.results !== undefined) {
+        setResultSerde(job, this.#parts.results.serde);
+      }
       const typedJob = job as unknown as JobOf<Data, Result>;
       const noteResult = this.#watch(held, typedJob);
       return noteResult(await handler(typedJob, context));
@@ -242,7 +246,9 @@ export class JobWorker<Data, Result = unknown> {
     const { data, jobId } = job;
     let completion: JobCompletion<Data, Result> | undefined;
     const noteResult = (value: unknown): Result => {
-      completion ??= { jobId, data, result: value as Result };
+      const result =
+        value instanceof EncodedResult ? results?.serde.deserialize(value.bytes) : value;
+      completion ??= { jobId, data, result: result as Result };
       return value as Result;
     };
     // V8 would allocate a function that is assigned straight to a property as an old object.

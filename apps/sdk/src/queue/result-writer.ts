@@ -20,6 +20,7 @@ import {
   reasonOf,
 } from "@millrace/protocol";
 import type { Serde } from "../typed/serde.js";
+import { EncodedResult } from "./encoded-result.js";
 import type { QueueParts } from "./queue-parts.js";
 import { hasCode, isMissing } from "./queue-setup.js";
 
@@ -34,7 +35,7 @@ const NOT_STORED = "a job's result could not be stored, so the job runs again";
 export interface ResultTarget<Result> {
   readonly queue: string;
   readonly topic: string;
-  readonly serde: Pick<Serde<Result, unknown>, "serialize">;
+  readonly serde: Serde<Result, unknown>;
   /** Creates the topic again after its deletion. */
   createTopic(): Promise<void>;
 }
@@ -48,6 +49,10 @@ export class ResultWriter<Result> implements ResultKeeper {
   constructor(parts: QueueParts, target: ResultTarget<Result>) {
     this.#parts = parts;
     this.#target = target;
+  }
+
+  get serde(): Serde<Result, unknown> {
+    return this.#target.serde;
   }
 
   async has({ record }: HeldJob): Promise<boolean> {
@@ -176,7 +181,7 @@ export class ResultWriter<Result> implements ResultKeeper {
 
   #encode(value: Result): Uint8Array | string | null {
     try {
-      return this.#target.serde.serialize(value);
+      return value instanceof EncodedResult ? value.bytes : this.#target.serde.serialize(value);
     } catch (cause) {
       const message = `the job's result does not fit the result of queue ${this.#target.queue}: ${reasonOf(cause)}`;
       throw new MillraceError("INVALID_RECORD", message, { cause, fatal: false });

@@ -15,6 +15,7 @@ import {
 import { argumentError } from "../batches/delivery-errors.js";
 import type { ProducerRecord } from "../producer-record.js";
 import { warnOfChangedReplay } from "./changed-replay.js";
+import { withoutInheritedSendId } from "./inherited-send-id.js";
 import { Misfit } from "./misfit.js";
 import { checkFields } from "./record-fields.js";
 import { chosenIdOf, markIn, withInheritedId, withRecordId } from "./record-id.js";
@@ -121,7 +122,10 @@ function take(
   checkTimestamp(timestamp);
   checkFields(input, warn, kept);
   const given = headers === undefined ? undefined : takeHeaders(headers);
-  const taken = given === undefined || IMPORTED in input ? given : withCopiedAppendId(given);
+  const taken =
+    given === undefined || IMPORTED in input
+      ? given
+      : withoutInheritedSendId(withCopiedAppendId(given), topic);
   const recordId = chosenIdOf(input);
   const all =
     recordId === undefined

@@ -12,6 +12,9 @@ export const RECORD_COPY_HEADER = "__record.copy";
  */
 export const RECORD_MARK_HEADER = "__record.mark";
 
+/** Names one send of a record, in the topic for which it was issued (send-id.ts). */
+export const SEND_ID_HEADER = "__send.id";
+
 // Appends
 
 /** The header in which the last record of an append has the append's id. */
@@ -110,6 +113,7 @@ export const headersOfOneSend = (): readonly string[] => [
   APPEND_ID_HEADER,
   APPEND_MARK_HEADER,
   RESENT_HEADER,
+  SEND_ID_HEADER,
   JOB_TOKEN_HEADER,
   EXPIRY_HEADER,
   SCHEDULE_ID_HEADER,

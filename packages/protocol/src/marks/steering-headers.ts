@@ -18,6 +18,7 @@ const steering: ReadonlySet<string> = new Set([
   names.REPLAY_ORIGIN_HEADER,
   names.REPLAY_SEAL_HEADER,
   names.REPLAY_TARGET_HEADER,
+  names.SEND_ID_HEADER,
   names.TTL_HEADER,
 ]);
 

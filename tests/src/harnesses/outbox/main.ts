@@ -1,69 +1,93 @@
 // npm run verify -- outbox
 //
-// Crashes the relay of examples/outbox while orders arrive. Each order must reach the topic once.
+// Kills relays, consumers and workers of millrace/postgres around their commits while orders arrive. The
+// projection and the mails must equal the ledger, on PostgreSQL itself and through PgBouncer.
 
 import { deepStrictEqual, ok } from "node:assert";
+import { type ChildProcess, fork } from "node:child_process";
+import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
+import { schemaSql } from "@millrace/postgres";
 import { createTestBroker } from "@millrace/testing";
+import pg from "pg";
 import { commandOptions } from "../../support/command/options.js";
-import { ExampleProcess } from "../../support/process/example-process.js";
-import { startPostgres } from "./postgres.js";
+import { startPgBouncer, startPostgres } from "./postgres.js";
+import { mails, ORDERS, placeOrder, roles, TABLES } from "./shop.js";
 
-const ORDERS_PER_ROUND = 200;
-const KILL_WITHIN_MS = 20;
-/** Every second DELETE fails, which ends the relay at the worst point: its rows are sent, and stay. */
-const FAILING_DELETES = `
-  CREATE SEQUENCE deletes;
-  CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'crash'; END $$;
-  CREATE TRIGGER fail BEFORE DELETE ON outbox WHEN (nextval('deletes') % 2 = 1) EXECUTE FUNCTION fail();`;
-
-const about =
-  "Crashes the relay of examples/outbox. It needs PostgreSQL's initdb, pg_ctl and psql.";
+const about = "Kills relays and handlers around their commits. It needs PostgreSQL and PgBouncer.";
 const { rounds } = commandOptions("outbox", about, {
-  rounds: { kind: "count", default: 10, help: "the number of crashes" },
+  rounds: { kind: "count", default: 6, help: "the kills of each process" },
 });
 
-async function placeOrders(): Promise<void> {
-  const shop = new ExampleProcess("outbox/order.js", ...Array(ORDERS_PER_ROUND).fill("coffee"));
-  ok((await shop.ended).code === 0, shop.errors);
-}
+const CATCH_UP_MS = 180_000;
 
-/** Runs the relay until its first send and `until` are done. Returns the duplicates that it reported. */
-async function runRelay(url: string, until: () => Promise<void>): Promise<number> {
-  const relay = new ExampleProcess("outbox/relay.js", url);
-  await relay.printed(1);
-  await Promise.race([until(), relay.ended]);
-  relay.signal("SIGKILL");
-  await relay.ended;
-  return relay.lines.reduce((sum, line) => sum + Number(line.split(" ").at(-1)), 0);
-}
-
-async function main(): Promise<void> {
-  using postgres = startPostgres();
-  await using broker = await createTestBroker();
-  await placeOrders();
-  postgres.query(FAILING_DELETES);
-  let duplicates = 0;
+/** Starts the role again after each kill. Resolves to its last process, which lives. */
+async function killRepeatedly(role: string, url: string, port: number): Promise<ChildProcess> {
+  const start = (when: string, nth: number): ChildProcess =>
+    fork(new URL("victim.js", import.meta.url), [role, url, `${port}`, when, `${nth}`]);
   for (let round = 0; round < rounds; round++) {
-    const ordering = placeOrders();
-    duplicates += await runRelay(broker.url, () => sleep(Math.random() * KILL_WITHIN_MS));
-    await ordering;
-    await broker.restart({ loseUnsynced: true });
+    const [, signal] = await once(
+      start(round % 2 === 0 ? "before" : "after", 1 + (round % 3) * 2),
+      "exit",
+    );
+    ok(signal === "SIGKILL", `the ${role} has ended by itself`);
   }
-  postgres.query("DROP TRIGGER fail ON outbox");
-  duplicates += await runRelay(broker.url, async () => {
-    while (postgres.query("SELECT 1 FROM outbox LIMIT 1").length > 0) {
-      await sleep(100);
+  return start("never", 0);
+}
+
+async function play(name: string, port: number): Promise<void> {
+  await using broker = await createTestBroker();
+  await broker.createTopic(ORDERS, { partitions: 3 });
+  const client = broker.client();
+  const pool = new pg.Pool({ port });
+  await pool.query(`drop schema public cascade; create schema public; ${schemaSql} ${TABLES}`);
+  const rowsOf = async (text: string): Promise<unknown[]> => (await pool.query(text)).rows;
+  let isOpen = true;
+  const shops = [0, 1, 2].map(async (shop) => {
+    for (let count = 0; isOpen; count++) {
+      await placeOrder(client, pool, (count * count + shop) % 20, count % 10 !== 3);
+      await sleep(30);
     }
   });
-  const stored = (await broker.records("orders")).map(
-    (record) => JSON.parse(record.text() ?? "").id,
+  const survivors = await Promise.all(
+    ["relay", ...Object.keys(roles)].map((role) => killRepeatedly(role, broker.url, port)),
   );
-  deepStrictEqual(stored.sort(), postgres.query("SELECT id FROM orders").sort());
-  ok(duplicates > 0, "no crash made the relay send a row again");
-  console.log(
-    `${stored.length} orders stored once; ${rounds} crashes, ${duplicates} duplicates dropped`,
-  );
+  try {
+    isOpen = false;
+    await Promise.all(shops);
+    const ledger = await rowsOf("select * from ledger order by account, number");
+    const behind =
+      "select id from ledger except (select id from projection intersect select id from mailed)";
+    for (
+      const endMs = performance.now() + CATCH_UP_MS;
+      (await rowsOf(behind)).length > 0;
+      await sleep(200)
+    ) {
+      ok(performance.now() < endMs, "orders have not arrived");
+    }
+    await broker.drain(mails, { timeoutMs: CATCH_UP_MS });
+    deepStrictEqual(
+      await rowsOf("select id, account, number from projection order by account, seen"),
+      ledger,
+    );
+    deepStrictEqual(
+      await rowsOf("select id from mailed order by id"),
+      await rowsOf("select id from ledger order by id"),
+    );
+    deepStrictEqual((await broker.records(ORDERS)).length, ledger.length);
+    for (const { id, receipt } of (await pool.query("select * from mailed")).rows) {
+      deepStrictEqual(await client.queue(mails).result(`mail-${id}`), receipt);
+    }
+    console.log(
+      `${name}: ${survivors.length * rounds} kills, and each of ${ledger.length} orders was applied once, in its account's order`,
+    );
+  } finally {
+    await Promise.all(survivors.map((child) => child.kill("SIGKILL") && once(child, "exit")));
+    await pool.end();
+  }
 }
 
-await main();
+using postgres = startPostgres();
+await using bouncer = await startPgBouncer(postgres);
+await play("PostgreSQL", 5432);
+await play("PgBouncer", bouncer.port);

@@ -1,9 +1,11 @@
 // A PostgreSQL server of our own, in a temporary directory. It listens on a socket in there.
 
-import { execFileSync } from "node:child_process";
-import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { execFileSync, spawn } from "node:child_process";
+import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { lacksTool } from "../../support/process/tools.js";
 
 /** Debian keeps the server's programs off the PATH. */
 const DEBIAN_VERSIONS = "/usr/lib/postgresql";
@@ -11,6 +13,8 @@ const DEBIAN_VERSIONS = "/usr/lib/postgresql";
 const UNPRIVILEGED = { uid: 65_534, gid: 65_534 };
 
 export interface Postgres extends Disposable {
+  /** The directory of its socket, for the option `host` of `pg`. */
+  readonly host: string;
   /** Returns the rows as lines. */
   query(sql: string): string[];
 }
@@ -19,6 +23,59 @@ function pathOf(program: string): string {
   const versions = existsSync(DEBIAN_VERSIONS) ? readdirSync(DEBIAN_VERSIONS) : [];
   const folders = versions.map((version) => join(DEBIAN_VERSIONS, version, "bin"));
   return join(folders.find((folder) => existsSync(join(folder, "initdb"))) ?? "", program);
+}
+
+const PGBOUNCER = existsSync("/usr/sbin/pgbouncer") ? "/usr/sbin/pgbouncer" : "pgbouncer";
+const BOUNCER_PORT = 6432;
+
+/** Returns whether PostgreSQL or PgBouncer is missing, and says so. */
+export function lacksPostgres(): boolean {
+  const isMissing = lacksTool(pathOf("initdb"), "--version") || lacksTool(PGBOUNCER, "--version");
+  if (isMissing) {
+    process.stderr.write(
+      "Left out the tests of millrace/postgres: install postgresql and pgbouncer.\n",
+    );
+  }
+  return isMissing;
+}
+
+/** Starts PgBouncer in transaction mode before the server. It listens only on a socket beside the server's. */
+export async function startPgBouncer({
+  host,
+}: Postgres): Promise<AsyncDisposable & { readonly port: number }> {
+  const settings = [
+    "[databases]",
+    `* = host=${host} port=5432 user=postgres`,
+    "[pgbouncer]",
+    "listen_addr =",
+    `listen_port = ${BOUNCER_PORT}`,
+    `unix_socket_dir = ${host}`,
+    "auth_type = any",
+    "pool_mode = transaction",
+    "default_pool_size = 8",
+    // Each transaction then gets another connection, which shows any reliance on a session.
+    "server_round_robin = 1",
+  ];
+  const file = join(host, "pgbouncer.ini");
+  writeFileSync(file, `${settings.join("\n")}\n`);
+  const user = process.getuid?.() === 0 ? UNPRIVILEGED : undefined;
+  const child = spawn(PGBOUNCER, [file], { ...user, cwd: host, stdio: "ignore" });
+  const ended = new Promise((resolve) => child.once("close", resolve));
+  while (!existsSync(join(host, `.s.PGSQL.${BOUNCER_PORT}`))) {
+    if (child.exitCode !== null) {
+      throw new Error(
+        `PgBouncer has ended with ${child.exitCode}; run pgbouncer ${file} for the cause`,
+      );
+    }
+    await sleep(10);
+  }
+  return {
+    port: BOUNCER_PORT,
+    async [Symbol.asyncDispose]() {
+      child.kill("SIGKILL");
+      await ended;
+    },
+  };
 }
 
 /**
@@ -57,6 +114,7 @@ export function startPostgres({
     `${network} ${flags.join(" ")} -k '${directory}'`,
   );
   return {
+    host: directory,
     query: (sql) => run("psql", "-XAt", "-c", sql).split("\n").slice(0, -1),
     [Symbol.dispose]() {
       run("pg_ctl", "stop", "--mode=immediate");

@@ -166,9 +166,9 @@ it(
       const partition = partitionForKey(new TextEncoder().encode(key), 4);
       expect(placed.map((record) => record.partition)).toEqual([partition, partition, partition]);
       const byKey = placed.filter((record) => record.key !== null);
-      expect(byKey.map((record) => [record.text(), record.headers])).toEqual([
-        ["by key, first", []],
-        ["by key, second", []],
+      expect(byKey.map((record) => [record.text(), record.headers.map(({ key }) => key)])).toEqual([
+        ["by key, first", ["__send.id"]],
+        ["by key, second", ["__send.id"]],
       ]);
       expect(own.find((record) => record.text() === "chosen").partition).toBe(0);
     }

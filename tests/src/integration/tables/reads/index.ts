@@ -48,6 +48,7 @@ export const neutralHeaders = [
   "__record.mark",
   "__resent.as",
   "__schedule.at",
+  "__send.id",
   "__schedule.id",
   "__value_schema_id",
 ];

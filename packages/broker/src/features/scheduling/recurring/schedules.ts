@@ -2,6 +2,7 @@
 // When it is due, one batch replaces it by its successor and by a run, which a spool delivers.
 
 import { textBytes } from "@millrace/client-core";
+import type { TopicImage } from "@millrace/controller";
 import { readBarrier } from "@millrace/controller";
 import {
   encodeCbor,
@@ -17,6 +18,9 @@ import {
   reasonOf,
   SCHEDULE_ID_HEADER,
   SCHEDULE_TIME_HEADER,
+  SEND_ID_HEADER,
+  sendIdText,
+  shortHash,
 } from "@millrace/protocol";
 import { inSlices, timeSlices } from "@millrace/runtime";
 import { sameBytes } from "../../../util/same-bytes.js";
@@ -53,10 +57,30 @@ const operation = "running a schedule";
 /** A cron expression with a time zone takes about a millisecond. */
 const SLICE_MS = 10;
 
+interface Run {
+  readonly id: string;
+  readonly recurrence: Recurrence | null | undefined;
+  readonly topic: string;
+  readonly dueAtMs: number;
+  /** The time of the schedule's next run; undefined if none follows, or this run is out of turn. */
+  readonly nextMs?: number | undefined;
+}
+
+/**
+ * A restored schedule makes one run for all the times that it has missed. The time of the next run
+ * gives that run the send id of the last of them.
+ */
+function sendIdOf({ dueAtMs, id, nextMs, recurrence, topic }: Run): string {
+  const { cron, everyMs, timeZone } = recurrence ?? {};
+  const time = nextMs === undefined ? `@${dueAtMs.toString(36)}` : `<${nextMs.toString(36)}`;
+  return sendIdText(topic, shortHash(JSON.stringify([id, cron, timeZone, everyMs])) + time);
+}
+
 /** Returns the headers that a run has beside its schedule's own. */
-export const runHeaders = (id: string, dueAtMs: number): Entry["headers"] => [
-  { key: SCHEDULE_ID_HEADER, value: textBytes(id) },
-  { key: SCHEDULE_TIME_HEADER, value: textBytes(String(dueAtMs)) },
+export const runHeaders = (run: Run): Entry["headers"] => [
+  { key: SEND_ID_HEADER, value: textBytes(sendIdOf(run)) },
+  { key: SCHEDULE_ID_HEADER, value: textBytes(run.id) },
+  { key: SCHEDULE_TIME_HEADER, value: textBytes(String(run.dueAtMs)) },
 ];
 
 /** Returns a unique schedule's headers. Its id becomes the record id of each run, and no window drops a run. */
@@ -155,10 +179,10 @@ export class Schedules {
         const times = kept ? timesOf(kept) : firstTimes(firstRunOf(recurrence, nowMs), nowMs);
         const label = { ...labelOf("schedule", id), recurrence };
         const schedule = withTimes({ ...definition, partition: 0, label }, times);
-        const partitionCount = controller.image.topicsById.get(topicId)?.partitions.length ?? 1;
+        const topic = controller.image.topicsById.get(topicId);
         const runs =
           definition.runsAtOnce === true && live.length === 0
-            ? [runOf({ ...schedule, dueAtMs: Math.floor(nowMs) }, id, partitionCount)]
+            ? [runOf({ ...schedule, dueAtMs: Math.floor(nowMs) }, id, topic)]
             : [];
         await this.#replace(all, [...runs, schedule]);
         this.#context.counts.runs.started += runs.length;
@@ -216,7 +240,7 @@ export class Schedules {
       }
       const isStuck = stuck.has(runNameOf(entry));
       outcomes.push(isStuck ? "merged" : "started");
-      const runs = isStuck ? [] : [runOf(entry, id, topic.partitions.length)];
+      const runs = isStuck ? [] : [runOf(entry, id, topic, next?.dueAtMs)];
       return this.#replacement(
         [entry],
         next === undefined ? runs : [...runs, withTimes(entry, next)],
@@ -369,15 +393,29 @@ function withTimes(
   return { ...schedule, dueAtMs, label: schedule.label && { ...schedule.label, ...past } };
 }
 
-const isRunOf = (schedule: Entry, run: Entry): boolean =>
-  isSameRecord(schedule, { ...run, headers: run.headers.slice(0, -runHeaders("", 0).length) });
+const runHeaderNames = [SEND_ID_HEADER, SCHEDULE_ID_HEADER, SCHEDULE_TIME_HEADER];
 
-function runOf(schedule: EntryContent, id: string, partitionCount: number): EntryContent {
+const withoutRunHeaders = (entry: Entry): Entry => ({
+  ...entry,
+  headers: entry.headers.filter(({ key }) => !runHeaderNames.includes(key)),
+});
+
+const isRunOf = (schedule: Entry, run: Entry): boolean =>
+  isSameRecord(withoutRunHeaders(schedule), withoutRunHeaders(run));
+
+function runOf(
+  schedule: EntryContent,
+  id: string,
+  topic: TopicImage | undefined,
+  nextMs?: number,
+): EntryContent {
+  const { dueAtMs, headers, key, label } = schedule;
+  const run = { id, recurrence: label?.recurrence, topic: topic?.name ?? "", dueAtMs, nextMs };
   return {
     ...schedule,
-    partition: partitionForKey(schedule.key ?? textBytes(id), partitionCount),
+    partition: partitionForKey(key ?? textBytes(id), topic?.partitions.length ?? 1),
     label: labelOf("run", id),
-    headers: [...schedule.headers, ...runHeaders(id, schedule.dueAtMs)],
+    headers: [...headers, ...runHeaders(run)],
   };
 }
 

@@ -1,0 +1,32 @@
+// The identity of a record, which is the same whenever that record comes again, and differs for any other.
+//
+// Offsets do not serve, because a restore gives them out again. Record ids do not either, because debounces
+// and unique jobs reuse them.
+
+import { createHash } from "node:crypto";
+import { firstRecordIn, sendIdIn } from "@millrace/protocol";
+import type { ConsumerRecord } from "millrace";
+
+const HASH_BYTES = 16;
+
+function hashOf(parts: readonly (string | Uint8Array | null)[]): string {
+  const hash = createHash("sha256");
+  for (const part of parts) {
+    hash.update(`${part === null ? -1 : Buffer.byteLength(part)}:`).update(part ?? "");
+  }
+  return hash.digest().toString("hex", 0, HASH_BYTES);
+}
+
+/** Stored rows depend on these bytes, so they never change. */
+export function identityOf(record: ConsumerRecord): string {
+  const { headers, key, topic, value } = record;
+  const { offset, partition, timestamp } = firstRecordIn(headers, topic) ?? record;
+  return hashOf([
+    topic,
+    key,
+    value,
+    sendIdIn(headers, topic) ?? `${partition}/${offset}/${timestamp}`,
+  ]);
+}
+
+export const chosenIdentityOf = (topic: string, id: string): string => hashOf([topic, id]);

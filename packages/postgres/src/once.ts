@@ -1,0 +1,166 @@
+import { optional, readArgument, readOptions, refusal, rule } from "@millrace/client-core";
+import { reasonOf } from "@millrace/protocol";
+import type { ConsumerRecord, Duration, RecordContext } from "millrace";
+import { EncodedResult, resultSerdeOf } from "millrace/internal";
+import {
+  aPool,
+  base64Of,
+  bytesOf,
+  keepTime,
+  lastResultOf,
+  refuseUnknown,
+  SWEEP_INTERVAL_MS,
+  SWEPT_ROWS_MAX,
+  withConnection,
+} from "./database.js";
+import { chosenIdentityOf, identityOf } from "./identity.js";
+import type { PgClient, PgPool } from "./pg-types.js";
+
+/** A record, a typed record or a job. */
+export type Handled = Pick<ConsumerRecord, "headers" | "offset" | "partition" | "topic">;
+
+/** The options of `once`. */
+export interface OnceOptions<Item> {
+  /** Returns the record's identity within its topic, for senders that repeat records themselves. */
+  readonly id?: ((record: Item) => string) | undefined;
+  /** How long a handled record is remembered. Default: 30 days. */
+  readonly keepMs?: Duration | undefined;
+}
+
+const aFunction = rule<(record: Handled) => unknown>(
+  "a function",
+  (value) => typeof value === "function",
+);
+/** The name stands in statements as a literal, which saves each record a round trip. */
+const aName = rule<string>(
+  'a name of up to 200 letters, digits, ".", ":", "/", "_" and "-", such as "revenue"',
+  (value) => typeof value === "string" && /^[\w.:/-]{1,200}$/.test(value),
+);
+const onceOptions = { id: optional(aFunction), keepMs: keepTime(30 * 86_400_000) };
+
+const SWEEP = `delete from millrace_once where name = $1 and hash = any(array(
+  select hash from millrace_once where name = $1 and done_at < now() - interval '1ms' * $2::float8
+  limit ${SWEPT_ROWS_MAX} for update skip locked))`;
+
+function hashOf(item: Handled, id: ((record: Handled) => unknown) | undefined): string {
+  if (typeof item?.offset !== "number") {
+    throw refusal(
+      "once: its handler takes one record or job; pass it to run or work, and not to runBatches",
+    );
+  }
+  if (id === undefined) {
+    return identityOf(("untyped" in item ? item.untyped : item) as ConsumerRecord);
+  }
+  const chosen = id(item);
+  if (typeof chosen !== "string" || chosen === "") {
+    throw refusal(
+      `id: expected a text that is not empty, got ${chosen === "" ? "an empty one" : typeof chosen}`,
+    );
+  }
+  return chosenIdentityOf(item.topic, chosen);
+}
+
+/** Calls `work`, and tells whether it has given the job back or rejected it. Such a job is not done. */
+async function watchingJob<T>(
+  item: Handled,
+  work: () => T,
+): Promise<{ value: Awaited<T>; isDone: boolean }> {
+  if (!("postpone" in item)) {
+    return { value: await work(), isDone: true };
+  }
+  const job = item as unknown as Record<string, (...args: unknown[]) => unknown>;
+  const { accept, postpone, reject, release } = job;
+  let isDone = true;
+  for (const [name, settle] of Object.entries({ postpone, reject, release })) {
+    job[name] = (...args) => {
+      isDone = false;
+      return settle?.apply(item, args);
+    };
+  }
+  job["accept"] = () => {
+    throw refusal(
+      "accept: it would finish the job before its transaction commits; return from the handler instead",
+    );
+  };
+  try {
+    const value = await work();
+    return { value, isDone };
+  } finally {
+    Object.assign(job, { accept, postpone, reject, release });
+  }
+}
+
+/** Returns a function that deletes old identities when that is due. It never rejects. */
+function sweeper(pool: PgPool, name: string, keepMs: number): () => Promise<void> {
+  let dueAtMs = Number.NEGATIVE_INFINITY;
+  return async () => {
+    if (performance.now() < dueAtMs) {
+      return;
+    }
+    dueAtMs = performance.now() + SWEEP_INTERVAL_MS;
+    try {
+      if ((await pool.query(SWEEP, [name, keepMs])).rowCount === SWEPT_ROWS_MAX) {
+        dueAtMs = Number.NEGATIVE_INFINITY;
+      }
+    } catch (error) {
+      process.emitWarning(`once cannot delete the old rows of ${name}: ${reasonOf(error)}`);
+    }
+  };
+}
+
+/**
+ * Returns a handler for `consumer.run` or `queue.work` whose writes through `tx` happen once for each record,
+ * also after a crash, a replay or a restore. It commits when `handler` returns, and rolls back when that throws.
+ * A repeated record is skipped, and a repeated job gets its first result.
+ * @param name separates handlers that get the same records; the group's name serves
+ * @example
+ * ```ts
+ * await consumer.run(once(pool, "revenue", (record, tx) => tx.query("update totals set orders = orders + 1")));
+ * ```
+ */
+export function once<Item extends Handled, Result, Tx extends PgClient>(
+  pool: PgPool<Tx>,
+  name: string,
+  handler: (record: Item, tx: Tx, context: RecordContext) => Result | PromiseLike<Result>,
+  options: OnceOptions<Item> = {},
+): (record: Item, context: RecordContext) => Promise<Result> {
+  readArgument(pool, "pool", aPool);
+  readArgument(name, "name", aName);
+  readArgument(handler, "handler", aFunction);
+  const { id, keepMs } = readOptions(options, onceOptions, {}, refuseUnknown);
+  const sweep = sweeper(pool, name, keepMs);
+  return async (item, context) => {
+    const hash = `decode('${hashOf(item, id)}', 'hex')`;
+    const isOwn = `name = '${name}' and hash = ${hash}`;
+    const serde = resultSerdeOf(item);
+    const result = await withConnection(pool, async (tx, commit): Promise<unknown> => {
+      // A delivery that runs at the same time waits here for the other's end.
+      const { rowCount } = await lastResultOf(tx, [
+        "begin",
+        `insert into millrace_once (name, hash) values ('${name}', ${hash}) on conflict do nothing`,
+      ]);
+      if (rowCount === 0) {
+        const stored =
+          serde &&
+          (await tx.query(`select encode(result, 'base64') from millrace_once where ${isOwn}`));
+        return stored && new EncodedResult(bytesOf(stored.rows[0]?.encode ?? null));
+      }
+      const { isDone, value } = await watchingJob(item, () => handler(item, tx, context));
+      if (!isDone) {
+        return value;
+      }
+      // A handler whose signal has aborted may have returned after half of its work.
+      if (context?.signal?.aborted) {
+        throw context.signal.reason;
+      }
+      if (serde !== undefined) {
+        const text = `update millrace_once set result = decode($1::text, 'base64') where ${isOwn}`;
+        await tx.query(text, [base64Of(serde.serialize(value))]);
+      }
+      await commit();
+      return value;
+    });
+    await sweep();
+    return result as Result;
+  };
+}

@@ -1,0 +1,24 @@
+// A send id names one send of a record that can reach its topic twice: an outbox's row, a delayed record
+// or a schedule's run. A restored broker delivers such a record again, at another offset and time.
+//
+// Handlers and streams pass headers on, so the id begins with a hash of its topic and counts only there.
+
+import { createTextDecoder, createTextEncoder } from "@millrace/runtime";
+import { murmur2 } from "../bytes/murmur2.js";
+import type { RecordHeader } from "../record-batch/record.js";
+import { SEND_ID_HEADER } from "./control-headers.js";
+
+const encoder = createTextEncoder();
+const decoder = createTextDecoder();
+
+export const shortHash = (text: string): string =>
+  (murmur2(encoder.encode(text)) >>> 0).toString(36);
+
+export const sendIdText = (topic: string, id: string): string => `${shortHash(topic)}:${id}`;
+
+/** Returns the send id that was issued for this topic, if the headers have one. */
+export function sendIdIn(headers: readonly RecordHeader[], topic: string): string | undefined {
+  const value = headers.findLast(({ key }) => key === SEND_ID_HEADER)?.value;
+  const text = value ? decoder.decode(value) : undefined;
+  return text?.startsWith(sendIdText(topic, "")) ? text : undefined;
+}

@@ -1,0 +1,260 @@
+// `once` on a real PostgreSQL. The records of disasters come from simulated clusters, and are handled afterwards.
+
+import { once } from "@millrace/postgres";
+import { createTestBroker } from "@millrace/testing";
+import { defineQueue } from "millrace";
+import { describe, expect, it } from "vitest";
+import { z } from "zod";
+import { lacksPostgres } from "../../harnesses/outbox/postgres.js";
+import { millrace } from "../../support/cli/millrace.js";
+import { clientOf } from "../backups/shop.js";
+import { World } from "../backups/world.js";
+import { withSites } from "../mirrors/sites.js";
+import { appliedIn, apply, routes, useServer } from "./server.js";
+
+const MINUTE = 60_000;
+const order = (value, more) => ({ topic: "orders", key: "k", value, ...more });
+
+async function read(site, topics = "orders") {
+  await using client = clientOf(site);
+  const records = [];
+  for await (const record of client
+    .consumer({ topics, from: "earliest" })
+    .records({ until: "end" })) {
+    records.push(record.copy());
+  }
+  return records;
+}
+
+async function send(site, ...records) {
+  await using client = clientOf(site);
+  await client.producer().send(records);
+}
+
+describe.skipIf(lacksPostgres())("once", () => {
+  const connect = useServer();
+
+  async function applied(records, options) {
+    const pool = await connect();
+    const handler = once(pool, "revenue", (record, tx) => apply(tx, record.text()), options);
+    for (const record of records) {
+      await handler(record);
+    }
+    return await appliedIn(pool);
+  }
+
+  it("loses nothing and repeats nothing over two restores", async () => {
+    const records = [];
+    const expected = ["before", "delayed"];
+    await World.run(async (world) => {
+      const { prod, simulation } = world;
+      await prod.admin.createTopic("orders", { partitions: 1 });
+      await send(prod, order("before"), order("delayed", { delayMs: MINUTE }));
+      await prod.admin.backups.create();
+      const objects = new Map(world.store.objects);
+      for (const life of [0, 1, 2]) {
+        for (const key of [...world.store.objects.keys()].filter((each) => !objects.has(each))) {
+          world.store.objects.delete(key);
+        }
+        const site = life === 0 ? prod : (await world.restore()).site;
+        await simulation.sleep(life * 5_000);
+        // These get the same offsets in each life.
+        await send(site, order("equal"), order(`dated ${life}`, { timestamp: 5 }));
+        for (const _ of [0, 1]) {
+          await send(site, order("debounced", { recordId: "d", delayMs: 100, replace: true }));
+          await simulation.sleep(MINUTE / 2 + 1_000);
+        }
+        expected.push("equal", `dated ${life}`, "debounced", "debounced");
+        records.push(...(await read(site)));
+      }
+    });
+    expect(records.filter((record) => record.text() === "delayed")).toHaveLength(3);
+    expect(await applied(records)).toEqual(expected.sort());
+  });
+
+  it.each([
+    [0, 0],
+    [10 * MINUTE, 1],
+  ])(
+    "applies the run of a schedule that is restored %i ms later, only if it has missed a time",
+    async (downMs, more) => {
+      let [before, after] = [[], []];
+      await World.run(async (world) => {
+        const { prod, simulation } = world;
+        await prod.admin.createTopic("orders", { partitions: 1 });
+        await prod.admin.schedules.upsert({
+          id: "tick",
+          topic: "orders",
+          everyMs: 5 * MINUTE,
+          value: "tick",
+        });
+        await prod.admin.backups.create();
+        const objects = new Map(world.store.objects);
+        while (before.length < 3) {
+          await simulation.sleep(MINUTE);
+          before = await read(prod);
+        }
+        await simulation.sleep(downMs);
+        for (const key of [...world.store.objects.keys()].filter((each) => !objects.has(each))) {
+          world.store.objects.delete(key);
+        }
+        // A new machine's clock starts at the simulation's beginning.
+        const machine = simulation.node("new1-1");
+        machine.jumpClock(prod.client.runtime.clock.nowMs() - machine.runtime().clock.nowMs());
+        const { site } = await world.restore();
+        await simulation.sleep(MINUTE);
+        after = await read(site);
+      });
+      expect(after).toHaveLength(1);
+      expect(await applied([...before, ...after])).toHaveLength(3 + more);
+    },
+  );
+
+  it.each([{}, { now: true }, { now: true, consistent: true }])(
+    "follows a promotion with %j",
+    async (how) => {
+      const records = [];
+      await withSites(async ({ eu, simulation, us }) => {
+        await us.admin.mirrors.create("orders", { from: eu.address });
+        await send(eu, order("before"), order("delayed", { delayMs: MINUTE }));
+        await simulation.sleep(15_000);
+        await us.admin.mirrors.promote("orders", how);
+        await send(us, order("after"));
+        await simulation.sleep(2 * MINUTE);
+        records.push(...(await read(eu)), ...(await read(us)));
+      });
+      expect(await applied(records)).toEqual(["after", "before", "delayed"]);
+    },
+  );
+
+  it("applies the records of a recreated topic, and those that have inherited a delayed record's headers", async () => {
+    const records = [];
+    await World.run(async ({ prod, simulation }) => {
+      await prod.admin.createTopic("parts");
+      for (const _ of [0, 1]) {
+        await prod.admin.createTopic("orders");
+        await send(prod, order("equal"), order("delayed", { delayMs: 100 }));
+        await simulation.sleep(5_000);
+        const [, { headers }] = await read(prod);
+        const part = { ...order("part", { headers }), topic: "parts" };
+        await send(
+          prod,
+          part,
+          part,
+          order("delayed", { headers }),
+          order("delayed", { headers, delayMs: 100 }),
+        );
+        await simulation.sleep(5_000);
+        records.push(...(await read(prod)));
+        await prod.admin.deleteTopic("orders");
+      }
+      records.push(...(await read(prod, "parts")));
+    });
+    expect(records).toHaveLength(12);
+    expect(await applied(records)).toHaveLength(12);
+    expect(await applied(records, { id: (record) => record.text() })).toEqual([
+      "delayed",
+      "equal",
+      "part",
+    ]);
+  });
+
+  it("skips a replay for all groups, and the replay of that replay", async () => {
+    await using broker = await createTestBroker();
+    await broker.createTopic("orders", { partitions: 1 });
+    const client = broker.client();
+    await client.producer().send([order("plain"), order("delayed", { delayMs: 1 })]);
+    const failing = client.consumer({ group: "mailer", topics: "orders" });
+    void failing.run(() => Promise.reject(new Error("refused")), {
+      retry: { attempts: 1 },
+      deadLetter: "orders-dead",
+    });
+    for (const count of [2, 4]) {
+      await expect
+        .poll(async () =>
+          (await broker.records("orders-dead").catch(() => [])).filter((it) =>
+            it.header("__dlq.errors.topic"),
+          ),
+        )
+        .toHaveLength(count);
+      const { code, stderr } = await millrace([
+        "dead",
+        "replay",
+        "orders-dead",
+        "--all-groups",
+        "--yes",
+        "-b",
+        broker.url,
+      ]);
+      expect(code, stderr).toBe(0);
+    }
+    const records = await broker.records("orders");
+    expect(records).toHaveLength(6);
+    expect(await applied(records)).toEqual(["delayed", "plain"]);
+  });
+
+  it.each(routes)(
+    "rolls back a handler that fails, swallows an error or is aborted, through %s",
+    async (route) => {
+      const pool = await connect(route);
+      await using broker = await createTestBroker();
+      await broker.createTopic("orders");
+      await broker.client().producer().send(order("a"));
+      const [record] = await broker.records("orders");
+      const run = (more, context) =>
+        once(pool, "revenue", (_, tx) => apply(tx, "a").then(() => more(tx)))(record, context);
+      await expect(run(() => Promise.reject(new Error("refused")))).rejects.toThrow("refused");
+      await expect(run((tx) => tx.query("select 1 / 0").catch(() => undefined))).rejects.toThrow(
+        "rolled the transaction back",
+      );
+      await expect(
+        run(() => undefined, { signal: AbortSignal.abort(new Error("late")) }),
+      ).rejects.toThrow("late");
+      await expect(
+        run((tx) => tx.query("select pg_terminate_backend(pg_backend_pid())")),
+      ).rejects.toThrow(/terminat/);
+      expect(await appliedIn(pool)).toEqual([]);
+      await pool.query(
+        "insert into millrace_once values ('revenue', 'old', now() - interval '31 days'), ('other', 'old', now() - interval '31 days')",
+      );
+      await Promise.all([0, 1, 2, 3].map(() => run(() => undefined)));
+      expect(await appliedIn(pool)).toEqual(["a"]);
+      expect((await pool.query("select name from millrace_once order by name")).rows).toEqual([
+        { name: "other" },
+        { name: "revenue" },
+      ]);
+    },
+  );
+
+  it("commits no job that is given back, and gives a repeated job its first result", async () => {
+    const pool = await connect();
+    await using broker = await createTestBroker();
+    const queue = broker.client().queue(
+      defineQueue("mails", {
+        result: z.number().transform((it) => it + 1),
+        retry: { attempts: 5, backoffMs: 1 },
+      }),
+    );
+    const steps = [
+      (job) => job.postpone({ delayMs: 1 }),
+      (job) => job.release(),
+      (job) => job.accept(0),
+      () => 41,
+    ];
+    const handler = once(pool, "mails", async (job, tx) => {
+      await apply(tx, `${steps.length}`);
+      return await steps.shift()(job);
+    });
+    let hasCrashed = false;
+    void queue.work(async (job, context) => {
+      const result = await handler(job, context);
+      if (steps.length === 0 && !hasCrashed) {
+        hasCrashed = true;
+        throw new Error("the worker fails after its commit");
+      }
+      return result;
+    });
+    expect(await queue.result((await queue.add({})).jobId)).toBe(42);
+    expect([hasCrashed, await appliedIn(pool)]).toEqual([true, ["1"]]);
+  });
+});
