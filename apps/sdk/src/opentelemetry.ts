@@ -25,6 +25,7 @@ import {
   trace,
 } from "@opentelemetry/api";
 import type { RecordsToSend, TracedAttempt, TracedClient, TracedSend, Tracing } from "./tracing.js";
+import { shownBytes } from "./typed/shown-bytes.js";
 
 export type { TracedAttempt, TracedClient, TracedSend, Tracing } from "./tracing.js";
 
@@ -112,11 +113,13 @@ export class OpenTelemetryTracing implements Tracing {
     about: TracedAttempt,
   ): Promise<T> {
     const { jobId, list } = about;
+    const key = jobId === undefined ? null : shownBytes(Object(record).key ?? null);
     return this.#process(list ?? [record], work, {
       ...attributesOf(about),
       ...(about.group === undefined ? {} : { "messaging.consumer.group.name": about.group }),
       "messaging.millrace.delivery_attempt": about.attempt,
       ...(jobId === undefined ? {} : { "messaging.message.id": jobId }),
+      ...(typeof key === "string" && { "messaging.millrace.job.key": key }),
       ...placeOf(record),
       ...countOf(list),
     });

@@ -45,6 +45,41 @@ it("drains a queue with a slow limit, and keeps that limit", async () => {
   expect((await client.admin().queues.settings("slow")).rateLimit).toEqual(limit);
 });
 
+it("skips three postponements, and then leaves a job that sleeps for long", async () => {
+  await using broker = await createTestBroker({ startAt: new Date("2040-02-02") });
+  const queue = broker.client().queue(mails);
+  const calls = { long: 0, short: 0 };
+  void queue.work(async (job) => {
+    calls[job.data] += 1;
+    job.progress({ awaits: "approval" });
+    if (job.data === "long" || calls.short < 7) {
+      await job.postpone({ delayMs: job.data === "long" ? "1d" : 50 });
+    }
+  });
+  const { jobId } = await queue.add("long");
+  await queue.add("short");
+  await broker.drain(mails, { timeoutMs: "1m" });
+  expect(calls).toEqual({ long: 4, short: 7 });
+  expect(await queue.job(jobId)).toMatchObject({
+    state: "retrying",
+    progress: { awaits: "approval" },
+  });
+});
+
+it("suspends a slow rate per key, and names a paused key", async () => {
+  await using broker = await createTestBroker();
+  const hooks = defineQueue("hooks", { limitPerKey: "1/m" });
+  const client = broker.client();
+  const queue = client.queue(hooks);
+  await Promise.all([1, 2, 3].map((data) => queue.add(data, { key: "a" })));
+  void queue.work(() => undefined);
+  await broker.drain(hooks, { timeoutMs: "20s" });
+  expect(await client.admin().queues.settings("hooks")).toMatchObject({ limitPerKey: { max: 1 } });
+  await queue.pause({ key: "a" });
+  await queue.add(4, { key: "a" });
+  await expect(broker.drain(hooks, { timeoutMs: 0 })).rejects.toThrow("paused keys");
+});
+
 it.each(["2020-02-02", "2040-02-02"])("delivers at a time after a start on %s", async (day) => {
   const startAt = new Date(day);
   await using broker = await createTestBroker({ startAt });

@@ -172,7 +172,8 @@ export class TestBroker implements AsyncDisposable {
   /**
    * Resolves when the queue has no waiting, running or retrying job. It skips each backoff, so a
    * failing job uses all its attempts. It suspends a rate limit that is too slow for its timeout.
-   * Delayed jobs stay, and the time does not move.
+   * Delayed jobs stay, and the time does not move. It skips three postponements of each job, and then
+   * waits for one that ends within `timeoutMs`. A job with a longer one stays, like a delayed job.
    * @throws MillraceError `REQUEST_TIMED_OUT`
    */
   async drain<In, Out>(

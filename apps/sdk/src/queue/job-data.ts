@@ -43,6 +43,8 @@ function shown(job: JobStatus): object {
   return { ...rest, key: shownBytes(key) };
 }
 
+const INSPECT = Symbol.for("nodejs.util.inspect.custom");
+
 const shownForms: PropertyDescriptorMap = {
   toJSON: {
     value(this: JobStatus): object {
@@ -51,9 +53,14 @@ const shownForms: PropertyDescriptorMap = {
       );
     },
   },
-  [Symbol.for("nodejs.util.inspect.custom")]: {
+  [INSPECT]: {
     value(this: JobStatus): object {
-      return shown(this);
+      const fields: { readonly key?: unknown } = shown(this);
+      const { key } = fields;
+      // Plain text would suggest that `job.key === "a"` can be true.
+      return typeof key === "string"
+        ? { ...fields, key: { [INSPECT]: () => `<bytes of ${JSON.stringify(key)}>` } }
+        : fields;
     },
   },
 };

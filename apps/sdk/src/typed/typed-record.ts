@@ -156,7 +156,15 @@ export function serialize<KeyIn, ValueIn>(
 /** Nothing was sent: whatever a serde throws here means that the record does not fit. */
 function written<T>(topic: string, part: "key" | "value", work: () => T): T {
   try {
-    return work();
+    const bytes = work();
+    if (bytes instanceof Promise) {
+      // Its failure would otherwise end the process.
+      bytes.catch(() => undefined);
+      throw new Error(
+        "serialize has returned a Promise, and a serde must be synchronous; await its inputs before the send",
+      );
+    }
+    return bytes;
   } catch (error) {
     const issues = [{ message: [reasonOf(error), ...describeCauses(error)].join("; caused by ") }];
     const known = error instanceof InvalidDataError;

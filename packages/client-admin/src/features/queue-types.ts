@@ -130,7 +130,7 @@ export interface QueueJob extends JobPosition {
   readonly startedAt?: TimestampMs;
   /** When the attempt with the result ended, by its worker's clock. */
   readonly finishedAt?: TimestampMs;
-  /** The last progress that the running job has reported. */
+  /** The last progress that the running or postponed job has reported. */
   readonly progress?: unknown;
   /** The error of the last failed attempt. A change of leader forgets that of an unfinished job. */
   readonly error?: string;

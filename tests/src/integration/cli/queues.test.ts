@@ -315,3 +315,25 @@ it("finds a failed job, and retries it by its id", async () => {
   expect((await run("consume mails --from-beginning")).stderr).toContain("--from earliest");
   expect((await run("produce mails hello")).stderr).toContain("standard input");
 });
+
+it("pauses, lists, clears and resumes one key, and refuses an empty one", async () => {
+  await using broker = await createTestBroker();
+  const queue = broker.client().queue(defineQueue("hooks"));
+  const run = (line: string) => millrace(["queues", ...line.split(" "), "-b", broker.url]);
+  const listed = async (line: string) => JSON.parse((await run(`${line} --json`)).stdout);
+  await Promise.all(["acme", "beta", "acme"].map((key) => queue.add({}, { key })));
+  await queue.add({}, { key: "acme", delayMs: "1h" });
+  for (const command of ["pause", "resume", "jobs", "clear -y"]) {
+    expect((await run(`${command} hooks --key=`)).code).toBe(64);
+  }
+  expect((await run("pause hooks --key acme")).stdout).toContain(
+    "is active, with no rate limit. It has 1 paused key.",
+  );
+  expect(await listed("list")).toMatchObject([{ paused: false, pausedKeys: ["acme"] }]);
+  expect(await listed("keys hooks")).toMatchObject([{ key: "acme", reason: "paused" }]);
+  expect(await listed("jobs hooks --key acme")).toMatchObject([{ offset: 0 }, { offset: 2 }]);
+  expect(await listed("jobs hooks --key acme --state delayed")).toMatchObject([{ key: "acme" }]);
+  expect(await listed("clear hooks --key acme -y")).toEqual({ removed: 3 });
+  expect(await listed("resume hooks --key acme")).not.toHaveProperty("pausedKeys");
+  expect(await queue.counts()).toMatchObject({ waiting: 1, delayed: 0 });
+});

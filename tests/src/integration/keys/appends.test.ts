@@ -115,17 +115,19 @@ describe("an append", () => {
     expect(await log.latest()).toEqual({ record: undefined, version: "none" });
   });
 
-  it("is finished by the client's close, and warns once of retention", async () => {
-    const topic = await keyed.create({ "retention.ms": "3600000" });
+  it("is finished by the client's close, and warns once of a size limit, but not of a chosen time", async () => {
+    const timed = await keyed.create({ "retention.ms": "3600000" });
+    const topic = await keyed.create({ "retention.bytes": "1000000000" });
     const lines = [];
     const client = keyed.broker.client({
       logger: { ...console, info: () => {}, warn: (...parts) => lines.push(JSON.stringify(parts)) },
     });
+    await client.key(timed, "a").append({ value: "" }, { expect: "none" });
     await client.key(topic, "a").append({ value: "" }, { expect: "none" });
     const late = client.key(topic, "b").append({ value: "" }, { expect: "none" });
     await client.close();
     expect(await codesOf([late])).toEqual(["stored"]);
-    expect(lines).toEqual([expect.stringContaining("retention.ms=-1")]);
+    expect(lines).toEqual([expect.stringContaining("retention.bytes=-1")]);
   });
 });
 

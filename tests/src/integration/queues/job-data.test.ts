@@ -26,6 +26,7 @@ it.each([10, 10_000])(
       expect(state).toMatchObject({ data, value: expect.any(Uint8Array) });
       expect(JSON.parse(JSON.stringify(state))).toEqual({ ...state, key: "ada", value: undefined });
       expect(inspect(state)).not.toContain("Uint8Array");
+      expect(inspect(state)).toContain('key: <bytes of "ada">');
       expect(await queue.job("bad")).not.toHaveProperty("data");
       for (const id of ["later", undefined]) {
         const { jobId } = await queue.add(data, { id, delayMs: "1h" });

@@ -136,6 +136,15 @@ describe("the settings for keys", () => {
     expect(await drain(site)).toEqual([0, 2]);
   };
 
+  it("raise the metadata's version at their first use, which a lock and a reset do not", () =>
+    onCluster({ lockMs: "1m", limitPerKey: null }, async ({ queues, site }) => {
+      const version = async () => (await site.admin.quorum.describe()).metadataVersion;
+      await queues.resume(GROUP, { key: "a" });
+      expect(await version()).toBe(19);
+      await queues.pause(GROUP, { key: "a" });
+      expect(await version()).toBe(20);
+    }));
+
   it("are restored from a backup", () =>
     World.run(async (world) => {
       await world.prod.admin.createTopic(TOPIC);
@@ -199,6 +208,27 @@ describe("a defined queue", () => {
       expect(await queue.counts()).toMatchObject({ waiting: 2_495, delayed: 1 });
     }));
 
+  it("names the remedy for a cancel of a running job, a long postponement and a serde that awaits", () =>
+    simulated(async ({ client, sleep, warnings }) => {
+      const queue = client.queue(defineQueue("hooks"));
+      const errors = [];
+      void queue.work(async (job) => {
+        await (async () => job.postpone({ delayMs: "30d" }))().catch((error) =>
+          errors.push(error.message),
+        );
+        await sleep(10_000);
+      });
+      const { jobId } = await queue.add({});
+      await sleep(5_000);
+      expect(await queue.cancel(jobId)).toBe(false);
+      expect(warnings).toEqual([expect.stringContaining("remove(jobId)")]);
+      expect(errors).toEqual([expect.stringContaining("24.8 days")]);
+      const data = { serialize: async () => "", deserialize: () => "" };
+      await expect(client.queue(defineQueue("late", { data })).add("")).rejects.toThrow(
+        "must be synchronous",
+      );
+    }));
+
   it("refuses a key without a value, and changes nothing", () =>
     simulated(async ({ client }) => {
       const queue = client.queue(defineQueue("hooks"));
@@ -208,6 +238,7 @@ describe("a defined queue", () => {
         (options) => queue.pause(options),
         (options) => queue.resume(options),
         (options) => queue.clear(options),
+        (options) => queue.retryFailed(options),
         (options) => queue.jobs({ state: "waiting", ...options }),
         (options) => queues.pause("hooks", options),
         (options) => queues.clear("hooks", options),

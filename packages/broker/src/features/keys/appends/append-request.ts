@@ -139,8 +139,9 @@ function storedForm(
   });
 }
 
-const deletes = ({ cleanupPolicy, retentionBytes, retentionMs }: LogConfig): boolean =>
-  cleanupPolicy !== "compact" && (retentionMs >= 0 || retentionBytes >= 0);
+/** Such a topic has a `retention.ms` only by choice, but it inherits `retention.bytes`. */
+const deletes = ({ cleanupPolicy, retentionBytes }: LogConfig): boolean =>
+  cleanupPolicy !== "compact" && retentionBytes >= 0;
 
 const warnings = new WeakMap<Log, string>();
 
@@ -151,7 +152,7 @@ export function retentionWarning(log: Log): string | null {
   }
   const warning =
     warnings.get(log) ??
-    `the retention of topic ${log.topic} deletes old records, so its keys lose their history. To keep it: ${pasteable`millrace topics alter ${log.topic} --set retention.ms=-1 --set retention.bytes=-1`}`;
+    `retention.bytes of topic ${log.topic} deletes old records, so its keys lose their history. To keep it: ${pasteable`millrace topics alter ${log.topic} --set retention.bytes=-1`}`;
   warnings.set(log, warning);
   return warning;
 }

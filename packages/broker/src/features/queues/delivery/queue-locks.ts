@@ -63,7 +63,8 @@ export class QueueLocks {
     if (isEmpty && window.next >= openEnd(this.#queue.partition)) {
       this.#queue.attempts.emptied();
     }
-    if (action !== queueActions.renew) {
+    // The progress of a postponed job tells what it waits for.
+    if (action !== queueActions.renew && action !== queueActions.postpone) {
       notes.endAttempt(span, state === undefined);
     }
     if (state !== undefined && state.untilMs > nowMs) {

@@ -1,4 +1,4 @@
-// The workers' reports on unfinished jobs: the progress of a running one, and the error of the last
+// The workers' reports on unfinished jobs: the progress of a running or postponed one, and the error of the last
 // failed attempt. The notes are for people who watch, so they are only in the leader's memory. They
 // outlast the queue's workers, but not the leader's epoch.
 //

@@ -1,6 +1,6 @@
 // Keeps the progress and the errors that come with a worker's acknowledgement.
 
-import type { RequestOf } from "@millrace/protocol";
+import { queueActions, type RequestOf } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
 import type { QueuePartition } from "../../delivery/queue-partition.js";
 import type { Refused } from "./running-jobs.js";
@@ -19,6 +19,9 @@ export function takeNotes(
   }
   const window = queue.openWindow();
   const offsets = new Set(records.map(({ offset }) => offset));
+  const postponed = new Set(
+    records.filter(({ action }) => action === queueActions.postpone).map(({ offset }) => offset),
+  );
   for (const offset of [...lost, ...removed]) {
     offsets.delete(offset);
   }
@@ -28,7 +31,7 @@ export function takeNotes(
     if (range !== undefined && error !== null) {
       queue.notes.setFailure(offset, { error, failedAt: Math.floor(clock.nowMs()) });
     }
-    if (range?.holder !== undefined && progress !== null) {
+    if (progress !== null && (range?.holder !== undefined || (range && postponed.has(offset)))) {
       queue.notes.setProgress(offset, progress);
     }
   }
