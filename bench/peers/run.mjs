@@ -43,6 +43,7 @@ const comparisons = new Map([
   ["consume-produce", "a service that copies a topic, beside Kafka's Java client"],
   ["streams", "a windowed count, exactly once, beside Kafka Streams"],
   ["queues", "a job queue beside BullMQ"],
+  ["postgres", "jobs that are added in transactions of PostgreSQL, beside pg-boss"],
   ["idle", "many queues that are idle or lightly used, beside BullMQ"],
   ["urgent-job", "an urgent job behind 500,000 others, also after a failover"],
   ["keys", "keys as logs, beside PostgreSQL and NATS JetStream"],
