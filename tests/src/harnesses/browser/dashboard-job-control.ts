@@ -88,6 +88,14 @@ async function readPages(page: Page, { look }: Scene): Promise<void> {
   await page.getByText("2 running, 40 waiting").waitFor();
   await page.getByRole("row", { name: /^acme-3 .* its key's limit/ }).waitFor();
   await page.getByText("by priority").waitFor();
+  await page.getByText("Hold back one key").click();
+  await page.getByLabel("Key to pause").fill("acme");
+  await press(page, "Pause key");
+  await page.getByText("1 key is paused.").waitFor();
+  await look("a queue with a paused key");
+  await press(page, "Resume key");
+  await page.getByText("Hold back one key").click();
+  await page.getByText("1 key is at the limit of 2 running jobs").waitFor();
   await look("why-slow");
   await follow(page, "Running 2");
   await page.getByRole("row", { name: /^acme-2 .* ago .* 70 % .* at / }).waitFor();

@@ -19,13 +19,25 @@ const decoder = new TextDecoder();
 
 /** Names the limits that the leaders have said hold jobs back. */
 function limitText(queue: Queue, keys: readonly LimitedKey[]): string {
-  const { maxRunning, maxRunningPerKey = 0, rateLimit, running } = queue;
+  const { limitPerKey, maxRunning, maxRunningPerKey = 0, rateLimit, running } = queue;
   if (maxRunning !== undefined && running >= maxRunning) {
     return `The queue is at its limit of ${plural(maxRunning, "running job")}.`;
   }
   if (keys.some(({ waiting }) => waiting > 0)) {
-    const subject = keys.length === 1 ? "1 key is" : `${count(keys.length)} keys are`;
-    return `${subject} at the limit of ${plural(maxRunningPerKey, "running job")} for each key.`;
+    const states = {
+      maxRunningPerKey: `at the limit of ${plural(maxRunningPerKey, "running job")} for each key`,
+      limitPerKey:
+        limitPerKey &&
+        `at the limit of ${plural(limitPerKey.max, "job")} in ${exactDuration(limitPerKey.perMs)} for each key`,
+      paused: "paused",
+    };
+    const sentences = Object.entries(states).flatMap(([reason, state]) => {
+      const { length } = keys.filter((key) => key.reason === reason);
+      return length === 0
+        ? []
+        : `${length === 1 ? "1 key is" : `${count(length)} keys are`} ${state}.`;
+    });
+    return sentences.join(" ");
   }
   return rateLimit === null
     ? "Too many jobs are running, held back or waiting for a retry, so no new job starts."
@@ -39,7 +51,8 @@ export function Bottleneck({
   readonly groupId: string;
   readonly queue: Queue;
 }): JSX.Element | null {
-  const hasKeyLimit = queue.maxRunningPerKey !== undefined;
+  const hasKeyLimit =
+    (queue.maxRunningPerKey ?? queue.limitPerKey ?? queue.pausedKeys) !== undefined;
   const { data: keys = [], error } = usePolling(
     () => (hasKeyLimit ? admin.queues.limitedKeys(groupId) : Promise.resolve([])),
     2_000,
@@ -80,7 +93,12 @@ export function Bottleneck({
         <ul aria-label="Keys at their limit">
           {keys.slice(0, SHOWN_KEYS_MAX).map(({ key, running, waiting: heldBack }) => (
             <li key={key.join()}>
-              <a href={link(["queues", groupId], { state: "running", q: decoder.decode(key) })}>
+              <a
+                href={link(["queues", groupId], {
+                  state: running > 0 ? "running" : "waiting",
+                  q: decoder.decode(key),
+                })}
+              >
                 <BytesPreview bytes={key} length={40} absent="none" />
               </a>
               : {count(running)} running, {count(heldBack)} waiting

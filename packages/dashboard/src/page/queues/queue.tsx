@@ -17,6 +17,7 @@ import { JobList, JobSearch, searchText } from "./job-list.js";
 import type { Job, JobSource } from "./job-pages.js";
 import { delayedJobs, storedJobs } from "./job-sources.js";
 import { ListActions } from "./list-actions.js";
+import { PausedKeys } from "./paused-keys.js";
 import { Schedules } from "./schedules.js";
 import { shownId } from "./shown-id.js";
 
@@ -81,6 +82,7 @@ export function QueueView({ groupId }: { readonly groupId: string }): JSX.Elemen
     <>
       <Head groupId={groupId} queue={queue} />
       <Bottleneck groupId={groupId} queue={queue} />
+      <PausedKeys groupId={groupId} keys={queue.pausedKeys} />
       <AttemptsChart activity={queue.activity} />
       <nav class="tabs job-states" aria-label="States">
         {states.map((each) => (
@@ -126,8 +128,8 @@ function Head(props: {
   const { groupId } = props;
   const { maxRunning, maxRunningPerKey, paused, prioritized, rateLimit, topics, workers } =
     props.queue;
-  const { limitPerKey, lockMs, pausedKeys } = props.queue;
-  const facts: Record<Exclude<keyof QueueSettings, "paused">, unknown> = {
+  const { limitPerKey, lockMs } = props.queue;
+  const facts: Record<Exclude<keyof QueueSettings, "paused" | "pausedKeys">, unknown> = {
     prioritized: prioritized && "by priority",
     keepUnfinished:
       props.queue.keepUnfinished === false
@@ -140,7 +142,6 @@ function Head(props: {
     limitPerKey:
       limitPerKey &&
       `at most ${plural(limitPerKey.max, "job")} per key in ${exactDuration(limitPerKey.perMs)}`,
-    pausedKeys: pausedKeys && plural(pausedKeys.length, "paused key"),
     lockMs: lockMs && `locks of ${exactDuration(lockMs)}`,
   };
   const action = paused ? "resume" : "pause";
