@@ -82,7 +82,9 @@ async function play(name: string, port: number): Promise<void> {
       `${name}: ${survivors.length * rounds} kills, and each of ${ledger.length} orders was applied once, in its account's order`,
     );
   } finally {
-    await Promise.all(survivors.map((child) => child.kill("SIGKILL") && once(child, "exit")));
+    await Promise.all(
+      survivors.filter((child) => child.kill("SIGKILL")).map((child) => once(child, "exit")),
+    );
     await pool.end();
   }
 }
