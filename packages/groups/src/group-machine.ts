@@ -121,7 +121,8 @@ export function createGroupMachine({
     notLeader: "NOT_COORDINATOR",
     codec: {
       encode: (record) => encodeGroupRecord(record as GroupRecord),
-      decode: decodeGroupRecord,
+      // A stored offset has had its epoch since its commit, unless an earlier release has written it.
+      decode: (key, value) => decodeGroupRecord(key, value) as StateRecord | undefined,
     },
     create: (store) => createGroupState(store, { config, filledElsewhere, memoryProblem }),
     decide(state, command, at) {

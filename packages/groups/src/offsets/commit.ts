@@ -16,6 +16,7 @@ import { pagesOf, replacePages } from "../queues/queue-pages.js";
 import { queueStart } from "../queues/queue-state.js";
 import { EMPTY_GROUP_ID, newGroupRefusal } from "../refusals.js";
 import { groupRecord, type StateRecord } from "../state/apply.js";
+import { dated } from "../state/dated-offset.js";
 import {
   type ClientInfo,
   type GroupState,
@@ -160,17 +161,18 @@ function committed(
   const records = results
     .filter(({ problem }) => problem === undefined)
     .flatMap(({ entry, stored }): StateRecord[] => {
-      const { topicId, partition, offset, leaderEpoch, metadata, progress } = entry;
+      const { topicId, partition, offset } = entry;
       const place = { groupId, topicId, partition };
       const positionEpoch = history?.stampOf(entry);
       if (!isQueue) {
-        const body = { offset, leaderEpoch, metadata, progress, positionEpoch };
-        return [{ kind: "offset", ...place, body }];
+        return [
+          { kind: "offset", ...place, body: dated(entry, positionEpoch ?? "in leaderEpoch") },
+        ];
       }
       // A queue that is moved forward keeps the state of the jobs beyond its new offset.
       const from = stored && (history?.fit(stored) ?? stored);
       const kept = from && offset > from.offset ? history?.queueFrom?.(from, offset) : undefined;
-      const start = queueStart(kept?.offset ?? offset, positionEpoch);
+      const start = queueStart(kept?.offset ?? offset, positionEpoch ?? -1);
       const body = { ...start, progress: kept?.progress ?? null };
       // Pages without any progress are deleted with their offset's record.
       const pages = kept?.progress ? replacePages(state, place, kept.pages) : [];

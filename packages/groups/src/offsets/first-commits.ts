@@ -22,10 +22,6 @@ export function withFirstCommit(
   if (!isRepeated && body.positionEpoch === undefined) {
     return record;
   }
-  const { leaderEpoch, metadata, offset, positionEpoch, progress } = body;
   const firstCommittedAtMs = isRepeated ? before.reachedAtMs : Math.floor(nowMs);
-  return {
-    ...record,
-    body: { offset, leaderEpoch, metadata, progress, firstCommittedAtMs, positionEpoch },
-  };
+  return { ...record, body: { ...body, firstCommittedAtMs } };
 }

@@ -3,6 +3,7 @@
 
 import { type CommandOf, type GroupDecision, refused } from "../command.js";
 import type { StateRecord } from "../state/apply.js";
+import { dated } from "../state/dated-offset.js";
 import type { GroupState, PendingOffsets } from "../state/group-state.js";
 import { decideCommit } from "./commit.js";
 
@@ -52,8 +53,9 @@ export function transactionEnded(
     const counts = isCommit && groups.has(groupId);
     return [
       ...(counts ? offsets : []).map((each): StateRecord => {
-        const { partition, topicId, ...body } = each;
-        return { kind: "offset", groupId, topicId, partition, body: { ...body, progress: null } };
+        const { partition, positionEpoch = "in leaderEpoch", topicId } = each;
+        const body = dated({ ...each, progress: null }, positionEpoch);
+        return { kind: "offset", groupId, topicId, partition, body };
       }),
       { kind: "pending", groupId, producerId, body: null },
     ];

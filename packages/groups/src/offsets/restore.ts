@@ -5,6 +5,7 @@ import type { CommandOf, GroupDecision } from "../command.js";
 import { replacePages } from "../queues/queue-pages.js";
 import { queueStart } from "../queues/queue-state.js";
 import { groupRecord, type StateRecord } from "../state/apply.js";
+import { dated } from "../state/dated-offset.js";
 import type { GroupState } from "../state/group-state.js";
 
 /** Keeps an offset that the group has, so that a late repetition takes no progress back. */
@@ -19,12 +20,14 @@ export function restoreOffsets(
     .filter(({ partition }) => replaces || group?.offsets.get(topicId)?.has(partition) !== true)
     .flatMap(({ metadata, offset, pages, partition, positionEpoch, progress }): StateRecord[] => {
       // A queue's metadata is the claim of a leader, and the new topic has other leader epochs.
-      const body = {
-        ...queueStart(offset, isQueue ? positionEpoch : -1),
-        ...(!isQueue && { positionEpoch }),
-        ...(isSameKind && !isQueue && { metadata }),
-        progress: isSameKind ? progress : null,
+      const position = {
+        offset,
+        leaderEpoch: -1,
+        metadata: isSameKind ? metadata : null,
+        progress: null,
       };
+      const start = isQueue ? queueStart(offset, positionEpoch) : dated(position, positionEpoch);
+      const body = { ...start, progress: isSameKind ? progress : null };
       const place = { groupId, topicId, partition };
       const changed = replacePages(state, place, isSameKind ? pages : undefined);
       return [...changed, { kind: "offset", ...place, body }];

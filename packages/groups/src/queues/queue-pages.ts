@@ -21,11 +21,13 @@ export const arePagesFull = (state: GroupState, groupId: string): boolean =>
   (state.pageBytes.get(groupId) ?? 0) >= GROUP_PAGE_BYTES_MAX ||
   freeBytes(state) < state.config.stateBytesMax / 4;
 
+type PageRecord = Extract<GroupRecord, { kind: "page" }>;
+
 /** Returns the records that store these pages. An empty page is deleted. */
 export const pageRecords = (
   { groupId, partition, topicId }: QueuePlace,
   pages: readonly QueuePage[],
-): GroupRecord[] =>
+): PageRecord[] =>
   pages.map(({ jobs, number }) => {
     const body = jobs.length === 0 ? null : { jobs };
     return { kind: "page", groupId, topicId, partition, number, body };
@@ -39,7 +41,7 @@ export function changedPages(
   place: QueuePlace,
   before: readonly QueuePage[] = [],
   after: readonly QueuePage[] = [],
-): GroupRecord[] {
+): PageRecord[] {
   const stored = new Map(before.map(({ jobs, number }) => [number, jobs]));
   const kept = new Set(after.map(({ number }) => number));
   const deleted = before

@@ -62,7 +62,9 @@ it("refuses a consumer's commit to a queue", async () => {
 
 it("restores only the offset of a consumer group whose name is a queue's now", async () => {
   const { broker, stored } = await withQueue();
-  const offsets = [{ partition: 0, offset: 5, metadata: "7.1", progress: Uint8Array.of(1) }];
+  const offsets = [
+    { partition: 0, offset: 5, metadata: "7.1", positionEpoch: -1, progress: Uint8Array.of(1) },
+  ];
   await broker.settle(broker.groups.restoreOffsets({ groupId: "g", topicId, offsets }));
   expect(await stored()).toMatchObject({ offset: 5, metadata: null, progress: null });
 });

@@ -4,15 +4,12 @@
 // a new leader's claim until the next write, a third number keeps the leader epoch of the position.
 
 import type { Moment } from "@millrace/coordinator";
-import {
-  EARLIEST_TIMESTAMP,
-  type GroupRecordBody,
-  queueStateSteps as steps,
-} from "@millrace/protocol";
+import { EARLIEST_TIMESTAMP, queueStateSteps as steps } from "@millrace/protocol";
 import { type CommandOf, type GroupDecision, type Refusal, refused } from "../command.js";
 import { kindProblem } from "../members/membership.js";
 import { EMPTY_GROUP_ID, MEMORY_FULL, newGroupRefusal } from "../refusals.js";
 import { groupRecord, type StateRecord } from "../state/apply.js";
+import { type DatedOffset, dated } from "../state/dated-offset.js";
 import {
   type CommittedOffset,
   type Group,
@@ -57,13 +54,10 @@ function claimMetadata(
 }
 
 /** Returns the state after a reset to `offset`, which the log had reached in `positionEpoch`. */
-export const queueStart = (offset: number, positionEpoch = -1): GroupRecordBody<"offset"> => ({
-  offset,
-  leaderEpoch: -1,
-  metadata: positionEpoch < 0 ? null : `-1.0.${positionEpoch}`,
-  progress: null,
-  positionEpoch: undefined,
-});
+export function queueStart(offset: number, positionEpoch: number): DatedOffset {
+  const metadata = positionEpoch < 0 ? null : `-1.0.${positionEpoch}`;
+  return dated({ offset, leaderEpoch: -1, metadata, progress: null }, "in metadata");
+}
 
 const noShareGroup = (groupId: string): Refusal =>
   refused(
@@ -116,7 +110,7 @@ export function queueState(
   }
   const recordOf = (metadata: string): StateRecord => {
     const { offset, progress } = position;
-    const body = { offset, leaderEpoch, metadata, progress, positionEpoch: undefined };
+    const body = dated({ offset, leaderEpoch, metadata, progress }, "in metadata");
     return { kind: "offset", groupId, topicId, partition, body };
   };
   if (step === steps.claim) {
@@ -222,7 +216,7 @@ export function resetQueue(
   }
   const created = group === undefined ? [groupRecord(groupId, 0, defaults)] : [];
   const records = partitions.map(({ epoch, offset, partition, topicId }): StateRecord => {
-    return { kind: "offset", groupId, topicId, partition, body: queueStart(offset, epoch) };
+    return { kind: "offset", groupId, topicId, partition, body: queueStart(offset, epoch ?? -1) };
   });
   return { answer: undefined, records: [...created, ...records], isDivisible: true };
 }

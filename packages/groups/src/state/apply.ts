@@ -4,6 +4,7 @@
 import type { Place } from "@millrace/coordinator";
 import type { GroupRecord, ProducerEpoch, ProducerId } from "@millrace/protocol";
 import { classicRoundOf, setClassicMember, setClassicMembers } from "./apply-classic.js";
+import type { DatedOffset } from "./dated-offset.js";
 import {
   type ClassicMember,
   type ClassicRound,
@@ -74,7 +75,12 @@ export type VolatileRecord =
       readonly epoch: ProducerEpoch;
     };
 
-export type StateRecord = GroupRecord | VolatileRecord;
+type OffsetRecord = Extract<GroupRecord, { kind: "offset" }>;
+
+export type StateRecord =
+  | Exclude<GroupRecord, OffsetRecord>
+  | (Omit<OffsetRecord, "body"> & { readonly body: DatedOffset | null })
+  | VolatileRecord;
 
 /** Keeps the group, and its epoch when its members are gone. */
 export function groupRecord(groupId: string, epoch: number, share?: QueueDefaults): StateRecord {
