@@ -5,6 +5,7 @@ import {
   optional,
   readOptions,
   refusal,
+  textBytes,
   textOf,
   trueOrFalse,
   withDefault,
@@ -83,12 +84,11 @@ export function originalOf(
     retried.add(record);
   }
   const group = isForFailed ? (failed ?? undefined) : named;
-  return {
-    topic,
-    key: record.key,
-    value: record.value,
-    headers: parsed.replayHeaders({ topic, group, jobId }),
-  };
+  const headers = parsed.replayHeaders({ topic, group, jobId }).map(({ key, value }) => ({
+    key,
+    value: typeof value === "string" ? textBytes(value) : value,
+  }));
+  return { topic, key: record.key, value: record.value, headers };
 }
 
 /** The open letters of a dead-letter topic at the time of reading. */

@@ -11,9 +11,11 @@ const VERSION = "1:";
 const encoder = createTextEncoder();
 const decoder = createTextDecoder();
 
+export const firstRecordText = (first: JobRecord): string => VERSION + jobIdAt(first);
+
 export const firstRecordHeader = (first: JobRecord): RecordHeader => ({
   key: REPLAY_FIRST_HEADER,
-  value: encoder.encode(VERSION + jobIdAt(first)),
+  value: encoder.encode(firstRecordText(first)),
 });
 
 /** Returns undefined unless the header's value names a record of this topic. */

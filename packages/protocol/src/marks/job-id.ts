@@ -24,14 +24,18 @@ const HASH_DIGITS = 5;
 const encoder = createTextEncoder();
 
 /** Jobs come in batches with one topic and few timestamps, so the last stamp is kept. */
-let last = { topic: "", timestamp: 0, stamp: "" };
+let last = { topic: "", hash: "", timestamp: 0, stamp: "" };
+
+const hashOf = (topic: string): string =>
+  ((murmur2(encoder.encode(topic)) >>> 0) % 36 ** HASH_DIGITS)
+    .toString(36)
+    .padStart(HASH_DIGITS, "0");
 
 function stampOf(topic: string, timestamp: TimestampMs): string {
   if (topic !== last.topic || timestamp !== last.timestamp) {
-    const hash = (murmur2(encoder.encode(topic)) >>> 0) % 36 ** HASH_DIGITS;
+    const hash = topic === last.topic && last.hash !== "" ? last.hash : hashOf(topic);
     // A record without a timestamp has -1.
-    const stamp = (timestamp + 1).toString(36) + hash.toString(36).padStart(HASH_DIGITS, "0");
-    last = { topic, timestamp, stamp };
+    last = { topic, hash, timestamp, stamp: (timestamp + 1).toString(36) + hash };
   }
   return last.stamp;
 }

@@ -1,7 +1,7 @@
 // Reads the headers of a dead letter, and builds those of its replay. Every writer of a dead-letter topic can
 // set them, so each field may be absent or malformed.
 
-import { createTextDecoder, createTextEncoder } from "@millrace/runtime";
+import { decodeUtf8 } from "@millrace/runtime";
 import type { DecodedRecord, RecordHeader } from "../record-batch/record.js";
 import {
   deadLetterHeaders,
@@ -14,14 +14,11 @@ import {
   REPLAY_SEAL_HEADER,
   REPLAY_TARGET_HEADER,
 } from "./control-headers.js";
-import { firstRecordHeader, parseFirstRecord } from "./first-record.js";
+import { firstRecordText, parseFirstRecord } from "./first-record.js";
 import { parseIdMark } from "./id-mark.js";
 import { asJobToken, type JobRecord, jobIdAt, parseJobRecord } from "./job-id.js";
 import { headersOfCopy, withoutRecordId } from "./record-id.js";
-import { replayOriginHeader, replaySealHeader, replayTargetHeader } from "./replay-target.js";
-
-const encoder = createTextEncoder();
-const decoder = createTextDecoder();
+import { replayOriginText, replayTargetText, sealOf } from "./replay-target.js";
 
 const addedHeaders = new Set<string>([
   ...Object.values(deadLetterHeaders),
@@ -44,6 +41,12 @@ export interface ReplayAddress {
   readonly topic: string;
   readonly group: string | undefined;
   readonly jobId: string | undefined;
+}
+
+/** A value is text if the replay has added it. */
+export interface ReplayHeader {
+  readonly key: string;
+  readonly value: Uint8Array | string | null;
 }
 
 const isPosition = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;
@@ -106,8 +109,9 @@ export class Letter {
 
   /** Whether a sender has chosen the job's id, so that other jobs may have it too. */
   get hasOwnId(): boolean {
-    const recordId = this.text(RECORD_ID_HEADER);
-    return !!recordId && parseJobRecord(this.origin?.topic ?? "", recordId) === undefined;
+    const { carriedId = "", headers, origin } = this;
+    const isRecordId = headers.findLast(({ key }) => key === RECORD_ID_HEADER)?.value?.length;
+    return !!isRecordId && parseJobRecord(origin?.topic ?? "", carriedId) === undefined;
   }
 
   /** Whether the job is unique or debounced. */
@@ -122,7 +126,7 @@ export class Letter {
     for (let at = headers.length - 1; at >= 0; at--) {
       const { key, value } = headers[at] as RecordHeader;
       if (key === name) {
-        return value === null ? "" : decoder.decode(value);
+        return value === null ? "" : decodeUtf8(value, 0, value.length);
       }
     }
     return undefined;
@@ -133,22 +137,25 @@ export class Letter {
   }
 
   /** Returns the headers of the record that runs the letter again. */
-  replayHeaders({ group, jobId, topic }: ReplayAddress): RecordHeader[] {
+  replayHeaders({ group, jobId, topic }: ReplayAddress): ReplayHeader[] {
     const { first, origin } = this;
-    let own = originalHeaders(this.headers);
+    let own: readonly ReplayHeader[] = originalHeaders(this.headers);
     if (jobId !== undefined && jobId !== this.carriedId) {
       const others = withoutRecordId(own).filter(({ key }) => key !== JOB_TOKEN_HEADER);
-      own = headersOfCopy([...others, { key: RECORD_ID_HEADER, value: encoder.encode(jobId) }]);
+      own = headersOfCopy([...others, { key: RECORD_ID_HEADER, value: jobId }]);
     }
     const headers = [...own];
     if (first?.topic === topic) {
-      headers.push(firstRecordHeader(first));
+      headers.push({ key: REPLAY_FIRST_HEADER, value: firstRecordText(first) });
     }
     if (jobId !== undefined && origin?.topic === topic) {
-      headers.push(replayOriginHeader(origin));
+      headers.push({ key: REPLAY_ORIGIN_HEADER, value: replayOriginText(origin) });
     }
     if (group !== undefined) {
-      headers.push(replaySealHeader(this.key, this.value), replayTargetHeader(topic, group));
+      headers.push(
+        { key: REPLAY_SEAL_HEADER, value: sealOf(this.key, this.value) },
+        { key: REPLAY_TARGET_HEADER, value: replayTargetText(topic, group) },
+      );
     }
     return headers;
   }

@@ -17,17 +17,25 @@ import {
 
 export type RecordContent = Pick<DecodedRecord, "headers" | "key" | "offset" | "value">;
 
+interface Origin {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+}
+
 const SEAL_VERSION = 1;
 
 const encoder = createTextEncoder();
 const decoder = createTextDecoder();
 
+export const replayTargetText = (topic: string, groupId: string): string => `${topic}/${groupId}`;
+
 export function replayTargetHeader(topic: string, groupId: string): RecordHeader {
-  return { key: REPLAY_TARGET_HEADER, value: encoder.encode(`${topic}/${groupId}`) };
+  return { key: REPLAY_TARGET_HEADER, value: encoder.encode(replayTargetText(topic, groupId)) };
 }
 
-const sealOf = (key: Uint8Array | null, value: Uint8Array | null): string =>
-  [SEAL_VERSION, key && murmur2(key), value && murmur2(value)].join(":");
+export const sealOf = (key: Uint8Array | null, value: Uint8Array | null): string =>
+  `${SEAL_VERSION}:${key ? murmur2(key) : ""}:${value ? murmur2(value) : ""}`;
 
 export function replaySealHeader(key: Uint8Array | null, value: Uint8Array | null): RecordHeader {
   return { key: REPLAY_SEAL_HEADER, value: encoder.encode(sealOf(key, value)) };
@@ -47,14 +55,13 @@ export function replayGroupIn(headers: readonly RecordHeader[], topic: string): 
 }
 
 /** The value is `1:TOPIC/PARTITION@OFFSET`, with its version in front. */
-export function replayOriginHeader(origin: {
-  readonly topic: string;
-  readonly partition: number;
-  readonly offset: number;
-}): RecordHeader {
-  const { offset, partition, topic } = origin;
-  return { key: REPLAY_ORIGIN_HEADER, value: encoder.encode(`1:${topic}/${partition}@${offset}`) };
-}
+export const replayOriginText = ({ offset, partition, topic }: Origin): string =>
+  `1:${topic}/${partition}@${offset}`;
+
+export const replayOriginHeader = (origin: Origin): RecordHeader => ({
+  key: REPLAY_ORIGIN_HEADER,
+  value: encoder.encode(replayOriginText(origin)),
+});
 
 /** Returns `PARTITION@OFFSET` if the headers name a failed record of this topic. */
 export function replayOriginIn(

@@ -1,7 +1,7 @@
 // Reading records as objects. Decoding is lazy: stepping from record to record reads a few varints
 // and skips the rest; keys, values and headers become views when they are asked for.
 
-import { type Compute, ComputeError, createTextDecoder } from "@millrace/runtime";
+import { type Compute, ComputeError, decodeUtf8 } from "@millrace/runtime";
 import { ProtocolError } from "../errors.js";
 import type { Offset, TimestampMs } from "../ids.js";
 import { type BatchHeader, readBatchHeader } from "./header.js";
@@ -36,13 +36,40 @@ export function readRecordHeaders({ bytes, start, end, offset }: HeadersPlace): 
   if (count === 0) {
     return [];
   }
-  const decoder = createTextDecoder();
   const headers: RecordHeader[] = [];
   for (let index = 0; index < count; index++) {
-    const key = readHeaderKey(reader, offset);
-    headers.push({ key: decoder.decode(key), value: readField(reader, offset) });
+    headers.push({ key: readHeaderName(reader, index, offset), value: readField(reader, offset) });
   }
   return headers;
+}
+
+/** The names of the last record's first headers. The next record mostly has the same ones. */
+const lastNames: string[] = [];
+const LAST_NAMES_MAX = 32;
+const SHORT_NAME_MAX = 64;
+
+function readHeaderName(reader: VarintReader, index: number, offset: Offset): string {
+  const { bytes, position } = reader;
+  const last = lastNames[index] ?? "";
+  let isSame =
+    reader.readInt() === last.length &&
+    !reader.isMalformed &&
+    last.length <= reader.end - reader.position;
+  for (let at = 0; isSame && at < last.length; at++) {
+    const code = last.charCodeAt(at);
+    isSame = code < 0x80 && bytes[reader.position + at] === code;
+  }
+  if (isSame) {
+    reader.position += last.length;
+    return last;
+  }
+  reader.position = position;
+  const key = readHeaderKey(reader, offset);
+  const name = decodeUtf8(key, 0, key.length);
+  if (index < LAST_NAMES_MAX) {
+    lastNames[index] = name.length <= SHORT_NAME_MAX ? name : "";
+  }
+  return name;
 }
 
 /**

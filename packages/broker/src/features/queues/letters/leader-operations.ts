@@ -1,6 +1,6 @@
 // The steps that the leader of a partition takes for the owner of a dead-letter topic.
 
-import { MillraceError, type Offset, type RequestOf } from "@millrace/protocol";
+import { MillraceError, type Offset, RecordWalker, type RequestOf } from "@millrace/protocol";
 import type { NativeOperation } from "../../../handlers/base/handler.js";
 import { Sender } from "../../../partitions/appending/sender.js";
 import { BatchCursor } from "../../../partitions/batch-cursor.js";
@@ -46,12 +46,23 @@ async function lostAmong(
   const cursor = new BatchCursor(partition, runtime.compute, READ_BYTES);
   const isCompacted = partitions.deleteRetentionMs(partition.topic) !== undefined;
   const areLost: boolean[] = [];
+  /** Of the batch that was read last. */
+  const timestamps = new Map<Offset, number>();
   for (const { offset, timestamp } of places) {
     if (offset < partition.wholeLog.localStartOffset || offset >= partition.highWatermark) {
       areLost.push(offset >= partition.wholeLog.logEndOffset);
     } else {
-      const record = (await cursor.get(offset, UNCOMMITTED)).record(offset);
-      areLost.push(record === undefined ? !isCompacted : record.timestamp !== timestamp);
+      if (!timestamps.has(offset)) {
+        const batch = await cursor.get(offset, UNCOMMITTED);
+        timestamps.clear();
+        for (
+          const walker = new RecordWalker(batch.header, batch.cut(0, batch.offsets.length));
+          walker.next();
+        ) {
+          timestamps.set(walker.offset, walker.timestamp);
+        }
+      }
+      areLost.push(timestamps.has(offset) ? timestamps.get(offset) !== timestamp : !isCompacted);
     }
   }
   return areLost;

@@ -120,7 +120,7 @@ export class LetterPage {
     const candidates = await candidatesOf(topic, query);
     const matching = await page.#scan(candidates, query.limit ?? PAGE_LETTERS.limit);
     page.#isWhole = candidates === undefined && query.cursor === null && page.next === null;
-    if (query.failed === undefined) {
+    if (query.failed === undefined && !page.#isWhole) {
       await page.#addRelatives({
         failedOffsets: [...new Set(matching.flatMap(({ place }) => place?.offset ?? []))],
       });

@@ -4,16 +4,16 @@ import { textBytes } from "@millrace/client-core";
 import { partitionsAddedAtMs, type TopicImage } from "@millrace/controller";
 import {
   isMillraceError,
+  type LetterSpan,
   murmur2,
   type Offset,
   partitionForKey,
   REPLAY_FIRST_HEADER,
   REPLAY_TARGET_HEADER,
   RecordBatchBuilder,
-  type RecordHeader,
+  type ReplayHeader,
 } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime";
-import { headerText } from "../../../util/header-text.js";
+import { decodeUtf8, groupBy } from "@millrace/runtime";
 import { askNode, leaderOf, offsetAt } from "../answers/job/peer-requests.js";
 import type { QueueBroker } from "../services.js";
 import { hasKeyIndex } from "./audience.js";
@@ -23,32 +23,48 @@ import { PeerLog } from "./peer-log.js";
 /** A producer notices added partitions within this time. */
 const METADATA_AGE_MS = 300_000;
 const BATCH_BYTES_MAX = 512 * 1024;
+/** The usual size of a replay's headers. */
+const HEADER_BYTES = 256;
 /** The clock of an earlier owner may have been this far behind. */
 const CLOCK_SLACK_MS = 5_000;
 
 export interface Replay {
   readonly letter: StoredLetter;
-  readonly headers: readonly RecordHeader[];
+  readonly headers: readonly ReplayHeader[];
   /** For a job: it is sent only if its id has no record behind these ends of the partitions. */
   readonly guard: { readonly jobId: string; readonly ends: readonly Offset[] } | undefined;
   /** `"overtaken"`: its guard has failed. Undefined until the record has a fate. */
   result?: "sent" | "overtaken" | Error;
 }
 
+/** A batch of replays in the log. */
+interface Written extends LetterSpan {
+  readonly jobIds: ReadonlySet<string>;
+}
+
 /** The error concerns one record, so the other letters may still succeed. */
 const isOfOneRecord = (error: unknown): error is Error =>
   isMillraceError(error) && /TOO_LARGE$|^INVALID_RECORD$/.test(error.code);
 
-const identityOf = (headers: readonly RecordHeader[]): string =>
-  `${headerText(headers, REPLAY_FIRST_HEADER)} ${headerText(headers, REPLAY_TARGET_HEADER)}`;
+const bytesOf = (replays: readonly Replay[]): number =>
+  replays.reduce(
+    (sum, { letter: { key, value } }) => sum + (key?.length ?? 0) + (value?.length ?? 0),
+    0,
+  );
+
+const identityOf = (headers: readonly ReplayHeader[]): string =>
+  [REPLAY_FIRST_HEADER, REPLAY_TARGET_HEADER]
+    .map((name) => headers.findLast(({ key }) => key === name)?.value ?? "")
+    .map((value) => (typeof value === "string" ? value : decodeUtf8(value, 0, value.length)))
+    .join(" ");
 
 export class ReplaySender {
   readonly #broker: QueueBroker;
   readonly #topic: TopicImage;
   /** The time of the first attempt, if this request repeats one. */
   readonly #repeatSinceMs: number | undefined;
-  /** By partition and job id, the offset behind the id's last replay from this request. */
-  readonly #sentTo = new Map<string, Offset>();
+  /** By partition, the batches that this request has written. */
+  readonly #written = new Map<number, readonly Written[]>();
   /** By partition and identity, the offset of each replay since that first attempt. */
   readonly #earlier = new Map<number, Promise<Map<string, Offset>>>();
 
@@ -149,11 +165,7 @@ export class ReplaySender {
       this.#broker.partitions.maxBatchBytes(this.#topic.name),
       BATCH_BYTES_MAX,
     );
-    const bytes = replays.reduce(
-      (sum, { letter }) => sum + (letter.key?.length ?? 0) + (letter.value?.length ?? 0),
-      0,
-    );
-    if (replays.length === 1 || bytes < maxBytes) {
+    if (replays.length === 1 || bytesOf(replays) < maxBytes) {
       try {
         await this.#append(partition, replays);
         return;
@@ -178,14 +190,17 @@ export class ReplaySender {
 
   async #append(partition: number, replays: readonly Replay[]): Promise<void> {
     const broker = this.#broker;
-    const guards = replays.flatMap(({ guard }) =>
-      guard
-        ? {
-            jobId: guard.jobId,
-            from: this.#sentTo.get(`${partition} ${guard.jobId}`) ?? guard.ends[partition] ?? 0,
-          }
-        : [],
-    );
+    const written = this.#written.get(partition) ?? [];
+    // The guards leave out the records of this request: those of the same id, and those that follow the verdict directly.
+    const guards = replays.flatMap(({ guard }) => {
+      if (guard === undefined) {
+        return [];
+      }
+      const { ends, jobId } = guard;
+      const skip = (from: Offset, run: Written): Offset =>
+        run.from === from || run.jobIds.has(jobId) ? run.to : from;
+      return { jobId, from: written.reduce(skip, ends[partition] ?? 0) };
+    });
     const request = { topicId: this.#topic.topicId, partition, guards };
     const batch = await this.#batchOf(replays);
     const { end, taken } = await askNode(
@@ -202,8 +217,12 @@ export class ReplaySender {
         replay.result = "overtaken";
       }
     }
-    for (const { jobId } of taken.length === 0 ? guards : []) {
-      this.#sentTo.set(`${partition} ${jobId}`, end);
+    if (taken.length === 0) {
+      const from = end - replays.length;
+      this.#written.set(partition, [
+        ...written,
+        { from, to: end, jobIds: new Set(guards.map(({ jobId }) => jobId)) },
+      ]);
     }
     await this.#sendAll(
       partition,
@@ -215,7 +234,9 @@ export class ReplaySender {
   #batchOf(replays: readonly Replay[]): Promise<Uint8Array> {
     const { partitions, runtime } = this.#broker;
     const timestamp = Math.floor(runtime.clock.nowMs());
-    const builder = new RecordBatchBuilder();
+    const builder = new RecordBatchBuilder({
+      initialBytes: bytesOf(replays) + HEADER_BYTES * replays.length,
+    });
     for (const { headers, letter } of replays) {
       builder.append({ key: letter.key, value: letter.value, headers, timestamp });
     }

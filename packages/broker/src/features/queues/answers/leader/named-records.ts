@@ -12,6 +12,7 @@ import {
   RECORD_ID_HEADER,
 } from "@millrace/protocol";
 import { Budget } from "@millrace/runtime";
+import { hashAsKind } from "@millrace/storage";
 import { BatchCursor, type OpenBatch } from "../../../../partitions/batch-cursor.js";
 import { type Isolation, type Partition, UNCOMMITTED } from "../../../../partitions/partition.js";
 import { sameBytes } from "../../../../util/same-bytes.js";
@@ -38,11 +39,14 @@ export interface RecordName {
   readonly headers: readonly string[];
 }
 
+const jobKinds = [nameKinds.id, nameKinds.requestKey, nameKinds.alias];
+const jobHeaders = [RECORD_ID_HEADER, JOB_TOKEN_HEADER];
+
 /** A record id, a copy's id, or a delayed job's token. */
 export const jobName = (name: string): RecordName => ({
   bytes: textBytes(name),
-  kinds: [nameKinds.id, nameKinds.requestKey, nameKinds.alias],
-  headers: [RECORD_ID_HEADER, JOB_TOKEN_HEADER],
+  kinds: jobKinds,
+  headers: jobHeaders,
 });
 
 /** The offset of the record that a dead letter is about. */
@@ -118,8 +122,10 @@ export async function visitNamed(
   return offset < end ? offset : null;
 }
 
-const hashesOf = ({ partitions }: Broker, { bytes, kinds }: RecordName): number[] =>
-  kinds.map((kind) => partitions.names.indexes.hash.of(bytes, kind));
+const hashesOf = ({ partitions }: Broker, { bytes, kinds }: RecordName): number[] => {
+  const hash = partitions.names.indexes.hash.of(bytes, kinds[0] ?? 0);
+  return kinds.map((kind) => hashAsKind(hash, kind));
+};
 
 /** Answers from memory. False means that no record has the name; true means nothing. */
 export const mayHaveName = (
@@ -147,7 +153,12 @@ export async function offsetsOfNames(
     throw new MillraceError("OFFSET_NOT_AVAILABLE", message);
   }
   let place = 0;
-  return hashes.map((own) => own.flatMap(() => matches.get(place++) ?? []));
+  return hashes.map((own) =>
+    own.reduce<Offset[]>((found) => {
+      const more = matches.get(place++);
+      return more === undefined ? found : found.concat(more);
+    }, []),
+  );
 }
 
 /** Like `offsetsOfNames`, as one rising list for all the names. */
