@@ -149,7 +149,7 @@ export class ConsumerCore {
       isPaused: (partition) => this.pauses.has(partition),
       onAdded: (state) => this.delivery.bound?.apply(state),
       onChanged: () => this.#partitionsChanged(),
-      onGap: (gap) => this.#jumped(gap),
+      onGap: (gap) => this.events.tellGap(this.#jumped(gap)),
       discard: (state) => this.#buffer.discard(state),
       onFatal: (error) => this.#fail(error),
     });
@@ -333,22 +333,22 @@ export class ConsumerCore {
   }
 
   /** After any gap but retention's, the offsets that a run has finished may hold other records. */
-  #jumped(gap: Gap): void {
+  #jumped(gap: Gap): Gap {
     const state = this.subscription.find(gap.topic, gap.partition);
     if (state !== undefined && gap.reason !== "deleted") {
       this.group?.positions.forgetProgress(state);
     }
-    this.events.tellGap(gap);
+    return gap;
   }
 
   /** Finds the loss of records that were finished beyond the position, which a fetch does not show. */
-  #checkProgress(state: PartitionState, { baseOffset, leaderEpoch }: BatchHeader): void {
+  #checkProgress(state: PartitionState, { baseOffset, leaderEpoch }: BatchHeader): Gap | undefined {
     const found = this.group?.positions.found(state);
     // The log may begin inside the batch.
     const toOffset = Math.max(baseOffset, state.position);
-    if (found?.describes(leaderEpoch) === false && toOffset < found.endOffset) {
-      this.#jumped(truncatedGap(state, found.endOffset, toOffset));
-    }
+    return found?.describes(leaderEpoch) === false && toOffset < found.endOffset
+      ? this.#jumped(truncatedGap(state, found.endOffset, toOffset))
+      : undefined;
   }
 
   #restart(state: PartitionState, start: StartPosition): void {

@@ -47,6 +47,10 @@ export function commonEnd(position: KeptPosition, history: LogHistory): number {
   return Math.min(byEpochs, branchEnd(stamp.branches, branches));
 }
 
+/** Whether the leader epochs of positions with this stamp count in the log. */
+export const knowsEpochsOf = ({ logId }: Stamp, history: LogHistory): boolean =>
+  logId === history.logId || history.restoredFrom.includes(logId);
+
 function epochEnd({ leaderEpoch, offset }: KeptPosition, { log }: LogHistory): number {
   const end = divergence(log, { fetchOffset: offset, lastFetchedEpoch: leaderEpoch });
   return Math.min(offset, end?.endOffset ?? offset);

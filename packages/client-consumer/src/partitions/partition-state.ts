@@ -11,6 +11,7 @@ import type { LeaderEpoch, MillraceError, Offset, TopicId } from "@millrace/prot
 import type { AbortSignalLike } from "@millrace/runtime";
 import { FetchHealth } from "./contact.js";
 import { HeldResults } from "./held-results.js";
+import { ReadBatches } from "./read-batches.js";
 import { ReadEpochs } from "./read-epochs.js";
 import { isLost, type KeptPosition, StartLookup, type StartPosition } from "./start-lookup.js";
 
@@ -66,6 +67,7 @@ export class PartitionState {
   knownEnd: Offset = -1;
   /** The leader epochs fetched since the last seek. */
   readonly epochs = new ReadEpochs();
+  readonly batches = new ReadBatches();
   /** The epoch of the leader that has first confirmed the position. No record before it has a later one. */
   confirmedIn: LeaderEpoch | undefined;
   /** The position from which reading will begin, once its leader has checked it. */
@@ -179,6 +181,7 @@ export class PartitionState {
 
   arriveAt(offset: Offset): void {
     this.#drop();
+    this.batches.forgetFrom(offset);
     this.lookup = undefined;
     this.position = offset;
     this.processedPosition = offset;
@@ -193,7 +196,8 @@ export class PartitionState {
 
   /** Returns a position that can be kept outside the consumer. */
   keptAt(offset: Offset): KeptPosition {
-    const { confirmedIn = -1, epochs, stamp, topicId, unchecked } = this;
+    const { confirmedIn = -1, epochs, topicId, unchecked } = this;
+    const stamp = this.batches.stampAt(this.stamp, offset);
     const read = epochs.before(offset);
     return unchecked ?? { topicId, offset, leaderEpoch: read < 0 ? confirmedIn : read, stamp };
   }
@@ -220,6 +224,7 @@ export class PartitionState {
   recreated(topicId: TopicId): void {
     const { lookup, position } = this;
     this.#drop();
+    this.batches.forgetFrom(0);
     this.topicId = topicId;
     this.key = partitionKey(topicId, this.partition);
     this.leaderId = -1;

@@ -1,7 +1,7 @@
 // Finds start offsets: asks the leaders of partitions whose position is unknown or outside their
 // log.
 
-import { errorFromItem } from "@millrace/client-core";
+import { brokersNowMs, errorFromItem } from "@millrace/client-core";
 import { isMillraceError } from "@millrace/protocol";
 import { groupBy } from "@millrace/runtime";
 import type { ClusterPort } from "../cluster-port.js";
@@ -10,6 +10,7 @@ import type { Gap } from "../consumer-events.js";
 import { type OffsetQuery, type OffsetResponse, queryOffsets } from "./offset-query.js";
 import { resume } from "./out-of-range.js";
 import type { PartitionState } from "./partition-state.js";
+import { splitStamp } from "./read-batches.js";
 import type { LogRange } from "./start-lookup.js";
 import { isKept, isLost, type LostStart, StartLookup } from "./start-lookup.js";
 
@@ -62,7 +63,14 @@ export class StartFinder {
     const open = states.flatMap((state) => {
       const { leaderId, lookup, partition, topicId } = state;
       return lookup !== undefined && isKept(lookup.start) && leaderId >= 0
-        ? { ...lookup.start, partition, state, lookup, target: `${leaderId} ${topicId}` }
+        ? {
+            ...lookup.start,
+            ...splitStamp(lookup.start.stamp),
+            partition,
+            state,
+            lookup,
+            target: `${leaderId} ${topicId}`,
+          }
         : [];
     });
     const ask = async (positions: typeof open): Promise<void> => {
@@ -71,10 +79,10 @@ export class StartFinder {
       const { body } = await client.request(
         { nodeId },
         "checkPositions",
-        { topicId, positions },
+        { topicId, positions, witnesses: positions.map(({ witness }) => witness) },
         options,
       );
-      for (const [at, { lookup, offset, state, topicId: keptId }] of positions.entries()) {
+      for (const [at, { lookup, offset, state, topicId: keptId, witness }] of positions.entries()) {
         const checked = body.positions[at];
         if (state.lookup !== lookup || checked === undefined) {
           continue;
@@ -91,6 +99,12 @@ export class StartFinder {
           });
         } else {
           state.restart({ offset, leaderEpoch: checked.leaderEpoch });
+          state.batches.forgetFrom(0);
+          if (witness === null) {
+            this.#confirm(state);
+          } else {
+            state.batches.add(witness, offset);
+          }
         }
       }
     };
@@ -103,6 +117,10 @@ export class StartFinder {
         }),
       ),
     );
+  }
+
+  #confirm({ batches, position }: PartitionState): void {
+    batches.addStart(position, brokersNowMs(this.#options.client));
   }
 
   #retryOrThrow(state: PartitionState, error: unknown): void {
@@ -130,6 +148,7 @@ export class StartFinder {
     } else {
       state.arriveAt(lookup.offset);
       state.confirmedIn = state.leaderEpoch;
+      this.#confirm(state);
     }
   }
 
@@ -146,6 +165,7 @@ export class StartFinder {
       state.restart(
         next.offset === truncatedTo ? state.startAt(next.offset) : { offset: next.offset },
       );
+      this.#confirm(state);
       onGap(next.gap);
     }
   }

@@ -296,16 +296,16 @@ export class Delivery {
       }
       const isHeld = (this.#areListsHeld && owner.hasList !== undefined) || this.#awaitsTime();
       const next = isHeld ? undefined : this.#options.reader.next();
-      if (next === undefined) {
+      if (next === undefined && !this.#options.reader.tellGaps()) {
         if ((!isHeld && this.#isExhausted(owner)) || owner.hasEnough === true) {
           return undefined;
         }
-        await this.#news(signal, isOver);
+        await this.#news(signal);
         continue;
       }
       this.#options.onTaken();
       const batch = next instanceof Promise ? await next : next;
-      if (batch !== undefined && !isOver()) {
+      if (!this.#options.reader.tellGaps() && batch !== undefined && !isOver()) {
         this.#turnBytes += batch.sizeBytes;
         return batch;
       }
@@ -370,7 +370,7 @@ export class Delivery {
   }
 
   /** Resolves at the next `notify`, or when `signal` aborts. */
-  #news(signal: AbortSignalLike | undefined, isOver: () => boolean): Promise<void> {
+  #news(signal: AbortSignalLike | undefined): Promise<void> {
     return new Promise((resolve) => {
       const done = (): void => {
         stopListening();
@@ -378,10 +378,6 @@ export class Delivery {
       };
       const stopListening = onAbort(signal, done);
       this.#wake = done;
-      // A listener of a gap may have ended the reading just before.
-      if (isOver()) {
-        done();
-      }
     });
   }
 }

@@ -1,6 +1,16 @@
 // The history of a topic, and the check of positions that are kept outside its logs (ADR 30).
 
-import { array, map, nullable, oneOf, text, tuple } from "../../schema.js";
+import {
+  array,
+  type Infer,
+  map,
+  nullable,
+  oneOf,
+  sparse,
+  text,
+  tuple,
+  withOptional,
+} from "../../schema.js";
 import { count, int32, safeInteger, topicId } from "../fields.js";
 
 export const stamp = text(249);
@@ -25,21 +35,30 @@ export const topicHistory = map({
   ),
 });
 
-export const checkPositionsRequest = map({
-  topicId,
-  /** Partitions that this broker leads. */
-  positions: array(
-    tuple({
-      partition: count,
-      /** The next offset to read. */
-      offset: safeInteger,
-      /** The leader epoch of the record before `offset`; -1 if it is unknown. */
-      leaderEpoch: int32,
-      /** From an earlier response. null: a new position. "": a position that was kept without a stamp. "0": one from before every branch. */
-      stamp: nullable(stamp),
-    }),
-  ),
-});
+const witness = tuple({ offset: safeInteger, earliest: safeInteger, latest: safeInteger });
+
+export const checkPositionsRequest = withOptional<"witnesses">()(
+  map({
+    topicId,
+    /** Partitions that this broker leads. */
+    positions: array(
+      tuple({
+        partition: count,
+        /** The next offset to read. */
+        offset: safeInteger,
+        /** The leader epoch of the record before `offset`; -1 if it is unknown. */
+        leaderEpoch: int32,
+        /** From an earlier response. null: a new position. "": a position that was kept without a stamp. "0": one from before every branch. */
+        stamp: nullable(stamp),
+      }),
+    ),
+    /** `[offset, earliest, latest]`, for each position: the batch that holds this offset had its largest timestamp in that range. It shows a loss in a copy of the log. */
+    witnesses: sparse<readonly (Infer<typeof witness> | null)[] | undefined>(
+      array(nullable(witness)),
+      undefined,
+    ),
+  }),
+);
 
 export const checkPositionsResponse = map({
   /** The topic's ids in the clusters that it was copied from. */

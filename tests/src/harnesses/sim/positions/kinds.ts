@@ -16,14 +16,12 @@ export interface Stage {
 export interface Kind {
   /** The topic that loses its end. */
   readonly topic: string;
-  /** The position is outside the cluster, so no restore or mirror can fit it to a copy of its topic. */
-  readonly isSaved?: boolean;
   /** Writes these values, and moves the position behind them. */
   pass(values: readonly string[]): Promise<void>;
   /** Writes values that the position has not reached. */
   add(values: readonly string[]): Promise<void>;
-  /** @throws AssertionError unless the reader continues with exactly the added values */
-  verify(added: readonly string[]): Promise<void>;
+  /** @throws AssertionError unless the reader continues with exactly the added values, or repeats kept ones behind a `gap` where it may */
+  verify(added: readonly string[], leeway: { readonly mayRepeat: boolean }): Promise<void>;
 }
 
 const clientOf = ({ site: { client, host } }: Stage): Millrace =>
@@ -74,9 +72,11 @@ const saved =
   (from: "earliest" | "latest") =>
   (stage: Stage): Kind => {
     let text = "[]";
+    let gapCount = 0;
     const read = async (start: Parameters<Millrace["consumer"]>[0]): Promise<unknown[]> => {
       await using client = clientOf(stage);
       await using consumer = client.consumer(start);
+      consumer.on("gap", () => gapCount++);
       const seen: unknown[] = [];
       for await (const record of consumer.records({ until: "end" })) {
         seen.push(record.text());
@@ -86,14 +86,18 @@ const saved =
     };
     return {
       topic: "orders",
-      isSaved: true,
       async pass(values) {
         await stage.site.write("orders", values);
         await read({ topics: "orders", from });
       },
       add: (values) => stage.site.write("orders", values),
-      verify: async (added) =>
-        assertSame(await read({ partitions: JSON.parse(text) as SavedPosition[] }), added),
+      async verify(added, { mayRepeat }) {
+        const seen = await read({ partitions: JSON.parse(text) as SavedPosition[] });
+        assertSame(
+          seen.filter((value) => !(mayRepeat && gapCount > 0 && String(value).startsWith("kept"))),
+          added,
+        );
+      },
     };
   };
 

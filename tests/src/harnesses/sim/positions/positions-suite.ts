@@ -145,13 +145,10 @@ async function play(
   strictEqual((await endOf()) === passedEnd, loss === NO_LOSS, "the loss has not gone as planned");
   const added = values("new");
   await kind.add(added);
-  // The guarantees have this exception: a copy has other epochs, and only epochs show such a loss.
-  const isUndetectable =
-    kind.isSaved && /power cut|election/.test(loss) && /topic|promotion/.test(sequel);
-  if (!isUndetectable) {
-    await sequels[sequel]?.(scene, kind.topic);
-  }
-  await kind.verify(added);
+  await sequels[sequel]?.(scene, kind.topic);
+  // A copy has other epochs, so a saved position does not find there where such a loss begins.
+  const mayRepeat = /power cut|election/.test(loss) && /topic|promotion/.test(sequel);
+  await kind.verify(added, { mayRepeat });
   return added.length;
 }
 

@@ -1,0 +1,52 @@
+// Finds a loss that a position's own log had before it was copied. The copy has other leader epochs, but
+// the same batches, so the time of the batch that the reader has seen last shows it (ADR 30).
+
+import { batchHeaders, type Offset, type RequestOf } from "@millrace/protocol";
+import { type Partition, UNCOMMITTED } from "../partitions/partition.js";
+
+type Witness = NonNullable<NonNullable<RequestOf<"checkPositions">["witnesses"]>[number]>;
+
+/** A record that waited in its producer during the loss is this much older than the lost ones at most. */
+const IN_FLIGHT_MS = 300_000;
+
+async function batchAt(
+  partition: Partition,
+  offset: Offset,
+): Promise<{ baseOffset: Offset; maxTimestamp: number } | undefined> {
+  const slice = await partition.read({
+    offset,
+    maxBytes: 1,
+    minOneBatch: true,
+    isolation: UNCOMMITTED,
+  });
+  const [first] = batchHeaders(slice.chunks[0] ?? new Uint8Array(0));
+  slice.release?.();
+  return first?.header;
+}
+
+/**
+ * Resolves to `end` if the log has the records that the reader has seen before it. Otherwise the start of the
+ * loss is unknown, and the result lies before every record that can have been written since.
+ */
+export async function witnessedEnd(
+  partition: Partition,
+  end: Offset,
+  witness: Witness,
+  { isCompacted }: { readonly isCompacted: boolean },
+): Promise<Offset> {
+  const offset = Math.min(witness.offset, end - 1);
+  const isStored = offset >= partition.logStartOffset && offset < partition.highWatermark;
+  const batch = isStored ? await batchAt(partition, offset) : undefined;
+  if (batch === undefined || batch.baseOffset >= end) {
+    return end;
+  }
+  // Compaction can take a batch's newest record.
+  const isSameBatch = offset === witness.offset && !isCompacted;
+  const isLater = batch.maxTimestamp > witness.latest;
+  if (!isLater && !(isSameBatch && batch.maxTimestamp < witness.earliest)) {
+    return end;
+  }
+  const sinceMs = Math.max(0, Math.min(batch.maxTimestamp, witness.latest) - IN_FLIGHT_MS);
+  const start = await partition.wholeLog.searchStart(sinceMs);
+  return Math.max(partition.logStartOffset, Math.min(start, batch.baseOffset, offset));
+}

@@ -1,0 +1,55 @@
+// The times of the batches that a consumer has read. A mirror or a restored topic has other leader epochs,
+// so only such a time shows there that a saved position has passed lost records (ADR 30). Pure.
+//
+//   saved stamp := stamp ["~" offset "_" earliest "_" latest]        numbers in base 36
+
+import type { BatchHeader, Offset, RequestOf } from "@millrace/protocol";
+
+/** The batch that holds `offset` had a largest timestamp from `earliest` to `latest`. */
+export type Witness = NonNullable<NonNullable<RequestOf<"checkPositions">["witnesses"]>[number]>;
+
+/** The error of the client's estimate of the brokers' time. */
+const CLOCK_SLACK_MS = 1_000;
+
+export function splitStamp(saved: string): { stamp: string; witness: Witness | null } {
+  const [stamp = "", text = ""] = saved.split("~");
+  const numbers = text.split("_").map((it) => Number.parseInt(it, 36));
+  const [offset = -1, earliest = 0, latest = 0] = numbers;
+  const isValid = numbers.length === 3 && numbers.every(Number.isSafeInteger) && offset >= 0;
+  return { stamp, witness: isValid ? { offset, earliest, latest } : null };
+}
+
+export class ReadBatches {
+  /** By rising offset. Only the last one before the processed position is kept. */
+  #witnesses: Witness[] = [];
+
+  add(witness: Witness, processedPosition: Offset): void {
+    const witnesses = this.#witnesses;
+    if (witness.offset > (witnesses.at(-1)?.offset ?? -1)) {
+      witnesses.push(witness);
+    }
+    while ((witnesses[1]?.offset ?? processedPosition) < processedPosition) {
+      witnesses.shift();
+    }
+  }
+
+  addBatch({ baseOffset: offset, maxTimestamp }: BatchHeader, processedPosition: Offset): void {
+    this.add({ offset, earliest: maxTimestamp, latest: maxTimestamp }, processedPosition);
+  }
+
+  /** Notes that the records before a start exist by now, although none of them has been read. */
+  addStart(start: Offset, nowMs: number): void {
+    this.add({ offset: start - 1, earliest: -1, latest: Math.ceil(nowMs) + CLOCK_SLACK_MS }, start);
+  }
+
+  forgetFrom(offset: Offset): void {
+    this.#witnesses = this.#witnesses.filter((witness) => witness.offset < offset);
+  }
+
+  /** Returns the stamp for a position that is saved. */
+  stampAt(stamp: string, position: Offset): string {
+    const witness = this.#witnesses.findLast(({ offset }) => offset < position);
+    const numbers = witness && [witness.offset, witness.earliest, witness.latest];
+    return stamp && numbers ? `${stamp}~${numbers.map((it) => it.toString(36)).join("_")}` : stamp;
+  }
+}
