@@ -12,7 +12,7 @@ import type { BatchBuffers } from "./batch-buffers.js";
 import { expiryError } from "./batch-expiry.js";
 import { type AppendLimits, type AttemptFailure, PartitionQueue } from "./partition-queue.js";
 import type { ProducerBatch } from "./producer-batch.js";
-import type { ProducerIdentity, Verdict } from "./sequence.js";
+import type { BatchRemedy, ProducerIdentity } from "./sequence.js";
 
 export interface AccumulatorOptions {
   readonly batchBytes: number;
@@ -220,7 +220,7 @@ export class Accumulator {
     batch: ProducerBatch,
     failure: AttemptFailure,
     error: (definite: boolean) => MillraceError,
-  ): Verdict {
+  ): BatchRemedy {
     const queue = this.#queue(batch.topic, batch.partition);
     const verdict = queue.attemptFailed(batch, failure);
     this.#track(queue);

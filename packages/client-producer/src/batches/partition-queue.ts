@@ -21,7 +21,7 @@ import {
 } from "@millrace/protocol";
 import type { BatchBuffers } from "./batch-buffers.js";
 import { ProducerBatch } from "./producer-batch.js";
-import { judgeFailure, SequenceCounter, type Verdict } from "./sequence.js";
+import { type BatchRemedy, judgeFailure, SequenceCounter } from "./sequence.js";
 
 const FIRST_BATCH_BYTES = 1024;
 /**
@@ -230,7 +230,7 @@ export class PartitionQueue {
    * An attempt failed; `fail` means that the batch is done, `split` that two others have taken its
    * place.
    */
-  attemptFailed(batch: ProducerBatch, failure: AttemptFailure): Verdict {
+  attemptFailed(batch: ProducerBatch, failure: AttemptFailure): BatchRemedy {
     if (!provesNotAppended(failure.code)) {
       batch.hasUncertainAttempt = true;
     }
@@ -319,7 +319,7 @@ export class PartitionQueue {
     );
   }
 
-  #judge(batch: ProducerBatch, failure: AttemptFailure): Verdict {
+  #judge(batch: ProducerBatch, failure: AttemptFailure): BatchRemedy {
     return judgeFailure({
       code: failure.code,
       isRetriable: failure.isRetriable,

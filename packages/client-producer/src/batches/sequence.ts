@@ -80,7 +80,7 @@ export class SequenceCounter {
  *   smaller batches.
  * - `fail`: give it up.
  */
-export type Verdict = "retry" | "renumber" | "split" | "fail";
+export type BatchRemedy = "retry" | "renumber" | "split" | "fail";
 
 export interface FailedAttempt {
   readonly code: ErrorName;
@@ -102,7 +102,7 @@ export interface FailedAttempt {
 }
 
 /** Decides what happens to a batch whose attempt failed. */
-export function judgeFailure(attempt: FailedAttempt): Verdict {
+export function judgeFailure(attempt: FailedAttempt): BatchRemedy {
   switch (attempt.code) {
     case "OUT_OF_ORDER_SEQUENCE_NUMBER":
     case "UNKNOWN_PRODUCER_ID":
@@ -130,7 +130,7 @@ export function judgeFailure(attempt: FailedAttempt): Verdict {
   }
 }
 
-function judgeSequenceError(attempt: FailedAttempt): Verdict {
+function judgeSequenceError(attempt: FailedAttempt): BatchRemedy {
   if (!attempt.isIdempotent) {
     return "fail";
   }

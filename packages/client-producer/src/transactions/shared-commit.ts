@@ -18,7 +18,7 @@ import type { StoreOptions } from "./store-options.js";
 import type { OnDuplicate } from "./transaction-duplicates.js";
 import { nothingCommitted } from "./transaction-errors.js";
 import type { StoreResult, TransactionStore } from "./transaction-store.js";
-import { halvesOfSuspects, type Verdict } from "./verdicts.js";
+import { type Blame, halvesOfSuspects } from "./verdicts.js";
 
 /** A shared transaction is rolled back if its records are not stored within this time. */
 export const SHARED_COMMIT_TIMEOUT_MS = 1_000;
@@ -58,7 +58,7 @@ export function rejectIfAborted({ options: { signal }, reject }: Member): boolea
   return signal?.aborted === true;
 }
 
-function settle({ reject, resolve }: Member, verdict: Verdict | undefined): void {
+function settle({ reject, resolve }: Member, verdict: Blame | undefined): void {
   if (verdict === undefined) {
     resolve("stored");
   } else if (verdict.kind === "duplicate") {

@@ -21,7 +21,7 @@ export interface Failure {
   readonly isUnanswered?: boolean;
 }
 
-export type Verdict =
+export type Blame =
   /** Nothing is known against the write. */
   | { readonly kind: "unaffected" }
   /** The write may have caused the failure, which an attempt with fewer writes will show. */
@@ -33,7 +33,7 @@ export type Verdict =
 /** A commit that is certainly rolled back, with a verdict for each of its writes. */
 export interface Refusal {
   readonly error: MillraceError;
-  readonly verdicts: readonly Verdict[];
+  readonly verdicts: readonly Blame[];
 }
 
 /** The errors that one record can cause. Any other concerns a topic, a right or the transaction. */
@@ -54,12 +54,12 @@ export const isCausedByRecord = ({ error, startsAgain }: Failure): boolean =>
 export const isConflict = ({ error }: Failure): boolean => error.code === "VERSION_CONFLICT";
 
 /** At least one verdict is not `unaffected`, and a lone write is no `suspect`. */
-export function verdictsOf(writes: readonly Write[], failures: readonly Failure[]): Verdict[] {
+export function verdictsOf(writes: readonly Write[], failures: readonly Failure[]): Blame[] {
   const repeated = new Set(failures.flatMap((failure) => failure.repeated ?? []));
   const causes = new Map(
     failures.flatMap((failure) => failure.records.map((record) => [record, failure] as const)),
   );
-  return writes.map((write): Verdict => {
+  return writes.map((write): Blame => {
     const named = write.filter(hasAppendId);
     const stored = named.filter((record) => repeated.has(record));
     if (named.length > 0 && stored.length === named.length) {
@@ -106,7 +106,7 @@ function loneError(named: Write, stored: Write, failures: readonly Failure[]): M
 }
 
 /** Returns the suspects in two halves, either of which may be empty. */
-export function halvesOfSuspects<T>(items: readonly T[], verdicts: readonly Verdict[]): T[][] {
+export function halvesOfSuspects<T>(items: readonly T[], verdicts: readonly Blame[]): T[][] {
   const suspects = items.filter((_, index) => verdicts[index]?.kind === "suspect");
   const middle = suspects.length >> 1;
   return [suspects.slice(0, middle), suspects.slice(middle)];

@@ -4,7 +4,7 @@ import type { CddlMember, CddlType } from "./cddl-parser.js";
 
 type Rules = ReadonlyMap<string, CddlType>;
 /** `undefined`: it matches. */
-type Verdict = string | undefined;
+type Mismatch = string | undefined;
 
 const builtIn: Readonly<Record<string, (value: unknown) => boolean>> = {
   any: () => true,
@@ -14,7 +14,7 @@ const builtIn: Readonly<Record<string, (value: unknown) => boolean>> = {
   null: (value) => value === null,
 };
 
-export function cddlMismatch(rules: Rules, rule: string, value: unknown, path = rule): Verdict {
+export function cddlMismatch(rules: Rules, rule: string, value: unknown, path = rule): Mismatch {
   const type = rules.get(rule);
   if (type === undefined) {
     const check = builtIn[rule];
@@ -26,7 +26,7 @@ export function cddlMismatch(rules: Rules, rule: string, value: unknown, path = 
   return mismatch(rules, type, value, path);
 }
 
-function mismatch(rules: Rules, type: CddlType, value: unknown, path: string): Verdict {
+function mismatch(rules: Rules, type: CddlType, value: unknown, path: string): Mismatch {
   switch (type.kind) {
     case "name":
       return cddlMismatch(rules, type.name, value, path);
@@ -56,7 +56,7 @@ function arrayMismatch(
   members: readonly CddlMember[],
   value: unknown,
   path: string,
-): Verdict {
+): Mismatch {
   if (!Array.isArray(value)) {
     return `${path}: not an array`;
   }
@@ -86,7 +86,7 @@ function mapMismatch(
   members: readonly CddlMember[],
   value: unknown,
   path: string,
-): Verdict {
+): Mismatch {
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
     return `${path}: not a map`;
   }
@@ -117,7 +117,7 @@ function restMismatch(
   member: Pick<CddlMember, "type" | "keyType">,
   left: ReadonlyMap<string, unknown>,
   path: string,
-): Verdict {
+): Mismatch {
   for (const [name, item] of left) {
     const verdict =
       mismatch(rules, member.keyType as CddlType, name, path) ??

@@ -7,7 +7,7 @@ import type { Needs } from "../../broker-services.js";
 import { REPLICA_SESSION_ID, ReplicaSession } from "../../fetching/replica-session.js";
 import { chunksOf } from "../../fetching/slice-chunks.js";
 import { answerComparison } from "../../replication/comparing/answer-comparison.js";
-import type { Question, Verdict } from "../../replication/comparing/comparisons.js";
+import type { ComparisonResult, Question } from "../../replication/comparing/comparisons.js";
 import { mayJoin } from "../../replication/isr-changes.js";
 import { allSliced } from "../../requests/slices.js";
 import { wireErrorOf } from "../../util/wire-error.js";
@@ -53,7 +53,7 @@ export const compareLogs: ConnectionOperation<"compareLogs", Services & Needs<"c
   quota: "exempt",
   async handle({ controller, partitions }, request, { caller }) {
     const member = { nodeId: request.replicaId, brokerEpoch: request.replicaEpoch };
-    const verdictOn = async (question: Question): Promise<Verdict> => {
+    const verdictOn = async (question: Question): Promise<ComparisonResult> => {
       const { leader } = partitions.led(question.topicId, question.partition);
       if (leader?.epoch !== question.currentLeaderEpoch) {
         throw new MillraceError("NOT_LEADER_OR_FOLLOWER");

@@ -12,9 +12,9 @@ interface Options {
   readonly runtime: Pick<ServerRuntime, "logger">;
 }
 
-type Verdict = "own" | "removed" | "earlier life" | "unknown";
+type LogOrigin = "own" | "removed" | "earlier life" | "unknown";
 
-function verdictOn(log: Log, controller: ClusterMetadata): Verdict {
+function verdictOn(log: Log, controller: ClusterMetadata): LogOrigin {
   const { topicsById, topicsByName } = controller.image;
   // A log that lost its id is known by its name: to set it aside would hide acknowledged records.
   const topic = log.isTopicIdLost ? topicsByName.get(log.topic) : topicsById.get(log.topicId);

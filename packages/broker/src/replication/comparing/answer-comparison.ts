@@ -4,7 +4,7 @@ import { MillraceError } from "@millrace/protocol";
 import type { IsrMember } from "../leadership.js";
 import type { ReplicaLeader } from "../replica-leader.js";
 import { comparePrints, printBefore } from "./batch-prints.js";
-import type { Question, Verdict } from "./comparisons.js";
+import type { ComparisonResult, Question } from "./comparisons.js";
 
 export interface AskingFollower extends IsrMember {
   /** Whether the metadata allows it into the ISR now. */
@@ -16,7 +16,7 @@ export async function answerComparison(
   leader: ReplicaLeader,
   follower: AskingFollower,
   question: Question,
-): Promise<Verdict> {
+): Promise<ComparisonResult> {
   const { endOffset, hasMore } = question;
   const verdict = await compare(leader, question);
   if (leader.isOver) {
@@ -39,7 +39,7 @@ export async function answerComparison(
 async function compare(
   { log }: ReplicaLeader,
   { endOffset, lastBatch }: Question,
-): Promise<Verdict> {
+): Promise<ComparisonResult> {
   if (log.damage !== undefined) {
     throw new MillraceError("PARTITION_QUARANTINED", `the leader's log is damaged: ${log.damage}`);
   }

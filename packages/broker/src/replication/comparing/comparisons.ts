@@ -12,7 +12,7 @@ import { Budget } from "@millrace/runtime";
 import type { NodeRequests } from "../../nodes/node-requests.js";
 
 export type Question = RequestOf<"compareLogs">["partitions"][number];
-export type Verdict = ResponseOf<"compareLogs">["partitions"][number]["verdict"];
+export type ComparisonResult = ResponseOf<"compareLogs">["partitions"][number]["verdict"];
 
 /** The leader reads a batch for each, and serves the followers' first partitions meanwhile. */
 const PARTITIONS_PER_REQUEST = new Budget("replica.comparison.partitions", 200);
@@ -27,7 +27,7 @@ export interface ComparisonsOptions {
 
 interface Waiting {
   readonly question: Question;
-  resolve(verdict: Verdict): void;
+  resolve(verdict: ComparisonResult): void;
   reject(error: unknown): void;
 }
 
@@ -41,7 +41,7 @@ export class Comparisons {
   }
 
   /** @throws MillraceError if the leader cannot answer now */
-  ask(leaderId: NodeId, question: Question): Promise<Verdict> {
+  ask(leaderId: NodeId, question: Question): Promise<ComparisonResult> {
     return new Promise((resolve, reject) => {
       const waiting = this.#waiting.get(leaderId) ?? [];
       if (!this.#waiting.has(leaderId)) {

@@ -6,7 +6,7 @@ import { losses, mirroredTopics } from "@millrace/controller";
 import { isMillraceError, type LeaderEpoch, type NodeId, type Offset } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
 import { printBefore } from "./batch-prints.js";
-import type { Comparisons, Verdict } from "./comparisons.js";
+import type { ComparisonResult, Comparisons } from "./comparisons.js";
 import type { MissedRestarts } from "./missed-restarts.js";
 import type { SetAside } from "./set-aside.js";
 
@@ -55,16 +55,22 @@ export class TruncationGuard {
   }
 
   /** Compares the last batch with the leader's. */
-  async prove(): Promise<Verdict> {
+  async prove(): Promise<ComparisonResult> {
     const { log } = this.#follower;
     const { restarts } = this.#services;
-    const verdict = await this.#ask(log.logEndOffset, false).catch((error: unknown): Verdict => {
-      // Without a known restart, the follower may copy what a damaged leader still has.
-      if (isMillraceError(error) && error.code === "PARTITION_QUARANTINED" && !restarts.has(log)) {
-        return "unknown";
-      }
-      throw error;
-    });
+    const verdict = await this.#ask(log.logEndOffset, false).catch(
+      (error: unknown): ComparisonResult => {
+        // Without a known restart, the follower may copy what a damaged leader still has.
+        if (
+          isMillraceError(error) &&
+          error.code === "PARTITION_QUARANTINED" &&
+          !restarts.has(log)
+        ) {
+          return "unknown";
+        }
+        throw error;
+      },
+    );
     if (verdict === "different") {
       restarts.differs(log);
     }
@@ -141,7 +147,7 @@ export class TruncationGuard {
     return entry !== undefined && (!isOwn || offset <= (entry.cuts[partition] ?? -1));
   }
 
-  async #ask(endOffset: Offset, hasMore: boolean): Promise<Verdict> {
+  async #ask(endOffset: Offset, hasMore: boolean): Promise<ComparisonResult> {
     const { leaderEpoch: currentLeaderEpoch, leaderId, log } = this.#follower;
     const { partition, topicId } = log;
     const lastBatch = await printBefore(log, endOffset);

@@ -1,11 +1,11 @@
 // A step of `millrace doctor`: what was tried, what came of it, what to do next. Pure.
 
-export type Verdict = "ok" | "warning" | "failed" | "skipped";
+export type CheckStatus = "ok" | "warning" | "failed" | "skipped";
 
 export interface Check {
   /** One or two words: "dns", "tcp". Stable: programs read it. */
   readonly step: string;
-  readonly verdict: Verdict;
+  readonly verdict: CheckStatus;
   /** The finding, in a sentence. */
   readonly message: string;
   /** The remedy. */

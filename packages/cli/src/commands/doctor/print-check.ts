@@ -3,12 +3,12 @@
 import type { CommandContext } from "../../context.js";
 import { formatMs } from "../../terminal/numbers.js";
 import { escapeControls, wrapWords } from "../../terminal/text.js";
-import type { Check, Verdict } from "./check.js";
+import type { Check, CheckStatus } from "./check.js";
 
 /** The duration of a faster step is not printed. */
 const SLOW_STEP_MS = 1;
 
-const marks: Readonly<Record<Verdict, string>> = {
+const marks: Readonly<Record<CheckStatus, string>> = {
   ok: "✓",
   warning: "!",
   failed: "✗",

@@ -16,7 +16,7 @@ import {
   checkVersion,
   type Expectation,
   mismatchError,
-  type Verdict,
+  type VersionMatch,
 } from "./version-check.js";
 
 /** Even the higher id waits this long, because the holder is often about to commit. */
@@ -43,7 +43,7 @@ interface CheckedBatch {
 }
 
 /** An object stands for a committed append with the same id. */
-type Outcome = Verdict | { readonly checksum: number };
+type Outcome = VersionMatch | { readonly checksum: number };
 
 /**
  * Resolves to false if the check must begin again.
@@ -87,7 +87,7 @@ async function outcomesOf(
   const steps = [
     (condition: Condition) => checkVersion(batch.target, condition, checkOptions),
     (condition: Condition, index: number) =>
-      checkId(batch, condition, outcomes[index] as Verdict, checkOptions),
+      checkId(batch, condition, outcomes[index] as VersionMatch, checkOptions),
   ];
   for (const step of steps) {
     for (const [index, condition] of conditions.entries()) {
@@ -108,7 +108,7 @@ async function outcomesOf(
 async function checkId(
   { header, target }: CheckedBatch,
   { appendId, expect, key }: Condition,
-  verdict: Verdict,
+  verdict: VersionMatch,
   checkOptions: CheckOptions,
 ): Promise<Outcome> {
   if (appendId === undefined) {

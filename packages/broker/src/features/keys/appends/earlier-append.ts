@@ -12,7 +12,7 @@ import type { PlacedRecord } from "../log/key-records.js";
 import type { KeySearch } from "../log/key-search.js";
 import type { KeyTarget } from "../log/key-target.js";
 import type { LeaderLog } from "../log/leader-log.js";
-import type { CheckOptions, Verdict } from "./version-check.js";
+import type { CheckOptions, VersionMatch } from "./version-check.js";
 
 /** A client repeats an append for two minutes, and its clock may differ. */
 const REPEAT_WINDOW_MS = 300_000;
@@ -63,7 +63,7 @@ export async function demandNeverStored(
   log: LeaderLog,
   search: KeySearch,
   attempt: Attempt,
-  verdict: Verdict,
+  verdict: VersionMatch,
 ): Promise<void> {
   if (await mayBeRemoved(log, search, attempt, verdict)) {
     const message = `an earlier attempt of this append may have been stored, because topic ${log.partition.topic} may have removed recent records. Read the key to see its state, and give the topic a longer min.compaction.lag.ms or retention`;
@@ -76,7 +76,7 @@ async function mayBeRemoved(
   { partition, runtime }: LeaderLog,
   search: KeySearch,
   { expect, isRepeat, timestamp }: Attempt,
-  verdict: Verdict,
+  verdict: VersionMatch,
 ): Promise<boolean> {
   const { log, names } = partition;
   const nowMs = runtime.clock.nowMs();

@@ -25,7 +25,12 @@ import { KeySearch } from "../log/key-search.js";
 import { confirmLeader, type KeyTarget, type TargetServices } from "../log/key-target.js";
 import type { AppendWriter, StoredAppend } from "./append-writer.js";
 import { checksumOf, demandNeverStored, findCommitted } from "./earlier-append.js";
-import { type CheckOptions, checkVersion, mismatchError, type Verdict } from "./version-check.js";
+import {
+  type CheckOptions,
+  checkVersion,
+  mismatchError,
+  type VersionMatch,
+} from "./version-check.js";
 
 export interface SentAppend {
   readonly key: Uint8Array;
@@ -97,7 +102,7 @@ async function decide(
   { checkOptions, broker }: AppendContext,
   target: KeyTarget,
   append: SentAppend,
-  verdict: Verdict,
+  verdict: VersionMatch,
 ): Promise<AppendResult | "store" | "check again"> {
   const { log, origin } = target;
   const { expect, isNamed, isRepeat, key, records } = append;

@@ -35,14 +35,14 @@ export interface CheckOptions {
 }
 
 /** `changed`: the check has waited, and must begin again with a new observation. */
-export type Verdict = "match" | "mismatch" | "changed";
+export type VersionMatch = "match" | "mismatch" | "changed";
 
 /** Answers synchronously for a cached version. */
 export function checkVersion(
   target: KeyTarget,
   expectation: Expectation,
   checkOptions: CheckOptions,
-): Verdict | Promise<Verdict> {
+): VersionMatch | Promise<VersionMatch> {
   const { log } = target;
   const { expect, hash } = expectation;
   const { logStartOffset, names } = log.partition;
@@ -61,7 +61,7 @@ async function compare(
   expectation: Expectation,
   checkOptions: CheckOptions,
   before: Offset,
-): Promise<Verdict> {
+): Promise<VersionMatch> {
   const { log, origin, waits } = target;
   const { expect, key } = expectation;
   const { highWatermark } = log.partition;

@@ -12,7 +12,7 @@ import {
   judgeRecords,
   judgeSchedules,
   type Loser,
-  type Verdict,
+  type NameDecision,
 } from "../waiting/conflicts.js";
 import {
   type EntryHead,
@@ -78,7 +78,7 @@ export class Names {
   }
 
   /** Returns the verdict on the entries with one record id's name. */
-  judge(entries: readonly EntryHead[]): Verdict {
+  judge(entries: readonly EntryHead[]): NameDecision {
     return judgeRecords(entries, this.#circumstances);
   }
 
@@ -127,7 +127,7 @@ export class Names {
    * compaction remove both, so the holder gets a new key first. A holder that is being delivered
    * keeps its key, and its receipt finishes the twin.
    */
-  async #rewrite({ heirs, holder, losers }: Verdict): Promise<void> {
+  async #rewrite({ heirs, holder, losers }: NameDecision): Promise<void> {
     const { sectionAt, log, services } = this.#context;
     const twins = losers.filter((it) => isTwin(it, holder)).map(({ entry }) => entry);
     const changed = new Set([...(heirs?.keys() ?? []), ...(holder && twins[0] ? [holder] : [])]);

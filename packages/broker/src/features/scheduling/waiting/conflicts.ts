@@ -5,7 +5,7 @@
 import { copyOriginOf } from "@millrace/protocol";
 import { type EntryHead, isCancellationNote, originOf } from "./entry.js";
 
-export interface Verdict {
+export interface NameDecision {
   /** The record that has the id, or else the receipt of the last one. */
   readonly holder: EntryHead | undefined;
   /** The entries to finish. A crash may keep any prefix of their tombstones. */
@@ -53,7 +53,10 @@ export const lastEndAmong = (entries: readonly EntryHead[]): EntryHead | undefin
   entries.findLast(({ label }) => label?.kind === "receipt" && label.isDuplicate !== true);
 
 /** Applies the sends and cancellations of one record id in the order of the log. */
-export function judgeRecords(entries: readonly EntryHead[], circumstances: Circumstances): Verdict {
+export function judgeRecords(
+  entries: readonly EntryHead[],
+  circumstances: Circumstances,
+): NameDecision {
   const { hasLeft, isInTopic, nowMs } = circumstances;
   const losers: Loser[] = [];
   let holder: EntryHead | undefined;
@@ -141,7 +144,7 @@ export function judgeRecords(entries: readonly EntryHead[], circumstances: Circu
 }
 
 /** The newest of the schedules with one id and one topic stays. */
-export function judgeSchedules(entries: readonly EntryHead[]): Verdict {
+export function judgeSchedules(entries: readonly EntryHead[]): NameDecision {
   const isReplaced = ({ offset, topicId }: EntryHead): boolean =>
     entries.some((other) => other.topicId === topicId && other.offset > offset);
   return { holder: undefined, losers: entries.filter(isReplaced).map((entry) => ({ entry })) };

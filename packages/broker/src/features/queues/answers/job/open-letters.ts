@@ -16,7 +16,7 @@ import { within } from "../../../../util/within.js";
 import type { QueueBroker } from "../../services.js";
 import { askNode, catchUp, demandTopic, leaderOf } from "./peer-requests.js";
 import type { QueueReader } from "./queue-reader.js";
-import type { Letter } from "./side-records.js";
+import type { JobLetter } from "./side-records.js";
 
 /** The other counts of a queue wait no longer for that of its failed jobs. */
 const COUNT_TIMEOUT_MS = 2_000;
@@ -59,7 +59,7 @@ export async function marksOf(
  */
 export async function isLastOutcome(
   { access, broker }: QueueReader,
-  { offset, partition, topic }: Letter,
+  { offset, partition, topic }: JobLetter,
   { hasRecord, isGeneratedId }: { readonly hasRecord: boolean; readonly isGeneratedId: boolean },
 ): Promise<boolean> {
   // A later run would lie behind the job's record, and would have been found.

@@ -132,7 +132,7 @@ export async function jobsWithResult(reader: QueueReader, name: string): Promise
   return jobs;
 }
 
-export interface Letter {
+export interface JobLetter {
   /** The job that has failed, and its record. */
   readonly job: LeaderJob["job"];
   readonly record: RecordPlace;
@@ -146,7 +146,7 @@ export interface Letter {
 export function failureIn(
   { groupId, topicName }: Pick<QueueReader, "groupId" | "topicName">,
   found: Searched,
-): Pick<Letter, "job" | "record"> | undefined {
+): Pick<JobLetter, "job" | "record"> | undefined {
   const field = (name: keyof typeof deadLetterHeaders): string | undefined =>
     headerOf(found, deadLetterHeaders[name]);
   const record = parseJobRecord(
@@ -184,7 +184,7 @@ export function failureIn(
 export async function findLetter(
   reader: QueueReader,
   subject: RecordPlace | string,
-): Promise<Letter | undefined> {
+): Promise<JobLetter | undefined> {
   const { access, broker, isDefined, topicName } = reader;
   const topic = visibleTopic(broker.controller.image, deadLetterTopicOf(topicName));
   if (!isDefined || topic === undefined || !access.may("read", "topic", topic.name)) {
@@ -200,7 +200,7 @@ export async function findLetter(
   };
   const isMeant = ({ partition, timestamp }: RecordPlace): boolean =>
     isName || (partition === subject.partition && timestamp === subject.timestamp);
-  let letter: Letter | undefined;
+  let letter: JobLetter | undefined;
   for (const { partition } of topic.partitions) {
     for await (const found of search(reader, topic, { ...wanted, partition })) {
       const failure = failureIn(reader, found);

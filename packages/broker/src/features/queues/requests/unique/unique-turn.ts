@@ -34,7 +34,7 @@ export interface Failure {
   readonly isInDoubt: boolean;
 }
 
-export type Verdict = Holder | Failure;
+export type UniqueOutcome = Holder | Failure;
 
 type DelayedJob = NonNullable<ResponseOf<"findDelayedJobs">["holders"][number]>;
 
@@ -60,7 +60,7 @@ export class UniqueTurn {
   readonly #partition: Partition;
   readonly #queueEpoch: number;
   readonly #permits = new Map<number, Permit>();
-  readonly #verdicts = new Map<SentJob, Verdict>();
+  readonly #verdicts = new Map<SentJob, UniqueOutcome>();
   readonly #schedulePartitionOf = (recordId: string): number =>
     this.#broker.schedulers.partitionOf(recordId);
 
@@ -72,14 +72,14 @@ export class UniqueTurn {
   }
 
   /** Resolves to a verdict for each job. It never rejects. */
-  async run(jobs: readonly SentJob[]): Promise<ReadonlyMap<SentJob, Verdict>> {
+  async run(jobs: readonly SentJob[]): Promise<ReadonlyMap<SentJob, UniqueOutcome>> {
     await this.#search(jobs).catch((error: unknown) => this.#settle(jobs, refused(error)));
     const free = jobs.filter((job) => !this.#verdicts.has(job));
     const rivals = [...groupBy(free, ({ recordId }) => recordId).values()];
     const winners = rivals.map(([first]) => first as SentJob);
     await this.#store(winners);
     for (const [index, winner] of winners.entries()) {
-      this.#settle(rivals[index] ?? [], this.#verdicts.get(winner) as Verdict);
+      this.#settle(rivals[index] ?? [], this.#verdicts.get(winner) as UniqueOutcome);
     }
     return this.#verdicts;
   }
@@ -240,7 +240,7 @@ export class UniqueTurn {
     }
   }
 
-  #settle(jobs: readonly SentJob[], verdict: Verdict): void {
+  #settle(jobs: readonly SentJob[], verdict: UniqueOutcome): void {
     for (const job of jobs) {
       this.#verdicts.set(job, verdict);
     }

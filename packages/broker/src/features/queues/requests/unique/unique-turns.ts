@@ -5,16 +5,16 @@ import type { Clock } from "@millrace/runtime";
 import type { Partition } from "../../../../partitions/partition.js";
 import { within } from "../../../../util/within.js";
 import type { SentJob } from "../../../scheduling/shared.js";
-import type { Verdict } from "./unique-turn.js";
+import type { UniqueOutcome } from "./unique-turn.js";
 
 const TIMEOUT_MS = 20_000;
 
-type Verdicts = ReadonlyMap<SentJob, Verdict>;
-type RunTurn = (jobs: readonly SentJob[]) => Promise<Verdicts>;
+type UniqueOutcomes = ReadonlyMap<SentJob, UniqueOutcome>;
+type RunTurn = (jobs: readonly SentJob[]) => Promise<UniqueOutcomes>;
 
 interface Waiter {
   readonly jobs: readonly SentJob[];
-  readonly resolve: (verdicts: Promise<Verdicts>) => void;
+  readonly resolve: (verdicts: Promise<UniqueOutcomes>) => void;
 }
 
 export class UniqueTurns {
@@ -27,10 +27,14 @@ export class UniqueTurns {
   }
 
   /** @throws MillraceError `REQUEST_TIMED_OUT`, after which the jobs may still be stored */
-  async decide(partition: Partition, jobs: readonly SentJob[], run: RunTurn): Promise<Verdicts> {
+  async decide(
+    partition: Partition,
+    jobs: readonly SentJob[],
+    run: RunTurn,
+  ): Promise<UniqueOutcomes> {
     const waiters = this.#waiters.get(partition) ?? new Set();
     let waiter!: Waiter;
-    const decided = new Promise<Verdicts>((resolve) => {
+    const decided = new Promise<UniqueOutcomes>((resolve) => {
       waiter = { jobs, resolve };
     });
     waiters.add(waiter);
