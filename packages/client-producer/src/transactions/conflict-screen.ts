@@ -3,10 +3,10 @@
 
 import { errorFromItem } from "@millrace/client-core";
 import type { ClusterPort } from "../cluster-port.js";
+import { type Failure, isConflict } from "./blame.js";
 import { conditionsOf, hasExpectation } from "./key-appends.js";
 import type { StoreOptions } from "./store-options.js";
 import type { PartitionRecords, Write } from "./transaction-batches.js";
-import { type Failure, isConflict } from "./verdicts.js";
 
 /** The checks end after this many commits in a row without a conflict. */
 const SCREENED_COMMITS = 8;

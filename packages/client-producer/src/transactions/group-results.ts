@@ -5,11 +5,11 @@ import type { MillraceError } from "@millrace/protocol";
 import type { CompressionCodec } from "@millrace/runtime";
 import type { ClusterPort } from "../cluster-port.js";
 import { codecOf } from "../intake/compression-option.js";
+import { halvesOfSuspects, type Refusal } from "./blame.js";
 import { type AroundSend, HeldRecords } from "./held-records.js";
 import { WrittenKeys } from "./key-appends.js";
 import { type GroupOffsets, type StoreOptions, TO_FIT } from "./store-options.js";
 import { type StoreResult, TransactionStore } from "./transaction-store.js";
-import { halvesOfSuspects, type Refusal } from "./verdicts.js";
 
 /** The brokers roll back a transaction that makes no progress for this long. */
 const TIMEOUT_MS = 10_000;

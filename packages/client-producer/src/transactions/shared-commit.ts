@@ -13,12 +13,12 @@ import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, Clock, Timer } from "@millrace/runtime";
 import { assertInvariant } from "@millrace/runtime";
 import type { TakenRecord } from "../intake/taken-record.js";
+import { type Blame, halvesOfSuspects } from "./blame.js";
 import type { CommitSemaphore } from "./commit-semaphore.js";
 import type { StoreOptions } from "./store-options.js";
 import type { OnDuplicate } from "./transaction-duplicates.js";
 import { nothingCommitted } from "./transaction-errors.js";
 import type { StoreResult, TransactionStore } from "./transaction-store.js";
-import { type Blame, halvesOfSuspects } from "./verdicts.js";
 
 /** A shared transaction is rolled back if its records are not stored within this time. */
 export const SHARED_COMMIT_TIMEOUT_MS = 1_000;

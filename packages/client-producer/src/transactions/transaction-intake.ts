@@ -9,10 +9,10 @@ import { choosePartition, StickyPartitioner } from "../intake/partitioner.js";
 import { awaitsClock, correctSlowClock } from "../intake/slow-clock.js";
 import { exceedsMetadata } from "../intake/stale-metadata.js";
 import type { TakenRecord } from "../intake/taken-record.js";
+import type { Failure } from "./blame.js";
 import type { RetryLimit, StoreOptions } from "./store-options.js";
 import { isOversized, oversizeProblem, type Write } from "./transaction-batches.js";
 import { nothingCommitted } from "./transaction-errors.js";
-import type { Failure } from "./verdicts.js";
 
 /** How long unknown topics are waited for: as long as `send` does by its defaults. */
 const TOPICS_TIMEOUT_MS = 60_000;

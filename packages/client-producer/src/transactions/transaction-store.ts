@@ -6,6 +6,7 @@ import type { MillraceError } from "@millrace/protocol";
 import type { ClusterPort } from "../cluster-port.js";
 import type { Enclosed } from "../intake/envelopes.js";
 import type { TakenRecord } from "../intake/taken-record.js";
+import { type Failure, isCausedByRecord, type Refusal, verdictsOf } from "./blame.js";
 import { ConflictScreen } from "./conflict-screen.js";
 import { hasAppendId } from "./key-appends.js";
 import {
@@ -20,7 +21,6 @@ import { type PartitionRecords, place, type Write } from "./transaction-batches.
 import { reportDuplicates } from "./transaction-duplicates.js";
 import { nothingCommitted } from "./transaction-errors.js";
 import { isDelayed, TransactionIntake } from "./transaction-intake.js";
-import { type Failure, isCausedByRecord, type Refusal, verdictsOf } from "./verdicts.js";
 
 /**
  * For one transaction: all that are idle may be forgotten after an hour, and a new one when its
