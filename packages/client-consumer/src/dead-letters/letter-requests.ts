@@ -286,19 +286,26 @@ class Settling {
   }
 }
 
-function* placesOf(
-  letters: readonly FailedRecord[] | undefined,
-): Generator<Settle["filter"]["places"]> {
-  if (letters === undefined) {
-    yield undefined;
-    return;
-  }
-  for (let from = 0; from < letters.length; from += LETTER_PLACES_MAX) {
-    yield letters.slice(from, from + LETTER_PLACES_MAX).map((letter) => {
-      const { offset, partition, timestamp } = letter.record;
-      return listingOf(letter)?.place ?? { partition, from: offset, offset, timestamp };
-    });
-  }
+function slicesOf<Item>(items: readonly Item[] | undefined): (Item[] | undefined)[] {
+  const length = Math.ceil((items?.length ?? 1) / LETTER_PLACES_MAX);
+  return Array.from({ length }, (_, at) =>
+    items?.slice(at * LETTER_PLACES_MAX, (at + 1) * LETTER_PLACES_MAX),
+  );
+}
+
+/** Divides a choice into filters that each fit into a request. */
+function filtersOf({
+  filter,
+  letters,
+}: Pick<SettleOptions, "filter" | "letters">): Settle["filter"][] {
+  const whole = filterOf(filter);
+  const places = letters?.map((letter) => {
+    const { offset, partition, timestamp } = letter.record;
+    return listingOf(letter)?.place ?? { partition, from: offset, offset, timestamp };
+  });
+  return slicesOf(whole.jobIds && [...new Set(whole.jobIds)]).flatMap((jobIds) =>
+    slicesOf(places).map((some) => ({ ...whole, jobIds, places: some })),
+  );
 }
 
 /**
@@ -312,12 +319,12 @@ export async function settleLetters(
 ): Promise<Settled> {
   const settling = new Settling(source);
   try {
-    for (const places of placesOf(letters)) {
+    for (const part of filtersOf({ filter, letters })) {
       let cursor = start ?? null;
       do {
         cursor = await settling.page({
           ...options,
-          filter: { ...filterOf(filter), places },
+          filter: part,
           cursor,
         });
         onProgress?.(settling.result.count);

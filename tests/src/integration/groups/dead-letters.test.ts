@@ -1,9 +1,11 @@
 // Whatever a consumer can read fits into its dead-letter topic and back, and is sent back once.
 
 import { randomBytes } from "node:crypto";
+import { countCauses, listLetters } from "@millrace/client-consumer";
 import { firstRecordIn } from "@millrace/protocol";
 import { createTestBroker, type TestBroker } from "@millrace/testing";
 import { type ConsumerOptions, deadLetterHeaders, originalOf, type RunOptions } from "millrace";
+import { Client } from "millrace/internal";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { millrace } from "../../support/cli/millrace.js";
 
@@ -156,6 +158,27 @@ describe("the marks of finished letters", () => {
     await other.finish(other.open.slice(0, 1));
     expect((await open(topic)).map(({ cause }) => cause)).toEqual(["b"]);
   });
+});
+
+it("counts and searches letters in the broker", async () => {
+  await writeLetters("mix", ["order 1 is Unknown", "timeout", "order 22 is Unknown", "timeout"]);
+  const source = { client: Client.clusterOf(client), topic: "mix" };
+  await client.deadLetters("mix").then((it) => it.finish(it.open.slice(3)));
+  expect((await countCauses(source)).causes).toMatchObject([
+    { kind: "order # is Unknown", count: 2, source: "jobs", group: null },
+    { kind: "timeout", count: 1 },
+  ]);
+  const found = async (filter) =>
+    (await listLetters(source, { filter })).letters.map(({ record }) => record.offset);
+  const filters = [
+    { text: "22 IS unk" },
+    { kind: "order # is Unknown" },
+    { kind: "order" },
+    { group: "g" },
+  ];
+  expect(await Promise.all(filters.map(found))).toEqual([[2], [0, 2], [], []]);
+  expect((await dead("drop", "mix", "--search", "UNKNOWN", "--yes")).stdout).toContain("2 records");
+  expect(await found({})).toEqual([1]);
 });
 
 describe("dead replay", () => {

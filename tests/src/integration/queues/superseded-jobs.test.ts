@@ -260,6 +260,26 @@ it("leaves a letter open whose id gets a job between the verdict and the write",
     expect(scene.warnings.at(-1)).toMatch(/supersedes.*"sku"/);
   }));
 
+it("holds a superseded job back after its group was deleted", () =>
+  simulated(async (scene) => {
+    const stop = new AbortController();
+    const queue = scene.client.queue(defineQueue("prices", { retry: { attempts: 1 } }));
+    const working = queue.work(
+      ({ data }) => (data === "old" ? Promise.reject(new Error("down")) : 1),
+      { signal: stop.signal },
+    );
+    for (const data of ["old", "new"]) {
+      await queue.add(data, { id: "sku", unique: true });
+      await scene.sleep(3_000);
+    }
+    stop.abort();
+    await working;
+    await scene.client.admin().deleteGroup("prices", { keepTopic: true });
+    const source = { client: Client.clusterOf(scene.client), topic: DEAD };
+    const { outcomes } = await settleLetters(source, { action: "replay", isForAll: true });
+    expect(outcomes).toMatchObject([{ fate: "open", hold: "superseded", count: 1 }]);
+  }));
+
 it("carries the verdicts to a dead-letter topic that is restored under another name", () =>
   simulated(async (scene) => {
     const { add, retry } = shop(scene);

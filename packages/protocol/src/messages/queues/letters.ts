@@ -25,7 +25,7 @@ import {
 } from "../fields.js";
 import { ifAny } from "./queue-control.js";
 
-/** The most `places` of one filter. */
+/** The most `places`, and the most `jobIds`, of one filter. */
 export const LETTER_PLACES_MAX = 10_000;
 /** The most characters of a name or a cause that a response repeats from a letter. */
 export const LETTER_TEXT_MAX = 2_000;
@@ -60,7 +60,7 @@ export const letterFilter = withOptional<
     /** The topic of the record that has failed. */
     source: ifAny(topicName),
     key: ifAny(bytes(ANY_LENGTH)),
-    jobIds: ifAny(array(jobId, ANY_LENGTH)),
+    jobIds: ifAny(array(jobId, LETTER_PLACES_MAX)),
     /** A part of the cause, the key, the value or the job's id, in any case. */
     text: ifAny(text()),
     /** The earliest time of the failure. */

@@ -64,7 +64,7 @@ async function candidatesOf(
   if (failed !== undefined) {
     return (await topic.find({ failedOffsets: [failed.offset] })).map(spansOf);
   }
-  if (jobIds === undefined || source === undefined || jobIds.length > PAGE_LETTERS.limit) {
+  if (jobIds === undefined || source === undefined) {
     return undefined;
   }
   // Only the letter of a retry carries a generated id.

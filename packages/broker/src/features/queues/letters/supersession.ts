@@ -7,6 +7,7 @@
 // - A letter can outlive the records of newer jobs. Its job may then be superseded, so it stays failed too.
 // - A stored verdict counts once the history has a gap. Until then the newer job may still fail or be removed.
 
+import { isMillraceError } from "@millrace/protocol";
 import { groupBy } from "@millrace/runtime";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import { answerForId, answerForPlace, type FindJobResponse } from "../answers/job/job-answer.js";
@@ -54,8 +55,16 @@ export const oldestJobFirst = (one: AgedJob, other: AgedJob): number =>
 export const isSuperseded = ({ standing }: Failure): boolean =>
   standing === "done" || standing === "unfinished" || standing === "failed";
 
+/** A deleted group knows no outcome. */
+function unknownIfGone(error: unknown): FindJobResponse {
+  if (!isMillraceError(error) || error.code !== "GROUP_ID_NOT_FOUND") {
+    throw error;
+  }
+  return { jobId: "", record: null, job: null, delayed: null, removedAt: null, result: null };
+}
+
 const jobAt = ({ reader }: JobHistory, place: JobPlace): Promise<FindJobResponse> =>
-  answerForPlace(reader, place, { jobId: null, withResult: false });
+  answerForPlace(reader, place, { jobId: null, withResult: false }).catch(unknownIfGone);
 
 function supersede(failures: readonly Failure[], newer: JobPlace, standing: Standing): void {
   for (const failure of failures) {
@@ -155,7 +164,7 @@ async function weighReplacements(history: JobHistory, failures: readonly Failure
   }
   if (newest?.standing === "due") {
     const query = { jobId: newest.jobId, wantsNewest: false, withResult: false };
-    const { delayed, job, record } = await answerForId(history.reader, query);
+    const { delayed, job, record } = await answerForId(history.reader, query).catch(unknownIfGone);
     // A worker writes the letter before it gives its job up.
     const isOwn = failures.some(
       ({ place }) => !place.isLost && record && placeName(place) === placeName(record),
