@@ -27,6 +27,9 @@ const views = {
   cluster: "127.0.0.1",
 };
 
+const SCROLL_TO_END = `(document.querySelector(".table")?.scrollTo(0, 1e6),
+  document.querySelector('[aria-rowindex="301"]') !== null)`;
+
 interface Scene {
   readonly browsers: readonly DrivenBrowser[];
   readonly report: Report;
@@ -40,6 +43,7 @@ async function checkDashboard({ browsers, report, url }: Scene): Promise<void> {
   const mails = client.queue(defineQueue("mails", { retry: { attempts: 1 } }));
   await client.admin().createTopic("orders");
   await client.producer().send({ topic: "orders", value: "first order" });
+  await client.admin().createTopic("wide", { partitions: 300 });
   await mails.add({});
   void mails.work(() => Promise.reject(new Error(FAILURE)));
   await until("the job's failure", async () => (await mails.counts()).failed === 1, {
@@ -55,6 +59,9 @@ async function checkDashboard({ browsers, report, url }: Scene): Promise<void> {
       });
       report.check(`${browser.name}: the dashboard shows ${view}`, isShown, await text());
     }
+    await browser.open(`${url.replace("ws:", "http:")}/#/topics/wide/partitions`);
+    const isAtEnd = await comesTrue(() => browser.evaluate(SCROLL_TO_END), { pollMs: 200 });
+    report.check(`${browser.name}: a table scrolls to its row 300`, isAtEnd);
   }
 }
 

@@ -1,7 +1,7 @@
 // Sends one record: a new one, or an old one again, changed or not.
 
 import type { PartEncoder } from "@millrace/client-schemas";
-import type { ConsumerRecord } from "millrace";
+import { type ConsumerRecord, isMillraceError } from "millrace";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { count } from "../data/format.js";
@@ -43,10 +43,20 @@ export function SendDialog({
   const { data: encoders, error } = usePolling(() => loadEncoders(topic), 0, topic);
   const send = async (signal: AbortSignal): Promise<void> => {
     const content = await contentOf({ key, value, headers }, record, encoders ?? {});
-    const sent = await sharedProducer().send(
-      { topic, ...content, ...(partition === "" ? {} : { partition: Number(partition) }) },
-      { signal },
-    );
+    const sent = await sharedProducer()
+      .send(
+        { topic, ...content, ...(partition === "" ? {} : { partition: Number(partition) }) },
+        { signal },
+      )
+      .catch((cause: unknown) => {
+        const outcome =
+          isMillraceError(cause) && cause.definite
+            ? "is not stored"
+            : "had left already, and may be stored";
+        throw signal.aborted
+          ? new Error(`the window was closed, and the record ${outcome}.`, { cause })
+          : cause;
+      });
     onClose();
     onSent?.();
     notify(

@@ -45,6 +45,7 @@ const columns: readonly Column<Row>[] = [
   { title: "Behind by", isNumber: true, cell: ({ topic }) => ifKnown(topic?.lagMs, duration) },
   {
     title: "Other cluster",
+    class: "minor",
     cell: ({ mirror: { address, isOutbound } }) =>
       address === "" ? "–" : `${isOutbound ? "to" : "from"} ${address}`,
   },

@@ -31,6 +31,7 @@ export const letterCases: Cases = {
     const queue = await failJobs(client, { jobs: 1_500, errorOf });
     await scene.open("dead-letters");
     await scene.sees("mails-dead 1,500");
+    await scene.page.getByRole("table").waitFor();
     await scene.look("letters");
     await scene.press("3 more…");
     await scene.press("Show more");

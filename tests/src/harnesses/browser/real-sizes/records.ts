@@ -191,7 +191,7 @@ export const recordCases: Cases = {
     await scene.sees("has not stored the record yet");
     await scene.look("send-waiting");
     await scene.page.keyboard.press("Escape");
-    await scene.sees(/^Send: /);
+    await scene.sees("the record is not stored");
     await scene.sees(/does not answer. What you see is from/);
     await scene.look("broker-away");
     await scene.broker({ port: server.port });
