@@ -50,7 +50,7 @@ export function SendDialog({
       )
       .catch((cause: unknown) => {
         const outcome =
-          isMillraceError(cause) && cause.definite
+          isMillraceError(cause) && cause.details["definite"] === true
             ? "is not stored"
             : "had left already, and may be stored";
         throw signal.aborted

@@ -10,7 +10,6 @@ import { DatePicker } from "../ui/date-picker.js";
 import { Icon } from "../ui/icons.js";
 import { Select } from "../ui/select.js";
 import { type From, parseFrom, parseTime, pinned } from "./positions.js";
-import type { Records } from "./use-records.js";
 
 export interface RecordQuery {
   readonly from: string;
@@ -60,7 +59,7 @@ export function Toolbar({
   onSend,
 }: {
   readonly query: RecordQuery;
-  readonly records: Pick<Records, "from" | "to">;
+  readonly records: { readonly from: From; readonly to: From | undefined };
   readonly partitionCount: number;
   readonly onSend: (() => void) | undefined;
 }): JSX.Element {

@@ -28,7 +28,7 @@ export const recordCases: Cases = {
     await until("all records", async () => {
       await scene.sees(/\d shown/);
       const more = scene.page.getByRole("button", { name: "Load more" });
-      await more.evaluateAll((buttons) => buttons[0]?.click());
+      await more.evaluateAll((buttons) => buttons[0]?.dispatchEvent(new Event("click")));
       return await scene.page.getByText("1,100 shown").isVisible();
     });
     assert.deepEqual(await scene.column("Records of ledger", "Value"), values);

@@ -22,7 +22,7 @@ const cases: Cases = {
 };
 
 /** The gate runs the cases with these words, on the first screen. */
-const QUICK = /scrolls through|range of time|after two retries|fewest rights/;
+const QUICK = /scrolls through|range of time|arrive in an open view|fewest rights/;
 
 const screens = [
   { viewport: { width: 1280, height: 800 }, timezoneId: "Europe/Berlin" },

@@ -129,7 +129,7 @@ export class Scene {
       has: this.page.getByRole("table", { name: table, exact: true }),
     });
     return await box.evaluate(async (element, selector) => {
-      const cells = new Map<string, string>();
+      const cells = new Map<string | null, string>();
       for (let top = 0; top < element.scrollHeight; top += element.clientHeight - 60) {
         element.scrollTop = top;
         element.dispatchEvent(new Event("scroll"));
@@ -140,7 +140,7 @@ export class Scene {
           if (bottom > frame.top && upper < frame.bottom) {
             cells.set(
               row.getAttribute("aria-rowindex"),
-              row.querySelector(selector).textContent.trim(),
+              row.querySelector(selector)?.textContent?.trim() ?? "",
             );
           }
         }
