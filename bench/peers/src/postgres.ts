@@ -3,9 +3,11 @@
 // Jobs that are added in transactions of PostgreSQL and worked off, by `millrace/postgres` and by pg-boss.
 // Each transaction has one job and nothing else. PostgreSQL and the broker sync every write.
 
+import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { startPostgres } from "@millrace/tests/postgres";
+import { cpuSeconds } from "@millrace/tests/proc";
 import { spread } from "@millrace/tests/statistics";
 import { defineQueue, Millrace } from "millrace";
 import { once, outbox, schemaSql } from "millrace/postgres";
@@ -65,7 +67,9 @@ const millrace =
 const boss =
   (workers: number, batchSize: number): Start =>
   async (name, onJobs) => {
-    const instance = new PgBoss({ host: postgres.host, user: "postgres", database: "postgres" });
+    const instance = new PgBoss({
+      db: { executeSql: (text, parameters) => pool.query(text, parameters) },
+    });
     await instance.start();
     await instance.createQueue(name);
     for (let count = 0; count < workers; count++) {
@@ -86,6 +90,13 @@ const boss =
       },
     };
   };
+
+/** Returns the CPU time of this process, the broker and PostgreSQL's living processes. */
+function cpuMs(): number {
+  const pid = Number.parseInt(readFileSync(`${postgres.host}/postmaster.pid`, "utf8"), 10);
+  const children = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").trim().split(" ");
+  return 1_000 * cpuSeconds([process.pid, pid, ...broker.pids, ...children.map(Number)]);
+}
 
 async function commit(side: Side): Promise<void> {
   const tx = await pool.connect();
@@ -116,6 +127,7 @@ async function measure(name: string, start: Start): Promise<Record<string, numbe
     latencies.push(performance.now() - committedMs);
   }
   const startMs = performance.now();
+  const startCpuMs = cpuMs();
   let left = JOBS;
   const send = async (): Promise<void> => {
     while (left-- > 0) {
@@ -127,6 +139,7 @@ async function measure(name: string, start: Start): Promise<Record<string, numbe
   await side.stop();
   return {
     "jobs/s": (JOBS * 1_000) / (performance.now() - startMs),
+    "CPU ms a job": (cpuMs() - startCpuMs) / JOBS,
     "idle commit to start, ms": spread(latencies)?.median ?? 0,
   };
 }

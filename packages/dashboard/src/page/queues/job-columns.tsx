@@ -47,7 +47,9 @@ const stored = (
 
 const stateColumns: Partial<Record<Job["state"], readonly Column<Job>[]>> = {
   waiting: [
-    stored("Waits for", "labelled", (job) => (job.isHeldBack ? "its key's limit" : "its turn")),
+    stored("Waits for", "labelled", (job) =>
+      job.isHeldBack ? "its key's limit or turn" : "its turn",
+    ),
   ],
   running: [
     stored("Progress", "labelled short-text", ({ progress }) =>

@@ -227,7 +227,7 @@ function factsOf(job: QueueJob): Fact[] {
     ["Topic", job.topic],
     ["Priority", job.priority?.toString()],
     ["Attempts", job.attempts],
-    ["Waits for", job.isHeldBack && "its key's limit"],
+    ["Waits for", job.isHeldBack && "its key's limit or turn"],
     timeFact("Added", job.timestamp),
     timeFact("Started", job.startedAt),
     timeFact("Finished", job.finishedAt),
