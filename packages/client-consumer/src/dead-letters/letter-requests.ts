@@ -1,8 +1,8 @@
 // Lists, replays and drops dead letters. The broker does the work, one page for each request.
+// The APIs are among those of the admin client, which every program with these calls has.
 
 import { base64Of, type ClusterClient, errorFromItem, textBytes } from "@millrace/client-core";
 import {
-  apisWithAdmin,
   deadLetterHeaders,
   isMillraceError,
   LETTER_PLACES_MAX,
@@ -104,9 +104,6 @@ function atOwner<T>(
   const operation = `accessing the dead letters of ${topic}`;
   return client.retry(ask, { signal, timeoutMs, isIdleTimeout: true, operation });
 }
-
-/** Makes a bundler keep the APIs that this file sends. */
-atOwner.apis = apisWithAdmin;
 
 function listPage(
   source: LetterSource,

@@ -22,7 +22,7 @@ import { PeerLog } from "./peer-log.js";
 
 /** A producer notices added partitions within this time. */
 const METADATA_AGE_MS = 300_000;
-const BATCH_BYTES_MAX = 512 * 1024;
+const BATCH_BYTES_MAX = 768 * 1024;
 /** The usual size of a replay's headers. */
 const HEADER_BYTES = 256;
 /** The clock of an earlier owner may have been this far behind. */

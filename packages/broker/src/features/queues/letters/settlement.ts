@@ -31,7 +31,7 @@ type Request = RequestOf<"settleLetters">;
 type Fate = Omit<Outcome, "count" | "examples" | "group" | "topic">;
 
 /** The letters between two marks. After a crash, at most this many are sent and still open. */
-const STEP = new Budget("dead.replay.letters", 500);
+const STEP = new Budget("dead.replay.letters", 2_500);
 const EXAMPLES_MAX = 20;
 
 /** A failed job with the ends of the partitions that its judgement has seen, and the other failures of its id. */
