@@ -76,7 +76,7 @@ const systemTests = [
   "tests/src/integration/{backups,bad-input,balancing,cli,cluster,durability}/**/*.test.ts",
   "tests/src/integration/{examples,fairness,groups,handlers,history,http,keys}/**/*.test.ts",
   "tests/src/integration/{mirrors,operating,postgres,queues,record-ids,releases,schedules}/**/*.test.ts",
-  "tests/src/integration/{security,settings,sizes,streams,tables,tiering}/**/*.test.ts",
+  "tests/src/integration/{security,settings,sizes,steps,streams,tables,tiering}/**/*.test.ts",
   "tests/src/integration/kafka/transactions.test.ts",
   "tests/src/integration/sdk/{any-fault,bounded-read,crowds,frozen-process,restraint,slow-lines}.test.ts",
   "apps/broker/src/membership.test.ts",

@@ -38,32 +38,39 @@ async function order(request) {
   return [202, { id: jobId }];
 }
 
-/** An order is small enough for the 256 bytes of data that `job` shows. */
-const monthsOf = ({ value }) => (value ? JSON.parse(Buffer.from(value)).months : []);
-
 /** A report's progress is that of its months. */
 async function show(id) {
-  const report = await reports.job(id);
+  const report = await reports.job(id, { steps: true });
   if (report.state === "unknown") {
     return [404, { error: "no such report" }];
   }
-  const names = monthsOf(report);
-  const children = await Promise.all(names.map((month) => months.job(`${id}/${month}`)));
+  const { count = 0, idPrefix } = report.steps?.[0]?.children ?? {};
+  const children = await Promise.all(
+    Array.from({ length: count }, (_, index) => months.job(idPrefix + index)),
+  );
   const percents = children.map((it) => (it.state === "done" ? 100 : (it.progress?.percent ?? 0)));
-  const percent = Math.round(percents.reduce((sum, each) => sum + each, 0) / (names.length || 1));
-  // A parent is "retrying" while it has postponed itself.
-  const state = report.state === "retrying" ? "running" : report.state;
+  const percent = Math.round(percents.reduce((sum, each) => sum + each, 0) / (count || 1));
+  const waitingFor = report.waitingFor?.[0]?.name;
+  const state = waitingFor ? `waiting for ${waitingFor}` : report.state;
   return [200, { state, percent: state === "done" ? 100 : percent, error: report.error }];
 }
 
-/** Removes the parent first, so that it adds no further children. */
-async function withdraw(id) {
-  const report = await reports.job(id);
-  if (!(await reports.remove(id))) {
-    return [404, { error: "no such report is unfinished" }];
+/** The approval may come before the report asks for it. */
+async function approve(id, request) {
+  const { by } = (await readJson(request).catch(() => undefined)) ?? {};
+  if (typeof by !== "string") {
+    return [400, { error: 'expected { "by": "ada" }' }];
   }
-  await Promise.all(monthsOf(report).map((month) => months.remove(`${id}/${month}`)));
-  return [200, { state: "removed" }];
+  return (await reports.notify(id, "approval", { by }))
+    ? [200, { approvedBy: by }]
+    : [404, { error: "no such report is unfinished" }];
+}
+
+/** Its months end with it. */
+async function withdraw(id) {
+  return (await reports.remove(id))
+    ? [200, { state: "removed" }]
+    : [404, { error: "no such report is unfinished" }];
 }
 
 /** A long poll: the status 202 tells the browser to ask again. */
@@ -74,14 +81,17 @@ async function awaitResult(id, response) {
 }
 
 function route(request, response) {
-  const [, id, isResult] = /^\/reports\/([\w-]{1,64})(\/result)?$/.exec(request.url) ?? [];
+  const [, id, part] = /^\/reports\/([\w-]{1,64})(?:\/(result|approval))?$/.exec(request.url) ?? [];
   if (request.method === "POST" && request.url === "/reports") {
     return order(request);
   }
-  if (request.method === "GET" && id !== undefined) {
-    return isResult ? awaitResult(id, response) : show(id);
+  if (request.method === "POST" && part === "approval") {
+    return approve(id, request);
   }
-  if (request.method === "DELETE" && id !== undefined && !isResult) {
+  if (request.method === "GET" && id !== undefined) {
+    return part === "result" ? awaitResult(id, response) : show(id);
+  }
+  if (request.method === "DELETE" && id !== undefined && part === undefined) {
     return withdraw(id);
   }
   return Promise.resolve([404, { error: "no such route" }]);

@@ -1,5 +1,5 @@
-// Makes reports. A report is a flow: it adds one child job for each month, and waits for them
-// without holding a worker.
+// Makes reports. A report has one child job for each month, and a large one needs an approval.
+// It holds no worker while it waits for either.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { Millrace } from "millrace";
@@ -7,6 +7,7 @@ import * as queues from "./queues.js";
 
 const STEPS = 10;
 const STEP_MS = 200;
+const APPROVAL_FROM_TOTAL = 100;
 
 const client = new Millrace(process.argv[2] ?? "ws://127.0.0.1:9092");
 process.once("SIGTERM", () => void client.close());
@@ -27,32 +28,21 @@ async function sumMonth(job, { signal }) {
   return { month, total: customer.length * Number(month.slice(-2)) };
 }
 
-/** Runs several times for one report, so each step must be safe to repeat. */
+/** Runs from its start after each wait, and gets the stored outcomes of its earlier calls. */
 async function assemble(job) {
   const { customer } = job.data;
-  const idOf = (month) => `${job.jobId}/${month}`;
-  const states = await Promise.all(
-    job.data.months.map(async (month) => {
-      const { state } = await months.job(idOf(month));
-      if (state === "unknown") {
-        await months.add({ customer, month }, { id: idOf(month), key: customer });
-      }
-      return state;
-    }),
+  const orders = job.data.months.map((month) => ({ customer, month }));
+  const parts = await job.children("months", months, orders, { key: customer });
+  const total = parts.reduce((sum, part) => sum + part.total, 0);
+  const approval =
+    total < APPROVAL_FROM_TOTAL ? { by: null } : await job.waitFor("approval", { timeoutMs: "7d" });
+  if (approval === undefined) {
+    return job.reject(new Error("the report was not approved within a week"));
+  }
+  await job.step("announce", ({ id }) =>
+    console.log(`mail ${id}: the report of ${customer} is ready`),
   );
-  if (states.some((state) => !["done", "failed", "removed"].includes(state))) {
-    return job.postpone({ delayMs: 500 });
-  }
-  try {
-    const parts = await Promise.all(job.data.months.map((month) => months.result(idOf(month))));
-    return { customer, months: parts, total: parts.reduce((sum, part) => sum + part.total, 0) };
-  } catch (error) {
-    // A child has used all its attempts, so trying the parent again would not help.
-    if (error.code === "JOB_FAILED" || error.code === "JOB_REMOVED") {
-      return job.reject(error);
-    }
-    throw error;
-  }
+  return { customer, months: parts, total, approvedBy: approval.by };
 }
 
 await Promise.all([

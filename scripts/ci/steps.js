@@ -48,6 +48,7 @@ export const seedCounts = {
   operator: 10,
   services: 300,
   holds: 12,
+  steps: 10,
   twins: 4,
   positions: 160,
 };

@@ -52,6 +52,7 @@ import { PendingWork } from "./pending-work.js";
 import { Queue } from "./queue/queue.js";
 import { type QueueDefinition, queueDefinition } from "./queue/queue-definition.js";
 import { QueueParts } from "./queue/queue-parts.js";
+import type { StepsClient } from "./queue/steps/queue-runs.js";
 import { createSendTracer, type SendTracer, TracedProducer } from "./send-tracer.js";
 import { Shutdown } from "./shutdown.js";
 import { Table, type TableOptions } from "./table/table.js";
@@ -504,6 +505,17 @@ export abstract class Client implements AsyncDisposable {
     return this.close();
   }
 
+  #stepsClient(cluster: ClusterClient): StepsClient {
+    const tracing = this.#tracing?.by;
+    return {
+      cluster,
+      key: (topic, key) => this.key(topic, key),
+      transaction: (callback) => this.transaction(callback),
+      wakeQueue: (queue) => this.queue(this.#partsOfQueue(queue).wakeDefinition),
+      traceStep: tracing?.traceStep?.bind(tracing),
+    };
+  }
+
   #partsOfQueue(name: string): QueueParts {
     const cluster = this.#shutdown.demandOpen();
     const known = this.#queueParts.get(name);
@@ -516,6 +528,7 @@ export abstract class Client implements AsyncDisposable {
         lookUps: this.#lookUps,
         admin: () => this.admin(),
         producer: (options) => this.producer(options),
+        steps: () => this.#stepsClient(cluster),
       }),
     );
     this.#queueParts.set(name, parts);

@@ -43,6 +43,7 @@ const guides = [
   "retries",
   "queues",
   "job-results",
+  "steps",
   "job-control",
   "schedules",
   "transactions",

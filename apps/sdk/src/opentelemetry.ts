@@ -24,7 +24,14 @@ import {
   type TextMapGetter,
   trace,
 } from "@opentelemetry/api";
-import type { RecordsToSend, TracedAttempt, TracedClient, TracedSend, Tracing } from "./tracing.js";
+import type {
+  RecordsToSend,
+  TracedAttempt,
+  TracedClient,
+  TracedSend,
+  TracedStep,
+  Tracing,
+} from "./tracing.js";
 import { shownBytes } from "./typed/shown-bytes.js";
 
 export type { TracedAttempt, TracedClient, TracedSend, Tracing } from "./tracing.js";
@@ -123,6 +130,18 @@ export class OpenTelemetryTracing implements Tracing {
       ...placeOf(record),
       ...countOf(list),
     });
+  }
+
+  traceStep<T>(work: () => T | PromiseLike<T>, about: TracedStep): Promise<T> {
+    const attributes = {
+      "messaging.destination.name": about.queue,
+      "messaging.message.id": about.jobId,
+      "messaging.millrace.step_attempt": about.attempt,
+    };
+    const span = this.#tracer.startSpan(`step ${about.name}`, { attributes });
+    return ended(span, () =>
+      context.with(trace.setSpan(context.active(), span), async () => await work()),
+    );
   }
 
   /**

@@ -36,6 +36,15 @@ export interface TracedAttempt extends TracedClient {
   readonly jobId?: string;
 }
 
+/** One try of a job's step. */
+export interface TracedStep {
+  readonly queue: string;
+  readonly jobId: string;
+  readonly name: string;
+  /** 1 for the first. */
+  readonly attempt: number;
+}
+
 /**
  * The interface of the option `tracing`. Each method runs the given function, and returns its
  * result or throws its error.
@@ -57,6 +66,8 @@ export interface Tracing {
     work: () => T | Promise<T>,
     about: TracedAttempt,
   ): Promise<T>;
+  /** Wraps each call of a step's function, within the attempt of its job. */
+  traceStep?<T>(work: () => T | PromiseLike<T>, about: TracedStep): Promise<T>;
 }
 
 export const tracingRule = objectWith<Tracing>(

@@ -82,6 +82,8 @@ export interface Extensions extends PartitionExtensions {
     endOffset: Offset,
   ) => Position;
   readonly holds?: Holds;
+  /** Tells which job keeps the old steps of other jobs. */
+  readonly stepHolds?: { holdOf(partition: Partition): PartitionHold | undefined };
   readonly groupHolds?: GroupHolds;
   /** Resolves to the reason why a topic of one partition gets no second one, if any. */
   readonly partitionObstacle?: (topic: TopicImage) => Promise<MillraceError | undefined>;

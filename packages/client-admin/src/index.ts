@@ -72,6 +72,7 @@ export type {
   ReverseMirrorOptions,
 } from "./features/mirror-types.js";
 export { MirrorAdmin } from "./features/mirrors.js";
+export { runOfJob } from "./features/queue-jobs.js";
 export type {
   ChosenDelayedJob,
   ChosenJob,

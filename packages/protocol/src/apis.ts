@@ -138,20 +138,8 @@ const clientApis = {
     direct(queues.queueAcknowledgeRequest),
     direct(queues.queueAcknowledgeResponse),
   ),
-  createQueue: forClients(1124, queues.createQueueRequest, queues.createQueueResponse),
   sweepQueue: forClients(1126, queueControl.sweepQueueRequest, queueControl.sweepQueueResponse),
   awaitJobs: forClients(1171, direct(jobs.awaitJobsRequest), direct(jobs.awaitJobsResponse)),
-  ensureQueue: forClients(1022, definitions.ensureQueueRequest, definitions.ensureQueueResponse),
-  claimQueueTopic: forClients(
-    1176,
-    queueControl.claimQueueTopicRequest,
-    queueControl.claimQueueTopicResponse,
-  ),
-  raiseRetention: forClients(
-    1203,
-    queueControl.raiseRetentionRequest,
-    queueControl.raiseRetentionResponse,
-  ),
   prepareSchedule: forClients(
     1055,
     scheduling.prepareScheduleRequest,
@@ -253,6 +241,18 @@ const adminApis = () =>
     ),
     describeStats: forClients(1000, stats.describeStatsRequest, stats.describeStatsResponse),
     describeWork: forClients(1020, work.describeWorkRequest, work.describeWorkResponse),
+    createQueue: forClients(1124, queues.createQueueRequest, queues.createQueueResponse),
+    ensureQueue: forClients(1022, definitions.ensureQueueRequest, definitions.ensureQueueResponse),
+    claimQueueTopic: forClients(
+      1176,
+      queueControl.claimQueueTopicRequest,
+      queueControl.claimQueueTopicResponse,
+    ),
+    raiseRetention: forClients(
+      1203,
+      queueControl.raiseRetentionRequest,
+      queueControl.raiseRetentionResponse,
+    ),
     deleteQueue: forClients(1023, definitions.deleteQueueRequest, definitions.deleteQueueResponse),
     drainBroker: forClients(1010, replicas.drainBrokerRequest, replicas.drainBrokerResponse),
     describeBalance: forClients(

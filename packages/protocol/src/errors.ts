@@ -274,6 +274,7 @@ export const clientErrors = {
   HISTORY_TOO_LARGE: row(-1, "The key has too many records for one read; pass a limit."),
   JOB_FAILED: row(-1, "The job has failed."),
   JOB_REMOVED: row(-1, "The job was removed."),
+  STEPS_LOST: row(-1, "Some of the job's stored steps are missing."),
   NO_RESULT: row(-1, "The job has no stored result."),
   UNKNOWN_JOB: row(-1, "The queue knows no such job."),
 } as const satisfies Record<string, WireErrorRow>;

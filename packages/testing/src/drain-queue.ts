@@ -1,18 +1,19 @@
 // Waits until a queue's workers have finished its jobs.
 
 import { duration, integerFrom, readOptions, withDefault } from "@millrace/client-core";
-import { LISTED_JOBS_MAX, MillraceError } from "@millrace/protocol";
+import { LISTED_JOBS_MAX, MillraceError, wakesQueueOf } from "@millrace/protocol";
 import { nodeClock } from "@millrace/runtime/node";
-import type {
-  Admin,
-  Duration,
-  Millrace,
-  QueueDefinition,
-  QueueJob,
-  QueueSettings,
-  RateLimit,
+import {
+  type Admin,
+  type Duration,
+  defineQueue,
+  type Millrace,
+  type QueueDefinition,
+  type QueueJob,
+  type QueueSettings,
+  type RateLimit,
 } from "millrace";
-import { Client } from "millrace/internal";
+import { Client, type Runs, runsOn } from "millrace/internal";
 
 /** The options of `drain`. */
 export interface DrainOptions {
@@ -35,7 +36,13 @@ class Waits {
   /** By position: the job's attempts when it was last made due. A postponement leaves them as they are. */
   readonly #skipped = new Map<string, { attempts: number | null; postponements: number }>();
 
-  constructor(admin: Admin, queue: string) {
+  /** Undefined for a queue without steps. */
+  readonly #runs: Runs | undefined;
+  /** By position and due time: the kinds of the calls at which a job with steps waits. */
+  readonly #waits = new Map<string, readonly string[]>();
+
+  constructor(admin: Admin, queue: string, runs: Runs | undefined) {
+    this.#runs = runs;
     this.#admin = admin;
     this.#queue = queue;
   }
@@ -53,11 +60,31 @@ class Waits {
       });
       const due: QueueJob[] = [];
       for (const job of page) {
-        (this.#maySkip(job) ? due : postponed).push(job);
+        const kinds = await this.#waitsOf(job);
+        if (kinds.length === 0 ? this.#maySkip(job) : kinds.includes("step")) {
+          due.push(job);
+        } else {
+          // A sleep is like a delay, however short it is.
+          postponed.push(kinds.length === 0 ? job : { ...job, retryAt: Number.POSITIVE_INFINITY });
+        }
       }
       await queues.retryNow(this.#queue, due);
     } while (page.length === LISTED_JOBS_MAX);
     return postponed;
+  }
+
+  async #waitsOf(job: QueueJob): Promise<readonly string[]> {
+    const key = `${job.partition}@${job.offset} ${job.retryAt}`;
+    if (this.#runs !== undefined && !this.#waits.has(key)) {
+      const { offset, partition, topic } = job;
+      const found = await this.#admin.queues.job(this.#queue, { topic, partition, offset });
+      const { waitingFor = [] } = await this.#runs.stepsOf(found);
+      this.#waits.set(
+        key,
+        found.state === "retrying" ? waitingFor.map(({ kind }) => kind) : ["step"],
+      );
+    }
+    return this.#waits.get(key) ?? [];
   }
 
   #maySkip({ attempts, offset, partition }: QueueJob): boolean {
@@ -93,10 +120,24 @@ export async function drainQueue<In, Out>(
   const queue = client.queue(definition);
   const { name } = queue;
   // This clock follows `advance`.
-  const { clock } = Client.clusterOf(client).runtime;
+  const cluster = Client.clusterOf(client);
+  const { clock } = cluster.runtime;
   const admin = client.admin();
   const { queues } = admin;
-  const waits = new Waits(admin, name);
+  if (definition.steps === true) {
+    // Its worker may still be creating the topics.
+    await queue.ready();
+  }
+  const runs = definition.steps === true ? await runsOn(cluster, name) : undefined;
+  const waits = new Waits(admin, name, runs);
+  const wakes = runs && client.queue(defineQueue(wakesQueueOf(name)));
+  const countWakeJobs = async (): Promise<number> => {
+    const { retrying = 0, running = 0, waiting = 0 } = (await wakes?.counts()) ?? {};
+    if (retrying > 0) {
+      await queues.retryAll(wakesQueueOf(name));
+    }
+    return retrying + running + waiting;
+  };
   const deadlineMs = nodeClock.monotonicMs() + timeoutMs;
   const setRates = {
     rateLimit: (rate: Rate | null) => queues.setRateLimit(name, rate),
@@ -117,13 +158,14 @@ export async function drainQueue<In, Out>(
   try {
     // A count is no snapshot, so it can miss a job that a finishing handler adds.
     for (let emptyCounts = 0; emptyCounts < 2; await nodeClock.sleep(POLL_MS)) {
+      const waking = await countWakeJobs();
       const { retrying, running, waiting } = await queue.counts();
       const postponed = retrying > 0 ? await waits.skip() : [];
       const asleep = postponed.filter(
         ({ retryAt = 0 }) => retryAt - clock.nowMs() > timeoutMs,
       ).length;
       const leftMs = deadlineMs - nodeClock.monotonicMs();
-      emptyCounts = running + waiting === 0 && retrying === asleep ? emptyCounts + 1 : 0;
+      emptyCounts = running + waiting + waking === 0 && retrying === asleep ? emptyCounts + 1 : 0;
       if (emptyCounts === 0 && leftMs <= 0) {
         const advice = adviceFor(await queues.settings(name), waiting, postponed.length - asleep);
         throw new MillraceError(

@@ -4,9 +4,11 @@
  */
 export { closeLimit, withClientDefaults } from "@millrace/client-core";
 export { Client } from "../client.js";
+export { KeyLog } from "../keys/key-log.js";
 export { keyOn } from "../keys/key-on.js";
 export { EncodedResult, resultSerdeOf } from "../queue/encoded-result.js";
 export { Queue } from "../queue/queue.js";
+export { type Runs, runsOn } from "../queue/steps/runs-on.js";
 export {
   type PartSchema,
   SchemaNeeded,

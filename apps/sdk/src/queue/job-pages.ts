@@ -25,11 +25,11 @@ import {
 } from "@millrace/client-core";
 import { LISTED_JOBS_MAX, murmur2 } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
+import { hasCode, isMissing } from "./error-codes.js";
 import { type DataSource, withData, withoutData } from "./job-data.js";
 import { refuseUnknown } from "./queue-definition.js";
 import type { QueueParts } from "./queue-parts.js";
 import type { QueueResults } from "./queue-results.js";
-import { hasCode, isMissing } from "./queue-setup.js";
 
 /** A state whose jobs `jobs` can list. */
 export type ListedState = "delayed" | "waiting" | "running" | "retrying" | "failed" | "done";

@@ -34,6 +34,9 @@ import { checkedJobId } from "./job-id.js";
 import type { LocalWorkers } from "./local-workers.js";
 import { passed, type QueueDefinition, refuseUnknown } from "./queue-definition.js";
 import type { ResultWriter } from "./result-writer.js";
+import { noSteps, runWithSteps, type StepOptions } from "./steps/job-steps.js";
+import type { JobSteps } from "./steps/step-types.js";
+import type { WakeJobs } from "./steps/wakes.js";
 
 declare const isSettled: unique symbol;
 
@@ -46,7 +49,8 @@ type ByHand = "postpone" | "reject" | "release";
 
 /** A job with this type of data, and this type of result. */
 export interface JobOf<Data, Result = unknown>
-  extends Omit<TypedQueueRecord<Uint8Array | null, Data>, "accept" | ByHand> {
+  extends Omit<TypedQueueRecord<Uint8Array | null, Data>, "accept" | ByHand>,
+    JobSteps {
   /** The checked data of its `add`. */
   readonly data: Data;
   /** The `id` of its `add`. After `queue.retry`, a generated `jobId` can stand in for it. */
@@ -93,6 +97,8 @@ const workOptions = {
   signal: optional(abortSignal),
   timeoutMs: passed,
 };
+const WAKE_JOBS_AT_ONCE = 64;
+
 const inDefinition = "that is for defineQueue(name, { retry, limit })";
 const hints = {
   maxRunning: "that is for defineQueue(name, { maxRunning })",
@@ -103,7 +109,7 @@ const hints = {
 };
 const aFunction = rule<unknown>("a function", (value) => typeof value === "function");
 
-interface Parts<Data, Result> {
+export interface WorkerParts<Data, Result> {
   readonly definition: Pick<
     QueueDefinition,
     "deadLetter" | "keepFailed" | "prioritized" | "retry" | "retryFor"
@@ -116,18 +122,22 @@ interface Parts<Data, Result> {
   readonly results: ResultWriter<Result> | undefined;
   readonly workers: LocalWorkers;
   readonly query: JobQuery;
+  /** Undefined for a queue without steps. */
+  readonly steps:
+    | (StepOptions & { readonly wakes: WakeJobs; readonly wakeConsumer: QueueConsumer })
+    | undefined;
   prepare(): Promise<void>;
 }
 
 /** A worker that can be watched and closed by itself. */
 export class JobWorker<Data, Result = unknown> {
-  readonly #parts: Parts<Data, Result>;
+  readonly #parts: WorkerParts<Data, Result>;
   readonly #closed = new AbortSource();
   readonly #failures: JobFailures<Data>;
   readonly #completed: Listeners<JobCompletion<Data, Result>>;
 
   /** @internal */
-  constructor(parts: Parts<Data, Result>) {
+  constructor(parts: WorkerParts<Data, Result>) {
     this.#parts = parts;
     this.#failures = new JobFailures(parts.decoding.serdes, parts.workers);
     this.#completed = new Listeners(parts.runtime, "completed");
@@ -153,7 +163,7 @@ export class JobWorker<Data, Result = unknown> {
   async run(handler: JobHandler<Data, Result>, options: WorkOptions = {}): Promise<void> {
     readArgument(handler, "handler", aFunction);
     readOptions(options, workOptions, hints, refuseUnknown);
-    const { consumer, decoding, definition, query, workers } = this.#parts;
+    const { consumer, decoding, definition, query, steps, workers } = this.#parts;
     const work = async (record: QueueRecord, context: RecordContext): Promise<unknown> => {
       const typed = await readQueueRecord(record, decoding);
       if (typed === undefined) {
@@ -180,7 +190,12 @@ export class JobWorker<Data, Result = unknown> {
       }
       const typedJob = job as unknown as JobOf<Data, Result>;
       const noteResult = this.#watch(held, typedJob);
-      return noteResult(await handler(typedJob, context));
+      if (steps === undefined) {
+        return noteResult(await handler(Object.assign(typedJob, noSteps), context));
+      }
+      return noteResult(
+        await runWithSteps(steps, { held, job, context }, () => handler(typedJob, context)),
+      );
     };
     await this.#prepare(options.signal);
     const running = consumer.run(work, {
@@ -188,7 +203,7 @@ export class JobWorker<Data, Result = unknown> {
       retry: definition.retry,
       deadLetter: definition.deadLetter,
     });
-    await workers.track(consumer, running);
+    await this.#withWakeJobs(workers.track(consumer, running));
   }
 
   /** Reports whether each partition is fetching or stalled, and why. The call sends no request. */
@@ -235,9 +250,30 @@ export class JobWorker<Data, Result = unknown> {
    * Takes no more jobs, waits for the running ones, and stores their outcomes. After `timeoutMs`
    * (default: no limit) it aborts their signals, and gives them to other workers.
    */
-  close(options: ReaderCloseOptions = {}): Promise<void> {
+  async close(options: ReaderCloseOptions = {}): Promise<void> {
     this.#closed.abort("the worker is closed");
-    return this.#parts.consumer.close(options);
+    const { consumer, steps } = this.#parts;
+    await Promise.all([consumer.close(options), steps?.wakeConsumer.close(options)]);
+  }
+
+  /** Serves the wake jobs until the run ends. A worker that cannot ends too, because its jobs would oversleep. */
+  async #withWakeJobs(running: Promise<void>): Promise<void> {
+    const { consumer, steps } = this.#parts;
+    if (steps === undefined || this.#closed.signal.aborted || this.#parts.client.isClosed) {
+      return await running;
+    }
+    const ended = new AbortSource();
+    const waking = steps.wakeConsumer.run(steps.wakes.handle, {
+      concurrency: WAKE_JOBS_AT_ONCE,
+      signal: ended.signal,
+    });
+    waking.catch(() => consumer.close()).catch(() => undefined);
+    try {
+      await running;
+    } finally {
+      ended.abort("the run has ended");
+    }
+    await waking;
   }
 
   /** Gives the job its `accept`, and reports its completion. The first result that is noted counts. */

@@ -26,6 +26,7 @@ import {
   RATE_PERIOD_MS_MIN,
   RUNNING_LIMIT_MAX,
   resultsTopicOf,
+  wakesQueueOf,
 } from "@millrace/protocol";
 import { json, type Serde, serdeLike } from "../typed/serde.js";
 import type { StandardSchema } from "../typed/standard-schema.js";
@@ -60,7 +61,12 @@ export interface QueueOptions<In, Out, ResultIn = unknown, ResultOut = ResultIn>
    * topic `NAME-results`, for `queue.result`. Default: the return value is ignored.
    */
   readonly result?: Serde<ResultIn, ResultOut> | StandardSchema<ResultIn, ResultOut> | undefined;
-  /** How long results last at least, from the job's end. It applies as `retentionMs` does. Default: a day. */
+  /**
+   * Lets handlers call `job.step`, `sleep`, `waitFor` and `children`. The queue keeps their outcomes in the topic
+   * `NAME-steps`, and its workers also serve the queue `NAME-wakes`. Default: false.
+   */
+  readonly steps?: boolean | undefined;
+  /** How long results and steps last at least, from the job's end. For results, it applies as `retentionMs` does. Default: a day. */
   readonly keepMs?: Duration | undefined;
   /**
    * How long the topic keeps its finished jobs. `ready()` and a starting worker raise a shorter
@@ -127,6 +133,7 @@ export interface QueueDefinition<In = unknown, Out = In, ResultIn = unknown, Res
   readonly deadLetter: string;
   readonly data: Serde<In, Out> | StandardSchema<In, Out>;
   readonly result?: Serde<ResultIn, ResultOut> | StandardSchema<ResultIn, ResultOut> | undefined;
+  readonly steps?: boolean | undefined;
   readonly keepMs?: number | undefined;
   readonly retentionMs?: number | undefined;
   readonly keepUnfinished?: boolean | undefined;
@@ -180,6 +187,7 @@ const retention: Rule<number> = (value, name) => (value === -1 ? value : lifetim
 const queueOptions = {
   data: optional(data),
   result: optional(data),
+  steps: optional(trueOrFalse),
   keepMs: optional(retention),
   retentionMs: optional(retention),
   keepUnfinished: optional(trueOrFalse),
@@ -240,11 +248,16 @@ export function defineQueue<
     throw refusal("options: expected an object of options, got a schema; write { data: schema }");
   }
   const given = readOptions(options, queueOptions, hints, refuseUnknown);
-  if (given.keepMs !== undefined && given.result === undefined) {
-    throw refusal("keepMs: only results are kept for a time; add result, or write retentionMs");
+  if (given.keepMs !== undefined && given.result === undefined && given.steps !== true) {
+    throw refusal(
+      "keepMs: only results and steps are kept for a time; add result, or write retentionMs",
+    );
   }
   if (given.result !== undefined && resultsTopicOf(name).length > TOPIC_LENGTH_MAX) {
     throw refusal("name: a queue with results takes a name of up to 241 characters");
+  }
+  if (given.steps === true && deadLetterTopicOf(wakesQueueOf(name)).length > TOPIC_LENGTH_MAX) {
+    throw refusal("name: a queue with steps takes a name of up to 238 characters");
   }
   const isLimited = Boolean(given.maxRunning || given.maxRunningPerKey || given.limitPerKey);
   if (isLimited && (given.partitions ?? 1) > 1) {

@@ -5,10 +5,12 @@ import { stopReasons } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
 import { GRACE_MS, withIdleTimeouts } from "@millrace/client-core";
 import type { Producer, ProducerOptions } from "@millrace/client-producer";
-import { isMillraceError, MillraceError } from "@millrace/protocol";
+import { isMillraceError, MillraceError, wakesQueueOf } from "@millrace/protocol";
 import type { PendingWork } from "../pending-work.js";
 import { LocalWorkers } from "./local-workers.js";
+import { defineQueue, type QueueDefinition } from "./queue-definition.js";
 import { ResultWaits } from "./result-waits.js";
+import { QueueRuns, type StepsClient, type WakeJob } from "./steps/queue-runs.js";
 
 /** The time for one step of a look-up, as for an admin client. */
 const LOOKUP_IDLE_TIMEOUT_MS = 30_000;
@@ -20,6 +22,7 @@ export interface QueueHost {
   readonly lookUps: PendingWork;
   admin(): Admin;
   producer(options?: ProducerOptions): Producer;
+  steps(): StepsClient;
 }
 
 export class QueueParts {
@@ -33,6 +36,8 @@ export class QueueParts {
   readonly #warned = new Set<string>();
   #resultProducer: Producer | undefined;
   #resultWaits: ResultWaits | undefined;
+  #runs: QueueRuns | undefined;
+  #wakeDefinition: QueueDefinition<WakeJob> | undefined;
 
   constructor(name: string, host: QueueHost) {
     this.#name = name;
@@ -59,6 +64,16 @@ export class QueueParts {
   get resultWaits(): ResultWaits {
     this.#resultWaits ??= new ResultWaits(this.#name, this.cluster);
     return this.#resultWaits;
+  }
+
+  get runs(): QueueRuns {
+    this.#runs ??= new QueueRuns(this.#host.steps(), this.#name);
+    return this.#runs;
+  }
+
+  get wakeDefinition(): QueueDefinition<WakeJob> {
+    this.#wakeDefinition ??= defineQueue<WakeJob, WakeJob>(wakesQueueOf(this.#name));
+    return this.#wakeDefinition;
   }
 
   queryOf(options: CallOptions): JobQuery {

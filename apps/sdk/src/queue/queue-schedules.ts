@@ -17,10 +17,10 @@ import {
 import { LISTED_SCHEDULED_MAX, recordIdProblem } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { AddOptions } from "./add-options.js";
+import { isMissing } from "./error-codes.js";
 import { checkPriority, priorityOption, withPriority } from "./job-priority.js";
 import { passed, type QueueDefinition, refuseUnknown } from "./queue-definition.js";
 import type { QueueParts } from "./queue-parts.js";
-import { isMissing } from "./queue-setup.js";
 
 /** The times of a schedule, `cron` or `everyMs`, and the options of its jobs. */
 export type JobSchedule = Omit<NewSchedule, "id" | "topic" | "value"> &

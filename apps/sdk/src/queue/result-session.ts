@@ -4,7 +4,7 @@ import type { JobWait, WaitListener } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
 import { LongPoll, type PollChanges } from "@millrace/client-core";
 import { JOB_WAITS_MAX, MillraceError, type NodeId, resultsTopicOf } from "@millrace/protocol";
-import { isMissing } from "./queue-setup.js";
+import { isMissing } from "./error-codes.js";
 
 /** Each queue has its own long poll, and those of many queues must not hold up sends. */
 const CHANNEL = "results";

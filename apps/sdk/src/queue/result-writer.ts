@@ -21,8 +21,9 @@ import {
 } from "@millrace/protocol";
 import type { Serde } from "../typed/serde.js";
 import { EncodedResult } from "./encoded-result.js";
+import { hasCode, isMissing } from "./error-codes.js";
 import type { QueueParts } from "./queue-parts.js";
-import { hasCode, isMissing } from "./queue-setup.js";
+import { tellParent } from "./steps/queue-steps.js";
 
 /** The pause between two attempts to write a result. */
 const PAUSE_MS = 250;
@@ -110,6 +111,11 @@ export class ResultWriter<Result> implements ResultKeeper {
 
   /** The note only wakes the callers that wait, so it may be lost. */
   noteFailure(job: HeldJob): void {
+    this.#parts.lookUps.add(
+      Promise.resolve(
+        tellParent(() => this.#parts.runs, job.record, { error: job.errorText ?? "" }),
+      ),
+    );
     const record = this.#recordOf(job, null);
     const headers = [...(record.headers ?? []), { key: JOB_ERROR_HEADER, value: job.errorText }];
     this.#parts.resultProducer.send({ ...record, headers }).catch(() => undefined);
@@ -138,6 +144,10 @@ export class ResultWriter<Result> implements ResultKeeper {
       cluster.brokerClock?.isStale === true && (await cluster.brokerClock.renew())
         ? { ...encoded, timestamp: this.#recordOf(job, null).timestamp }
         : encoded;
+    const told = tellParent(() => this.#parts.runs, job.record, { value: record.value ?? null });
+    if (told !== undefined) {
+      await told;
+    }
     const startMs = clock.monotonicMs();
     let giveUpAtMs = Number.POSITIVE_INFINITY;
     do {

@@ -2,6 +2,7 @@
 
 import { parseJson } from "@millrace/client-core";
 import {
+  delayedJobId,
   isMillraceError,
   jobIdAt,
   jobStates,
@@ -10,8 +11,11 @@ import {
   type NodeId,
   type Offset,
   parseDelayedJobId,
+  parseFirstRecord,
+  parseScheduleId,
   type RequestOf,
   type ResponseOf,
+  runIdOf,
 } from "@millrace/protocol";
 import {
   type AdminContext,
@@ -21,7 +25,14 @@ import {
   currentTopic,
 } from "../calls/call.js";
 import { describeQueue, type QueuePartition } from "../groups/queues.js";
-import type { JobPosition, ListJobsOptions, QueueJob, RetryAllOptions } from "./queue-types.js";
+import type {
+  DelayedJob,
+  JobPosition,
+  JobStatus,
+  ListJobsOptions,
+  QueueJob,
+  RetryAllOptions,
+} from "./queue-types.js";
 
 type Query = Omit<RequestOf<"listQueueJobs">, "topicId"> & { readonly topic: string };
 
@@ -45,6 +56,21 @@ function parsedProgress(text: string): unknown {
 }
 
 const tokens = new WeakMap<QueueJob, string>();
+const firstRecords = new WeakMap<QueueJob, string>();
+const runs = new WeakMap<JobStatus, string>();
+
+/** Notes the run of a job whose id a broker has checked. `listed` is the job as `jobOf` has returned it. */
+export function withRunId<Job extends DelayedJob | QueueJob>(job: Job, listed?: QueueJob): Job {
+  const { jobId, topic } = job;
+  const scheduled = job.state === "delayed" ? parseScheduleId(job.scheduledId) : undefined;
+  const token = listed ? tokens.get(listed) : scheduled && delayedJobId(scheduled);
+  const first = listed && (parseFirstRecord(topic, firstRecords.get(listed)) ?? listed);
+  runs.set(job, runIdOf({ topic, jobId, token, first }));
+  return job;
+}
+
+/** Returns the key of the steps of a job that `findJob` has found. */
+export const runOfJob = (job: JobStatus): string | undefined => runs.get(job);
 
 /** Returns the token of a listed job that was delayed. */
 export const tokenOfJob = (job: QueueJob): string | undefined =>
@@ -54,7 +80,7 @@ export function jobOf(
   { partition, topic }: Pick<Query, "partition" | "topic">,
   listed: ResponseOf<"listQueueJobs">["jobs"][number],
 ): QueueJob {
-  const { isRemoved, memberId, progress, recordId, retryAt, state, token, ...rest } = listed;
+  const { first, isRemoved, memberId, progress, recordId, retryAt, state, token, ...rest } = listed;
   const job: QueueJob = {
     state: isRemoved === true ? "removed" : (jobStates[state] as QueueJob["state"]),
     topic,
@@ -68,6 +94,9 @@ export function jobOf(
   };
   if (token !== undefined) {
     tokens.set(job, token);
+  }
+  if (first !== undefined) {
+    firstRecords.set(job, first);
   }
   return job;
 }

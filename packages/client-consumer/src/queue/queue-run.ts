@@ -207,6 +207,17 @@ export class QueueRun implements JobSink {
     return isLastAttempt(job.chargedAttempts, this.#policyOf(job));
   }
 
+  /** Returns the backoff of a step that has failed, and reports that failure; undefined after its last try. */
+  retryDelayMs(job: Job, error: unknown, tries: number): number | undefined {
+    const outcome = { kind: "threw", error, isUnfit: false } as const;
+    const fate = this.#calls.inContext(() => fateOf(outcome, tries, this.#policyOf(job)));
+    if (fate.kind !== "retry") {
+      return undefined;
+    }
+    reportJob(this.#context, job, error, fate, tries);
+    return fate.delayMs;
+  }
+
   /** No handler starts any more. */
   end(): void {
     this.#stop.abort("the run has ended");
@@ -347,7 +358,13 @@ export class QueueRun implements JobSink {
     // A handler that has settled its job by hand has chosen its fate.
     const fate: Fate = job.isSettled
       ? { kind: "done" }
-      : this.#calls.inContext(() => fateOf(outcome, chargedAttempts, this.#policyOf(job)));
+      : this.#calls.inContext(() =>
+          fateOf(
+            job.hasFailedFinally ? { kind: "rejected", error } : outcome,
+            chargedAttempts,
+            this.#policyOf(job),
+          ),
+        );
     reportJob(this.#context, job, error, fate);
     if (fate.kind === "retry") {
       job.settle(queueActions.release, Math.ceil(fate.delayMs));

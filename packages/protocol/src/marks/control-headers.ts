@@ -152,3 +152,10 @@ export function mayHaveHeader(
   }
   return false;
 }
+
+// Steps
+
+/** Describes a record of a job's steps, as JSON. */
+export const STEP_HEADER = "__step";
+/** Names the queue of a child job's parent. */
+export const JOB_PARENT_HEADER = "__job.parent";

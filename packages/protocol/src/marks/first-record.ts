@@ -7,6 +7,7 @@ import { RECORD_COPY_HEADER, RECORD_ID_HEADER, REPLAY_FIRST_HEADER } from "./con
 import { type JobRecord, jobIdAt, parseJobRecord } from "./job-id.js";
 
 const VERSION = "1:";
+const TEXT_BYTES_MAX = 64;
 
 const encoder = createTextEncoder();
 const decoder = createTextDecoder();
@@ -26,16 +27,19 @@ export const parseFirstRecord = (
   text?.startsWith(VERSION) ? parseJobRecord(topic, text.slice(VERSION.length)) : undefined;
 
 /**
- * Returns the first record of a replay in this topic; undefined for any other record. A record with an id of
- * its own is a new one, whose sender has forwarded the header.
+ * Returns the text with which a replay names its first record. A record with an id of its own is a new one,
+ * whose sender has forwarded the header.
  */
-export function firstRecordIn(
-  headers: readonly RecordHeader[],
-  topic: string,
-): JobRecord | undefined {
+export function namedFirstRecord(headers: readonly RecordHeader[]): string | undefined {
   const value = headers.findLast(({ key }) => key === REPLAY_FIRST_HEADER)?.value;
   const has = (name: string): boolean => headers.some(({ key }) => key === name);
   return !value || (has(RECORD_ID_HEADER) && !has(RECORD_COPY_HEADER))
     ? undefined
-    : parseFirstRecord(topic, decoder.decode(value));
+    : decoder.decode(value.subarray(0, TEXT_BYTES_MAX));
 }
+
+/** Returns the first record of a replay in this topic; undefined for any other record. */
+export const firstRecordIn = (
+  headers: readonly RecordHeader[],
+  topic: string,
+): JobRecord | undefined => parseFirstRecord(topic, namedFirstRecord(headers));

@@ -17,6 +17,7 @@ import { queuesSuite } from "./queues/queues-suite.js";
 import { raftSuite } from "./raft/raft-suite.js";
 import { replicationSuite } from "./replication/replication-suite.js";
 import { servicesSuite } from "./services/services-suite.js";
+import { stepsSuite } from "./steps/steps-suite.js";
 import { storageSuite, windowsStorageSuite } from "./storage/storage-suite.js";
 import { streamsSuite } from "./streams/streams-suite.js";
 import type { Suite } from "./suite.js";
@@ -45,6 +46,7 @@ export const suites: readonly Suite[] = [
   operatorSuite,
   servicesSuite,
   holdsSuite,
+  stepsSuite,
   everythingSuite,
   shortEverythingSuite,
   twinsSuite,

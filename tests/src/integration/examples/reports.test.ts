@@ -53,6 +53,11 @@ it("examples/reports shows a report's progress, and gives its result from anothe
   };
   expect(await call(`/${archived.id}/result`)).toEqual(failure);
 
+  const large = await call("", { customer: "umbrella-group", months: ["2026-12"] });
+  await expect.poll(async () => (await call(`/${large.id}`)).state).toBe("waiting for approval");
+  expect((await call(`/${large.id}/approval`, { by: "ada" })).status).toBe(200);
+  expect(await call(`/${large.id}/result`)).toMatchObject({ total: 168, approvedBy: "ada" });
+
   const withdrawn = await call("", { customer: "initech", months: ["2026-01"] });
   expect((await call(`/${withdrawn.id}`, undefined, "DELETE")).status).toBe(200);
   expect((await call(`/${withdrawn.id}/result`)).status).toBe(410);

@@ -34,7 +34,7 @@ export const inNoTable: Record<string, string[]> = {
     "TypedProducer.close",
   ],
   "tells or changes the state of a job or a dead letter": [
-    ...of("Queue", "cancel clear counts job jobs remove retryNow schedules unschedule"),
+    ...of("Queue", "cancel clear counts job jobs notify remove retryNow schedules unschedule"),
     ...of("QueueRecord", "accept postpone progress reject release"),
     ...of("DeadLetterTopic", "checkFinish finish"),
     "Millrace.deadLetters",

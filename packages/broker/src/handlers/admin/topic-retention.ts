@@ -100,9 +100,11 @@ export async function shownHold(
   access: Access,
 ): Promise<PartitionHold | undefined> {
   const showsJob = access.may("read", "topic", partition.topic);
+  const ofSteps = extensions.stepHolds?.holdOf(partition);
   const hold =
     (await extensions.holds?.holdOf(partition, showsJob)) ??
-    extensions.tombstoneHolds?.holdOf(partition);
+    extensions.tombstoneHolds?.holdOf(partition) ??
+    (ofSteps && (showsJob ? ofSteps : { ...ofSteps, jobId: null }));
   return hold?.holder && !access.shows("group", hold.holder)
     ? { ...hold, holder: "", jobId: null }
     : hold;

@@ -54,6 +54,11 @@ export const queuesEntries: readonly CatalogueEntry[] = [
     load: async () => (await import("./queues-changes.js")).queuesRetryCommand,
   },
   {
+    path: ["queues", "notify"],
+    summary: "end the waitFor of a job with steps",
+    load: async () => (await import("./queue-steps.js")).queuesNotifyCommand,
+  },
+  {
     path: ["queues", "remove"],
     summary: "remove unfinished jobs, also running ones",
     load: async () => (await import("./queues-changes.js")).queuesRemoveCommand,

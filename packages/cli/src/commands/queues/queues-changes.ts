@@ -16,6 +16,7 @@ import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";
 import { parseKey } from "./key-option.js";
 import { onlyTopicOf } from "./only-topic.js";
+import { removeWithChildren, runsOf } from "./queue-steps.js";
 import { retryFailed } from "./retry-failed.js";
 
 interface Options extends ClientOptions {
@@ -87,8 +88,14 @@ async function remove(
   jobIds: readonly string[],
   options: Options,
 ): Promise<void> {
-  const unchanged = await changeByIds(context, { queue, jobIds }, options, (job, { queues }) =>
-    queues.remove(queue, job, { signal: context.signal }),
+  const unchanged = await changeByIds(
+    context,
+    { queue, jobIds },
+    options,
+    async (job, admin, client) =>
+      removeWithChildren({ admin, runs: await runsOf(client, queue) }, queue, job, {
+        signal: context.signal,
+      }),
   );
   reportRemoved(context, options, new Set(jobIds).size - unchanged.length);
   refuseUnchanged(unchanged, "unfinished job");

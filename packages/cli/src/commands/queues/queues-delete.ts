@@ -2,7 +2,7 @@
 // with its results, its dead letters and its settings. Deleting only the group would make a later worker run all finished jobs again.
 
 import { deleteDefinedQueue } from "@millrace/client-admin";
-import { pasteable } from "@millrace/protocol";
+import { pasteable, stepsTopicOf, wakesQueueOf } from "@millrace/protocol";
 import { counted } from "@millrace/runtime";
 import { CliError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
@@ -58,6 +58,10 @@ async function deleteQueue(
     const question = `Permanently delete the queue ${shown} and its topic?${readers}`;
     if (!(await isConfirmed(context, options, question, "deleted"))) {
       return;
+    }
+    if (own.includes(stepsTopicOf(name))) {
+      const wakes = wakesQueueOf(name);
+      await deleteDefinedQueue(client, { queue: wakes, topics: [wakes] }, { signal });
     }
     await deleteDefinedQueue(client, { queue: name, topics }, { signal });
     terminal.out(

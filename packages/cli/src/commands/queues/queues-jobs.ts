@@ -37,6 +37,7 @@ import { withAdmin } from "../../with-admin.js";
 import { workWatchOf } from "../groups/work-watch.js";
 import { parseKey } from "./key-option.js";
 import { onlyTopicOf } from "./only-topic.js";
+import { printSteps, stepsOf } from "./queue-steps.js";
 
 interface ListOptions extends ClientOptions, Pick<JobList, "state" | "topic"> {
   readonly max: number;
@@ -284,17 +285,18 @@ async function showJob(
   options: JobOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
-  const { job, result, wait } = await withAdmin(context, options, async (admin, client) => {
+  const { job, result, steps, wait } = await withAdmin(context, options, async (admin, client) => {
     const { queues } = admin;
     const found = await queues.job(queue, await withTopic(context, admin, queue, name), { signal });
     return {
       job: found,
+      steps: await stepsOf(context, client, queue, found),
       result: found.state === "done" ? await resultOf(context, queues, queue, found) : undefined,
       wait: found.state === "waiting" ? await waitOf(context, client, queue, found) : undefined,
     };
   });
   if (options.json) {
-    terminal.out(jsonText({ ...jsonOf(job), result, waitReason: wait?.reason }));
+    terminal.out(jsonText({ ...jsonOf(job), result, waitReason: wait?.reason, ...steps }));
   } else if (job.state === "delayed") {
     const priority = job.priority === undefined ? "" : ` Its priority is ${job.priority}.`;
     terminal.out(`The job is delayed until ${formatTimestamp(job.deliverAt)}.${priority}`);
@@ -312,6 +314,9 @@ async function showJob(
         terminal.out(`${title}: ${escapeControls(text)}`);
       }
     }
+  }
+  if (!options.json) {
+    printSteps(context, steps);
   }
   if (job.state === "unknown") {
     throw new CliError("The job's state is unknown.", {

@@ -1,11 +1,17 @@
-// Finds the topics that a defined queue keeps beside its own: its results and its dead letters. A topic
+// Finds the topics that a defined queue keeps beside its own: its results, its steps and its dead letters. A topic
 // of that name may have another purpose, so its records, or else its settings, must show that it is the queue's.
 // If the metadata says which topics the queue has created, it must be one of those too.
 
 import type { Admin } from "@millrace/client-admin";
 import { Consumer, type ConsumerRecord, deadLetterHeaders } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
-import { isMillraceError, JOB_RECORD_HEADER, resultsTopicOf } from "@millrace/protocol";
+import {
+  isMillraceError,
+  JOB_RECORD_HEADER,
+  resultsTopicOf,
+  STEP_HEADER,
+  stepsTopicOf,
+} from "@millrace/protocol";
 import { dependentsOf } from "./topic-dependents.js";
 
 export interface SideTopics {
@@ -87,6 +93,10 @@ export async function sideTopicsOf(
   tests.set(resultsTopicOf(queue), {
     isOwn: (record) => record.header(JOB_RECORD_HEADER) !== null,
     settings: ["message.timestamp.type", "retention.ms", "retention.bytes", "segment.ms"],
+  });
+  tests.set(stepsTopicOf(queue), {
+    isOwn: (record) => record.header(STEP_HEADER) !== null,
+    settings: ["key.index", "max.message.bytes", "segment.ms"],
   });
   if (!keepsDeadLetters) {
     tests.set(`${queue}-dead`, {

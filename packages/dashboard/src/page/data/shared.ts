@@ -20,8 +20,10 @@ export {
   encodeRecordLine,
   jsonBytes,
   type PrintableRecord,
+  parseJson,
   parseOffset,
   plainSetting,
+  stringifyJson,
 } from "@millrace/client-core";
 export type { ResponseOf } from "@millrace/protocol";
 export {

@@ -21,6 +21,7 @@ import { lettersOfJobs } from "./failed-jobs.js";
 import type { DelayedJob } from "./job-pages.js";
 import { JobReport } from "./job-report.js";
 import { findDelayed, readEnd } from "./job-sources.js";
+import { JobSteps } from "./job-steps.js";
 import { progressText, When } from "./job-texts.js";
 import { shownId } from "./shown-id.js";
 
@@ -126,6 +127,19 @@ export function JobView({
         </Empty>
       ) : (
         <Details groupId={groupId} job={job} failure={failure} />
+      )}
+      {jobId && job && (
+        <JobSteps
+          groupId={groupId}
+          name={
+            job.state !== "delayed" &&
+            job.partition !== null &&
+            job.offset !== null &&
+            job.offset >= 0
+              ? { topic: job.topic, partition: job.partition, offset: job.offset }
+              : { topic: job.topic, jobId }
+          }
+        />
       )}
     </>
   );

@@ -227,6 +227,7 @@ export const listQueueJobsRequest = withOptional<"search" | "withContent" | "wit
 /** A job whose record is in its topic. */
 export const listedJob = withOptional<
   | "token"
+  | "first"
   | "isRemoved"
   | "isHeldBack"
   | "priority"
@@ -271,6 +272,8 @@ export const listedJob = withOptional<
     failedAt: ifAny(safeInteger),
     /** The header `__job.token` of a job that was delayed. */
     token: ifAny(text(RECORD_ID_BYTES_MAX)),
+    /** The header `__dlq.replay.first` of a retry. */
+    first: ifAny(text(RECORD_ID_BYTES_MAX)),
   }),
 );
 

@@ -12,11 +12,11 @@ import {
 } from "@millrace/protocol";
 
 /** Plants the bug, and returns the function that removes it. */
-type Bug = () => () => void;
+export type Bug = () => () => void;
 
 const ENDLESS_EPOCH = 1_000_000;
 
-const wrapping =
+export const wrapping =
   (
     prototype: object,
     method: string,
@@ -30,8 +30,11 @@ const wrapping =
     return () => void Reflect.set(prototype, method, original);
   };
 
-const changing = (prototype: object, method: string, change: (args: unknown[]) => unknown[]): Bug =>
-  wrapping(prototype, method, (args, call) => call(change(args)));
+export const changing = (
+  prototype: object,
+  method: string,
+  change: (args: unknown[]) => unknown[],
+): Bug => wrapping(prototype, method, (args, call) => call(change(args)));
 
 const sending = <Name extends ApiName>(
   name: Name,

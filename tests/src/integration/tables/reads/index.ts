@@ -37,6 +37,7 @@ export const neutralHeaders = [
   "__expires.after",
   "__job.error",
   "__job.key",
+  "__job.parent",
   "__job.priority",
   "__job.run",
   "__job.record",
@@ -50,6 +51,7 @@ export const neutralHeaders = [
   "__schedule.at",
   "__send.id",
   "__schedule.id",
+  "__step",
   "__value_schema_id",
 ];
 

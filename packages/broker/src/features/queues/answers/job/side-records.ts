@@ -4,6 +4,7 @@ import type { TopicImage } from "@millrace/controller";
 import { visibleTopic } from "@millrace/controller";
 import type { Offset, RequestOf, ResponseOf } from "@millrace/protocol";
 import {
+  asJobToken,
   deadLetterHeaders,
   deadLetterTopicOf,
   JOB_ERROR_HEADER,
@@ -11,6 +12,7 @@ import {
   JOB_PREVIEW_BYTES,
   JOB_RECORD_HEADER,
   JOB_RUN_HEADER,
+  JOB_TOKEN_HEADER,
   type JobRun,
   jobIdAt,
   LETTER_OFFSET_HEADER,
@@ -18,6 +20,7 @@ import {
   parseJobRecord,
   parseJobRun,
   priorityIn,
+  RECORD_COPY_HEADER,
   RECORD_ID_HEADER,
   REPLAY_FIRST_HEADER,
   resultsTopicOf,
@@ -172,6 +175,11 @@ export function failureIn(
     recordId: headerOf(found, RECORD_ID_HEADER) ?? null,
     error: asNote(field("message") ?? ""),
     failedAt: Number.isSafeInteger(failedAt) ? failedAt : undefined,
+    token: asJobToken(headerOf(found, JOB_TOKEN_HEADER)),
+    first:
+      headerOf(found, RECORD_ID_HEADER) && headerOf(found, RECORD_COPY_HEADER) === undefined
+        ? undefined
+        : headerOf(found, REPLAY_FIRST_HEADER)?.slice(0, 64),
     priority: priorityIn(found.headers),
     key: found.key,
     value: found.value,

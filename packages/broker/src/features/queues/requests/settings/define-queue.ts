@@ -2,7 +2,14 @@
 // sender may have no right to find the queue's coordinator. Each part needs the rights of its own request,
 // and has that request's entry in the audit log.
 
-import { MillraceError, pasteable, type RequestOf, topicsOfQueue } from "@millrace/protocol";
+import { demandUpgradedBrokers } from "@millrace/controller";
+import {
+  MillraceError,
+  pasteable,
+  type RequestOf,
+  stepsTopicOf,
+  topicsOfQueue,
+} from "@millrace/protocol";
 import { type TopicConfigKeyName, topicConfigKeys } from "@millrace/storage";
 import { createTopics } from "../../../../handlers/admin/create-topics.js";
 import type { NativeOperation } from "../../../../handlers/base/handler.js";
@@ -44,6 +51,10 @@ export const ensureQueue: NativeOperation<"ensureQueue", QueueBroker> = {
       queue,
       topics.map(({ name }) => name),
     );
+    if (topics.some(({ name }) => name === stepsTopicOf(queue))) {
+      // An older leader does not say which run a retried job belongs to.
+      demandUpgradedBrokers(broker.controller.image, "a queue with steps");
+    }
     await createMissing(broker, request, call);
     const topicId = broker.controller.image.topicsByName.get(queue)?.topicId;
     if (topicId === undefined) {

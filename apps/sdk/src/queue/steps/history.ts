@@ -1,0 +1,195 @@
+// The records of a run, and all that follows from them (ADR 73). Pure.
+//
+// Workers write the numbered records, one delivery at a time. Notifiers and children write notes between them.
+
+import type { JobWait, StepError, StepKind } from "./step-types.js";
+
+export type OwnRecord =
+  | {
+      readonly type: "done";
+      readonly name: string;
+      readonly kind: StepKind;
+      readonly startedAt?: number;
+      readonly isTimeout?: true;
+    }
+  /** A failed try. Without `untilMs` it was the last. */
+  | {
+      readonly type: "try";
+      readonly name: string;
+      readonly kind: StepKind;
+      readonly error: StepError;
+      readonly startedAt?: number;
+      readonly untilMs?: number;
+    }
+  /** The handler has gone on after the last try, so a retry of the job must not repeat the step. */
+  | { readonly type: "caught"; readonly name: string }
+  | { readonly type: "wait"; readonly waits: readonly JobWait[] }
+  /** The children were added, or the failed ones started again. */
+  | {
+      readonly type: "children";
+      readonly name: string;
+      readonly queue: string;
+      readonly count: number;
+      readonly hasSteps: boolean;
+    }
+  /** The handler has gone on after its job had left, so later deliveries stay this long. */
+  | { readonly type: "late"; readonly patienceMs: number };
+
+export type NoteRecord =
+  | { readonly type: "note"; readonly name: string }
+  | {
+      readonly type: "child";
+      readonly name: string;
+      readonly index: number;
+      readonly error?: string;
+    };
+
+/** `place` is the generated id of the job's record, which changes with each retry of the job. */
+export type Numbered = OwnRecord & { readonly number: number; readonly place: string };
+
+export type Stored<Record = NoteRecord | Numbered> = Record & {
+  readonly atMs: number;
+  readonly value: Uint8Array | null;
+};
+
+type Of<Type> = Stored<Extract<NoteRecord | Numbered, { readonly type: Type }>>;
+export type Outcome = Of<"done" | "try">;
+
+export interface Children {
+  added: Of<"children">;
+  readonly results: Map<number, Uint8Array | null>;
+  /** The errors since `added`, without the children that have a result. */
+  readonly errors: Map<number, string>;
+}
+
+export interface NamedCall {
+  readonly kind: StepKind;
+  readonly tries: Of<"try">[];
+  done?: Of<"done">;
+  isCaught?: true;
+  /** The first record of a wait, which has fixed its deadline. */
+  begun?: JobWait & { readonly atMs: number };
+  children?: Children;
+}
+
+export class RunHistory {
+  /** In the order of their first records. */
+  readonly calls = new Map<string, NamedCall>();
+  /** The first notification of each name. */
+  readonly notes = new Map<string, Of<"note">>();
+  /** The last record of a worker. */
+  last: Stored<Numbered> | undefined;
+  /** A record of a worker is missing. */
+  hasGap = false;
+  patienceMs = 0;
+  recordCount = 0;
+  bytes = 0;
+
+  get nextNumber(): number {
+    return (this.last?.number ?? -1) + 1;
+  }
+
+  /** The calls at which the job has left. */
+  get waits(): readonly JobWait[] {
+    return this.last?.type === "wait" ? this.last.waits : [];
+  }
+
+  /** Whether the job has left, and has a reason to come back before its time. */
+  get needsWaking(): boolean {
+    return this.last?.type === "late" || this.waits.some((wait) => this.isAnswered(wait));
+  }
+
+  add(record: Stored): void {
+    this.recordCount += 1;
+    this.bytes += record.value?.length ?? 0;
+    if (record.type === "note") {
+      this.notes.set(record.name, this.notes.get(record.name) ?? record);
+    } else if (record.type === "child") {
+      this.#addChild(record);
+    } else {
+      this.hasGap ||= record.number !== this.nextNumber;
+      this.last = record;
+      this.#addOwn(record);
+    }
+  }
+
+  /** Returns how a call has ended for the job's record at `place`. */
+  outcomeOf(name: string, place: string): Outcome | undefined {
+    const { done, isCaught, tries = [] } = this.calls.get(name) ?? {};
+    const failed = tries.at(-1);
+    const isFinal = failed?.untilMs === undefined && (isCaught || failed?.place === place);
+    return done ?? (isFinal ? failed : undefined);
+  }
+
+  /** A retry of the job gives each step all its tries again. */
+  triesOf(name: string, place: string): readonly Of<"try">[] {
+    return this.calls.get(name)?.tries.filter((it) => it.place === place) ?? [];
+  }
+
+  /** Whether notes have ended the wait. */
+  isAnswered({ kind, name }: Pick<JobWait, "kind" | "name">): boolean {
+    const { added, errors, results } = this.calls.get(name)?.children ?? {};
+    return kind === "waitFor"
+      ? this.notes.has(name)
+      : kind === "children" &&
+          added !== undefined &&
+          (results?.size ?? 0) + (errors?.size ?? 0) >= added.count;
+  }
+
+  #callOf(name: string, kind: StepKind): NamedCall {
+    const call = this.calls.get(name) ?? { kind, tries: [] };
+    this.calls.set(name, call);
+    return call;
+  }
+
+  #addOwn(record: Stored<Numbered>): void {
+    switch (record.type) {
+      case "done":
+        this.#callOf(record.name, record.kind).done ??= record;
+        break;
+      case "try":
+        this.#callOf(record.name, record.kind).tries.push(record);
+        break;
+      case "caught":
+        this.#callOf(record.name, "step").isCaught = true;
+        break;
+      case "wait":
+        for (const wait of record.waits) {
+          this.#callOf(wait.name, wait.kind).begun ??= { ...wait, atMs: record.atMs };
+        }
+        break;
+      case "children": {
+        const call = this.#callOf(record.name, "children");
+        call.children = {
+          added: record,
+          results: call.children?.results ?? new Map(),
+          errors: new Map(),
+        };
+        break;
+      }
+      case "late":
+        this.patienceMs = record.patienceMs;
+        break;
+    }
+  }
+
+  /** A success replaces a failure. Nothing changes once the call's outcome is fixed. */
+  #addChild({ error, index, name, value }: Of<"child">): void {
+    const { children, done, isCaught } = this.calls.get(name) ?? {};
+    if (
+      !children ||
+      done ||
+      isCaught ||
+      children.results.has(index) ||
+      !(index < children.added.count)
+    ) {
+      return;
+    }
+    if (error === undefined) {
+      children.results.set(index, value);
+      children.errors.delete(index);
+    } else {
+      children.errors.set(index, error);
+    }
+  }
+}

@@ -1,0 +1,221 @@
+// Gives a handler's job its steps, and runs the handler as a delivery.
+
+import type { HeldJob, RecordContext } from "@millrace/client-consumer";
+import {
+  duration,
+  integerFrom,
+  onAbort,
+  optional,
+  readArgument,
+  readOptions,
+  refusal,
+  rule,
+} from "@millrace/client-core";
+import {
+  asJobToken,
+  firstRecordIn,
+  JOB_TOKEN_HEADER,
+  jobIdAt,
+  reasonOf,
+  runIdOf,
+} from "@millrace/protocol";
+import type { AbortControllerLike } from "@millrace/runtime";
+import { passed, refuseUnknown } from "../queue-definition.js";
+import { type Call, Step, Wait } from "./calls.js";
+import { CHILDREN_MAX, type ChildHost, type ChildJobs, Children } from "./children.js";
+import { Delivery, type DeliveryHost, POSTPONEMENT_MS_MAX } from "./delivery.js";
+import type { RunHistory } from "./history.js";
+import type { QueueRuns } from "./queue-runs.js";
+import { failure, RunLog } from "./run-log.js";
+import type { ChildOptions, JobSteps, StepContext, StepKind } from "./step-types.js";
+import { stepName } from "./values.js";
+
+/** The clocks of a worker and its broker may differ by this much. */
+const SKEW_MS = 1_000;
+
+const aFunction = rule<(context: StepContext) => unknown>(
+  "a function",
+  (it) => typeof it === "function",
+);
+const waitLength = duration(integerFrom(0, 2 ** 50));
+const childOptions = { key: passed, priority: passed };
+const itemList = rule<readonly unknown[]>(
+  `a list of up to ${CHILDREN_MAX} items; split a longer one among several calls`,
+  (items) => Array.isArray(items) && items.length <= CHILDREN_MAX,
+);
+
+function withoutSteps(): never {
+  throw refusal(
+    "step, sleep, waitFor and children need a queue of defineQueue(name, { steps: true })",
+  );
+}
+
+/** The calls of a job in a queue without `steps`. */
+export const noSteps: JobSteps = {
+  step: withoutSteps,
+  sleep: withoutSteps,
+  waitFor: withoutSteps,
+  children: withoutSteps,
+};
+
+/** A promise whose work begins when it is first awaited. */
+function lazy<T>(begin: () => Promise<T>): Promise<T> {
+  let begun: Promise<T> | undefined;
+  const promise = (): Promise<T> => {
+    begun ??= begin();
+    return begun;
+  };
+  return {
+    // biome-ignore lint/suspicious/noThenProperty: it is a promise.
+    then: (...handlers) => promise().then(...handlers),
+    catch: (handler) => promise().catch(handler),
+    finally: (handler) => promise().finally(handler),
+    [Symbol.toStringTag]: "Promise",
+  };
+}
+
+/** Whether the job has come before its time without a note, as after `retryNow`. */
+function isHurried({ last, needsWaking, waits }: RunHistory, nowMs: number): boolean {
+  const isOther = ({ kind, untilMs }: RunHistory["waits"][number]): boolean =>
+    kind !== "step" && untilMs !== null && untilMs < nowMs + SKEW_MS;
+  return (
+    waits.length > 0 &&
+    !needsWaking &&
+    !waits.some(isOther) &&
+    nowMs + SKEW_MS < (last?.atMs ?? 0) + POSTPONEMENT_MS_MAX
+  );
+}
+
+type Host = ChildHost & DeliveryHost & { isHurried: boolean; isInStep: boolean };
+
+export interface StepOptions {
+  readonly runs: QueueRuns;
+  readonly keepMs: number | undefined;
+  childJobs(queue: unknown, options: ChildOptions): ChildJobs;
+}
+
+export function runWithSteps(
+  { childJobs, keepMs, runs }: StepOptions,
+  {
+    context,
+    held,
+    job,
+  }: {
+    readonly held: HeldJob;
+    readonly job: { readonly jobId: string };
+    readonly context: RecordContext;
+  },
+  handler: () => unknown,
+): Promise<unknown> {
+  const { record } = held;
+  const { jobId } = job;
+  const { topic } = record;
+  const token = asJobToken(record.header(JOB_TOKEN_HEADER));
+  const runId = runIdOf({
+    topic,
+    jobId,
+    token,
+    first: firstRecordIn(record.headers, topic) ?? record,
+  });
+  const { clock, nowMs } = runs;
+  const place = jobIdAt(record);
+  const log = new RunLog(runs.keyOf(runId), { jobId, keepMs, place, nowMs });
+  const controllers: AbortControllerLike[] = [];
+  const host: Host = {
+    runId,
+    place,
+    log,
+    job: held,
+    clock,
+    nowMs,
+    isHurried: false,
+    isInStep: false,
+    watch(controller) {
+      controllers.push(controller);
+      const { signal } = context;
+      if (signal.aborted) {
+        controller.abort(signal.reason);
+      }
+      onAbort(signal, () => controller.abort(signal.reason));
+    },
+    abortSteps() {
+      for (const controller of controllers) {
+        controller.abort(failure("ABORTED", "the handler has returned without this step"));
+      }
+    },
+    trace: (name, attempt, work) =>
+      runs.trace({ name, attempt, jobId }, () => {
+        host.isInStep = true;
+        try {
+          return work();
+        } finally {
+          host.isInStep = false;
+        }
+      }),
+    commit: (...append) => runs.commit(...append),
+    note: (note) => runs.note(runId, { jobId }, note),
+    wake: () => runs.wake(runId),
+    warn: (message, error) => runs.warn(message, error),
+  };
+  const delivery = new Delivery(host);
+  Object.assign(job, stepsOf(host, delivery, childJobs));
+  return delivery.run(() => {
+    host.isHurried = isHurried(log.history, nowMs());
+    return handler();
+  });
+}
+
+function stepsOf(host: Host, delivery: Delivery, childJobs: StepOptions["childJobs"]): JobSteps {
+  /** A call that is wrong fails the job at once, and its promise stays pending. */
+  const call = <T>(kind: StepKind, name: string, check: () => () => Call): Promise<T> => {
+    try {
+      if (host.isInStep) {
+        throw refusal(`${kind} cannot be called within a step; call it from the handler`);
+      }
+      const create = check();
+      if (delivery.claim({ kind, name: readArgument(name, "name", stepName) })) {
+        const begin = (): Promise<T> => delivery.begin(create()) as Promise<T>;
+        return kind === "sleep" || kind === "waitFor" ? lazy(begin) : begin();
+      }
+    } catch (error) {
+      delivery.fail(failure("INVALID_ARGUMENT", `${kind}: ${reasonOf(error)}`));
+      // The delivery waits for the step to end.
+      if (host.isInStep) {
+        throw error;
+      }
+    }
+    return new Promise(() => {});
+  };
+  return {
+    step: (name, work) =>
+      call("step", name, () => {
+        readArgument(work, "work", aFunction);
+        return () => new Step(host, name, work);
+      }),
+    sleep: (name, durationMs) =>
+      call("sleep", name, () => {
+        const ms = readArgument(durationMs, "durationMs", waitLength);
+        return () => new Wait(host, { kind: "sleep", name }, ms);
+      }),
+    waitFor: (name, options = {}) =>
+      call("waitFor", name, () => {
+        const { timeoutMs = Number.POSITIVE_INFINITY } = readOptions(
+          options,
+          { timeoutMs: optional(waitLength) },
+          { timeout: "write timeoutMs" },
+          refuseUnknown,
+        );
+        return () => new Wait(host, { kind: "waitFor", name }, timeoutMs);
+      }),
+    children: (name, queue, items, options = {}) =>
+      call("children", name, () => {
+        const children = new Children(
+          host,
+          name,
+          childJobs(queue, readOptions(options, childOptions, {}, refuseUnknown) as ChildOptions),
+          [...readArgument(items, "items", itemList)],
+        );
+        return () => children;
+      }),
+  };
+}

@@ -1,0 +1,130 @@
+// The runs of one queue on one client: their keys, their notes, and the wake jobs that follow a note.
+
+import { findJob, type JobQuery, runOfJob } from "@millrace/client-admin";
+import { brokersNowMs, type ClusterClient } from "@millrace/client-core";
+import type { KeyedTransaction, Transaction } from "@millrace/client-producer";
+import { reasonOf, stepsTopicOf } from "@millrace/protocol";
+import type { AbortSignalLike, Clock } from "@millrace/runtime";
+import type { KeyLog } from "../../keys/key-log.js";
+import type { TracedStep, Tracing } from "../../tracing.js";
+import type { NoteRecord } from "./history.js";
+import { type RunFacts, RunReader, recordOf, type StepRecord, type WithValue } from "./run-log.js";
+
+/** The calls of a client that steps need. */
+export interface StepsClient {
+  readonly cluster: ClusterClient;
+  key(topic: string, key: string): KeyLog;
+  transaction(callback: (transaction: KeyedTransaction) => Promise<unknown>): Promise<unknown>;
+  /** Returns the queue of this one's wake jobs. */
+  wakeQueue(queue: string): {
+    ready(): Promise<void>;
+    add(job: WakeJob, options: { readonly signal?: AbortSignalLike | undefined }): Promise<unknown>;
+  };
+  readonly traceStep: Tracing["traceStep"];
+}
+
+const WARNING_INTERVAL_MS = 60_000;
+
+export interface WakeJob {
+  readonly runId: string;
+}
+
+export class QueueRuns {
+  readonly queue: string;
+  readonly clock: Clock;
+  readonly #client: StepsClient;
+  readonly #warnedAtMs = new Map<string, number>();
+
+  constructor(client: StepsClient, queue: string) {
+    this.#client = client;
+    this.queue = queue;
+    this.clock = client.cluster.runtime.clock;
+  }
+
+  /** Deadlines follow the brokers' clock, as postponements do. */
+  readonly nowMs = (): number => brokersNowMs(this.#client.cluster);
+
+  /** Returns the runs of another queue on the same client. */
+  of(queue: string): QueueRuns {
+    return new QueueRuns(this.#client, queue);
+  }
+
+  keyOf(runId: string): KeyLog {
+    return this.#client.key(stepsTopicOf(this.queue), runId);
+  }
+
+  read(runId: string): Promise<RunReader> {
+    return new RunReader(this.keyOf(runId)).read();
+  }
+
+  /** A name's first notification counts, and so does a child's first result. */
+  note(
+    runId: string,
+    facts: RunFacts,
+    note: WithValue<NoteRecord>,
+    limits: { readonly signal?: AbortSignalLike | undefined; readonly timeoutMs?: number } = {},
+  ): Promise<unknown> {
+    const appendId =
+      note.type === "note"
+        ? `note:${note.name}`
+        : note.error === undefined
+          ? `child:${note.index}:${note.name}`
+          : undefined;
+    return this.keyOf(runId).append(recordOf(note, facts), {
+      expect: "any",
+      appendId,
+      ...limits,
+    });
+  }
+
+  wake(runId: string, signal?: AbortSignalLike): Promise<unknown> {
+    return this.#client.wakeQueue(this.queue).add({ runId }, { signal });
+  }
+
+  createWakeQueue(): Promise<void> {
+    return this.#client.wakeQueue(this.queue).ready();
+  }
+
+  commit(
+    key: KeyLog,
+    record: StepRecord,
+    expect: string,
+    add: (transaction: Transaction) => Promise<unknown>,
+  ): Promise<unknown> {
+    return this.#client.transaction(async (transaction) => {
+      transaction.append(key, record, { expect });
+      await add(transaction);
+    });
+  }
+
+  trace<T>(about: Omit<TracedStep, "queue">, work: () => T | PromiseLike<T>): T | PromiseLike<T> {
+    return this.#client.traceStep?.(work, { ...about, queue: this.queue }) ?? work();
+  }
+
+  /** Logs each message once in a minute. */
+  warn(message: string, error?: unknown): void {
+    const { clock, logger } = this.#client.cluster.runtime;
+    if (
+      clock.monotonicMs() >=
+      (this.#warnedAtMs.get(message) ?? Number.NEGATIVE_INFINITY) + WARNING_INTERVAL_MS
+    ) {
+      this.#warnedAtMs.set(message, clock.monotonicMs());
+      logger.warn(
+        { queue: this.queue, ...(error !== undefined && { error: reasonOf(error) }) },
+        message,
+      );
+    }
+  }
+
+  /** Removes the unfinished jobs of an id. A wake job then removes their children. */
+  async remove(query: JobQuery, jobId: string, remove: () => Promise<boolean>): Promise<boolean> {
+    const { status } = await findJob(query, { topic: this.queue, jobId });
+    const isRemoved = await remove();
+    const runId = runOfJob(status);
+    // A repeated call completes an interrupted one.
+    if (runId !== undefined && (isRemoved || status.state === "removed")) {
+      await this.wake(runId, query.options.signal);
+    }
+    return isRemoved;
+  }
+}

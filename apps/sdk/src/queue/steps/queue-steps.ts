@@ -1,0 +1,105 @@
+// The parts of a queue's calls that concern steps: notifications, look-ups, and the notes of a child's worker.
+
+import { type JobStatus, runOfJob } from "@millrace/client-admin";
+import { type ConsumerRecord, jobIdOf } from "@millrace/client-consumer";
+import { JOB_PARENT_HEADER } from "@millrace/protocol";
+import type { AbortSignalLike } from "@millrace/runtime";
+import { parseChildId } from "./children.js";
+import type { QueueRuns } from "./queue-runs.js";
+import { VALUE_BYTES_MAX } from "./run-log.js";
+import { stepListOf } from "./step-list.js";
+import type { JobStep, JobWait } from "./step-types.js";
+import { bytesOf } from "./values.js";
+
+const TELL_TIMEOUT_MS = 10_000;
+
+/** The fields that a look-up adds in a queue with steps. */
+export interface StepsOfJob {
+  /** The calls at which a `retrying` job waits. */
+  readonly waitingFor?: readonly JobWait[];
+  /** With the option `steps`: the job's stored steps, waits and notifications. */
+  readonly steps?: readonly JobStep[];
+}
+
+export async function stepsOfJob(
+  runs: QueueRuns,
+  status: JobStatus,
+  withSteps: boolean,
+): Promise<StepsOfJob> {
+  const runId = runOfJob(status);
+  if (runId === undefined || !(withSteps || status.state === "retrying")) {
+    return {};
+  }
+  const { history } = await runs.read(runId);
+  return {
+    ...(status.state === "retrying" && history.waits.length > 0 && { waitingFor: history.waits }),
+    ...(withSteps && { steps: stepListOf(runId, history) }),
+  };
+}
+
+/** The note comes first, so it beats a deadline that passes before a worker takes the wake job. */
+export async function notify(
+  runs: QueueRuns,
+  status: JobStatus,
+  note: { readonly name: string; readonly value: Uint8Array | null },
+  {
+    keepMs,
+    signal,
+  }: { readonly keepMs?: number | undefined; readonly signal?: AbortSignalLike | undefined } = {},
+): Promise<boolean> {
+  const runId = runOfJob(status);
+  if (
+    runId === undefined ||
+    status.state === "done" ||
+    status.state === "removed" ||
+    status.state === "unknown"
+  ) {
+    return false;
+  }
+  await runs.note(runId, { jobId: status.jobId, keepMs }, { type: "note", ...note }, { signal });
+  await runs.wake(runId, signal);
+  return true;
+}
+
+/**
+ * Tells a child's parent how the child has ended; undefined for any other job. It never rejects, because the
+ * parent also looks for its children.
+ */
+export function tellParent(
+  runs: () => QueueRuns,
+  record: ConsumerRecord,
+  end: { readonly value: Uint8Array | string | null } | { readonly error: string },
+): Promise<void> | undefined {
+  const queue = record.recordId?.startsWith("job-") ? record.header(JOB_PARENT_HEADER) : null;
+  const child = queue ? parseChildId(jobIdOf(record)) : undefined;
+  if (!queue || child === undefined) {
+    return undefined;
+  }
+  const tell = async (): Promise<void> => {
+    const { index, name, runId } = child;
+    const parent = runs().of(queue);
+    await parent.note(
+      runId,
+      { jobId: runId },
+      { type: "child", name, index, ...childEnd(end) },
+      { timeoutMs: TELL_TIMEOUT_MS },
+    );
+    await parent.wake(runId);
+  };
+  return tell().catch((error: unknown) =>
+    runs().warn(
+      "a job could not tell its parent that it has ended, so the parent learns that later",
+      error,
+    ),
+  );
+}
+
+export function childEnd(
+  end: { readonly value: Uint8Array | string | null } | { readonly error: string },
+): { readonly value: Uint8Array | null } | { readonly error: string } {
+  const value = "value" in end ? bytesOf(end.value) : null;
+  if (value !== null && value.length > VALUE_BYTES_MAX) {
+    return { error: `its result has ${value.length} bytes, and a child's limit is 1 MiB` };
+  }
+  return "error" in end ? end : { value };
+}

@@ -1,0 +1,70 @@
+// A queue's runs for the command line, the dashboard and the test broker, which have no definition of it.
+
+import { type JobStatus, runOfJob } from "@millrace/client-admin";
+import type { ClusterClient } from "@millrace/client-core";
+import { Producer } from "@millrace/client-producer";
+import { MillraceError, stepsTopicOf, wakesQueueOf } from "@millrace/protocol";
+import { keyOn } from "../../keys/key-on.js";
+import { hasCode } from "../error-codes.js";
+import { QueueRuns } from "./queue-runs.js";
+import { notify, type StepsOfJob, stepsOfJob } from "./queue-steps.js";
+import { noteOf } from "./values.js";
+
+/** The calls take a job that `admin.queues.job` has returned. */
+export interface Runs {
+  stepsOf(job: JobStatus): Promise<StepsOfJob>;
+  notify(job: JobStatus, name: string, value: unknown): Promise<boolean>;
+  /** Has a worker remove the children of a job that was removed. */
+  endChildren(job: JobStatus): Promise<void>;
+}
+
+const onlyInWorkers = (): never => {
+  throw new MillraceError("INVALID_ARGUMENT", "only a worker starts children");
+};
+
+/** Resolves to undefined for a queue without steps, and if the caller may not know of them. */
+export async function runsOn(cluster: ClusterClient, queue: string): Promise<Runs | undefined> {
+  try {
+    await Promise.all(
+      [stepsTopicOf(queue), wakesQueueOf(queue)].map((topic) => cluster.metadata.topic(topic)),
+    );
+  } catch (error) {
+    if (
+      hasCode(
+        error,
+        "INVALID_TOPIC_EXCEPTION",
+        "TOPIC_AUTHORIZATION_FAILED",
+        "UNKNOWN_TOPIC_OR_PARTITION",
+      )
+    ) {
+      return undefined;
+    }
+    throw error;
+  }
+  const add = async (job: unknown): Promise<void> => {
+    const producer = new Producer({ client: cluster });
+    await producer
+      .send({ topic: wakesQueueOf(queue), value: JSON.stringify(job) })
+      .finally(() => producer.close());
+  };
+  const runs = new QueueRuns(
+    {
+      cluster,
+      key: (topic, key) => keyOn(cluster, topic, key),
+      transaction: onlyInWorkers,
+      wakeQueue: () => ({ ready: onlyInWorkers, add }),
+      traceStep: undefined,
+    },
+    queue,
+  );
+  return {
+    stepsOf: (job) => stepsOfJob(runs, job, true),
+    notify: (job, name, value) => notify(runs, job, noteOf(name, value)),
+    async endChildren(job) {
+      const runId = runOfJob(job);
+      if (runId !== undefined) {
+        await runs.wake(runId);
+      }
+    },
+  };
+}

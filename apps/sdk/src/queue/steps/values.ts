@@ -1,0 +1,74 @@
+// The stored forms of a step's value and error. The first delivery gets them in the same form as later ones.
+
+import { readArgument, rule } from "@millrace/client-core";
+import { reasonOf } from "@millrace/protocol";
+import { createTextEncoder } from "@millrace/runtime";
+import { json } from "../../typed/serde.js";
+import { failure, VALUE_BYTES_MAX } from "./run-log.js";
+import type { StepError } from "./step-types.js";
+
+/** A child's id has the name, and at most 256 bytes. */
+const NAME_BYTES_MAX = 150;
+const MESSAGE_LENGTH_MAX = 4_096;
+const NAME_LENGTH_MAX = 256;
+
+const serde = json<unknown>();
+const encoder = createTextEncoder();
+
+export const stepName = rule<string>(
+  `a text of 1 to ${NAME_BYTES_MAX} bytes`,
+  (name) =>
+    typeof name === "string" &&
+    name !== "" &&
+    !/\p{Surrogate}/u.test(name) &&
+    encoder.encode(name).length <= NAME_BYTES_MAX,
+);
+
+export const bytesOf = (value: string | Uint8Array | null): Uint8Array | null =>
+  typeof value === "string" ? encoder.encode(value) : value;
+
+/** @throws MillraceError `INVALID_RECORD` */
+export function encodeValue(value: unknown, subject: string): Uint8Array | null {
+  let bytes: Uint8Array | null;
+  try {
+    bytes = value === undefined ? null : bytesOf(serde.serialize(value));
+  } catch (error) {
+    throw failure("INVALID_RECORD", `${subject} cannot be stored as JSON: ${reasonOf(error)}`);
+  }
+  if (bytes !== null && bytes.length > VALUE_BYTES_MAX) {
+    throw failure(
+      "INVALID_RECORD",
+      `${subject} has ${bytes.length} bytes, and the limit is 1 MiB; store it elsewhere, and use its address`,
+    );
+  }
+  return bytes;
+}
+
+/** Checks the arguments of a notification. */
+export const noteOf = (
+  name: string,
+  value: unknown,
+): { name: string; value: Uint8Array | null } => ({
+  name: readArgument(name, "name", stepName),
+  value: encodeValue(value, "the notification's value"),
+});
+
+export const decodeValue = (bytes: Uint8Array | null): unknown =>
+  bytes === null ? undefined : serde.deserialize(bytes);
+
+export function storedError(error: unknown): StepError {
+  const { code, message, name } = Object(error);
+  return {
+    name: typeof name === "string" ? name.slice(0, NAME_LENGTH_MAX) : "Error",
+    message: (typeof message === "string" ? message : reasonOf(error)).slice(0, MESSAGE_LENGTH_MAX),
+    ...(typeof code === "string" && { code: code.slice(0, NAME_LENGTH_MAX) }),
+    ...(Number.isFinite(code) && { code }),
+  };
+}
+
+/** @param original gives the error its stack, in the delivery in which it was thrown */
+export function thrownError({ message, ...fields }: StepError, original: unknown): Error {
+  const error = Object.assign(new Error(message), fields);
+  const { stack } = Object(original);
+  return typeof stack === "string" ? Object.assign(error, { stack }) : error;
+}

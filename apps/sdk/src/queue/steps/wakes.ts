@@ -1,0 +1,139 @@
+// The jobs of `NAME-wakes`, which every worker of a queue with steps also serves.
+//
+// A wake job ends its run's postponement, and comes again until the run has moved on. One call is not enough:
+// the run may not have been postponed yet, and a broker accepts a late postponement after a lost lock.
+
+import { type Admin, findJob, type JobQuery, mapBounded } from "@millrace/client-admin";
+import type { QueueRecord } from "@millrace/client-consumer";
+import { parseJobRecord } from "@millrace/protocol";
+import { Mutex } from "@millrace/runtime";
+import { isMissing } from "../error-codes.js";
+import { childIdPrefix, unfinishedOf } from "./children.js";
+import type { RunHistory } from "./history.js";
+import type { QueueRuns, WakeJob } from "./queue-runs.js";
+import { RunReader } from "./run-log.js";
+import { decodeValue } from "./values.js";
+
+const AGAIN_MS = { min: 50, max: 60_000 };
+/** Each child of a run causes a wake job, so the histories of the latest runs are kept, up to this size. */
+const CACHED_BYTES_MAX = 32 * 2 ** 20;
+const RECORD_BYTES = 256;
+
+const sizeOf = ({ bytes, recordCount }: RunHistory): number =>
+  bytes + (recordCount + 4) * RECORD_BYTES;
+
+interface Cached {
+  readonly reader: RunReader;
+  readonly turns: Mutex;
+  bytes: number;
+}
+
+export class WakeJobs {
+  readonly #runs: QueueRuns;
+  readonly #admin: Admin;
+  readonly #query: JobQuery;
+  readonly #cache = new Map<string, Cached>();
+  #cachedBytes = 0;
+
+  constructor(runs: QueueRuns, admin: Admin, query: JobQuery) {
+    this.#runs = runs;
+    this.#admin = admin;
+    this.#query = query;
+  }
+
+  /** The handler. It never rejects, because a wake job must not be given up. */
+  readonly handle = async (record: QueueRecord): Promise<void> => {
+    const runId = runIn(record);
+    if (runId === undefined) {
+      this.#runs.warn(
+        `the topic ${record.topic} has a record that is no wake job; if it has another purpose, give the queue another name`,
+      );
+    }
+    const isDone =
+      runId !== undefined &&
+      (await this.#wake(runId).catch((error: unknown) => {
+        this.#forget(runId);
+        this.#runs.warn("a job could not be woken, which is tried again", error);
+        return false;
+      }));
+    if (!isDone) {
+      const delayMs = Math.floor((this.#runs.nowMs() - record.timestamp) / 2);
+      void record.postpone({ delayMs: Math.min(Math.max(delayMs, AGAIN_MS.min), AGAIN_MS.max) });
+    }
+  };
+
+  /** Resolves to whether nothing is left to do. */
+  async #wake(runId: string): Promise<boolean> {
+    const history = await this.#read(runId);
+    const record = history.last && parseJobRecord(this.#runs.queue, history.last.place);
+    const { needsWaking } = history;
+    const hasChildren = [...history.calls.values()].some((it) => it.children && !it.done);
+    if (!record || !(needsWaking || hasChildren)) {
+      this.#forget(runId);
+      return true;
+    }
+    // By its id, the call would also start a delayed job with that id.
+    if (needsWaking && (await this.#admin.queues.retryNow(this.#runs.queue, record))) {
+      return false;
+    }
+    const { status } = await findJob(this.#query, record);
+    const state =
+      "timestamp" in status && status.timestamp === record.timestamp ? status.state : "unknown";
+    if (state === "removed") {
+      await this.#removeChildren(runId, history);
+    }
+    return !(needsWaking && ["waiting", "running", "retrying"].includes(state));
+  }
+
+  async #removeChildren(runId: string, { calls }: RunHistory): Promise<void> {
+    for (const [name, { children }] of calls) {
+      if (children === undefined) {
+        continue;
+      }
+      const { hasSteps, queue } = children.added;
+      const query = { ...this.#query, groupId: queue };
+      await mapBounded(unfinishedOf(children), (index) => {
+        const jobId = childIdPrefix(runId, name) + index;
+        const remove = (): Promise<boolean> =>
+          this.#admin.queues.remove(queue, { topic: queue, jobId });
+        return hasSteps ? this.#runs.of(queue).remove(query, jobId, remove) : remove();
+      }).catch((error: unknown) => (isMissing(error) ? [] : Promise.reject(error)));
+    }
+  }
+
+  async #read(runId: string): Promise<RunHistory> {
+    const cached = this.#cache.get(runId) ?? {
+      reader: new RunReader(this.#runs.keyOf(runId)),
+      turns: new Mutex(),
+      bytes: 0,
+    };
+    this.#cache.set(runId, cached);
+    const { history } = await cached.turns.run(() => cached.reader.read());
+    this.#forget(runId);
+    cached.bytes = sizeOf(history);
+    this.#cache.set(runId, cached);
+    this.#cachedBytes += cached.bytes;
+    for (const oldest of this.#cache.keys()) {
+      if (this.#cachedBytes <= CACHED_BYTES_MAX) {
+        break;
+      }
+      this.#forget(oldest);
+    }
+    return history;
+  }
+
+  #forget(runId: string): void {
+    this.#cachedBytes -= this.#cache.get(runId)?.bytes ?? 0;
+    this.#cache.delete(runId);
+  }
+}
+
+/** Any writer of the topic can add a job. */
+function runIn({ value }: QueueRecord): string | undefined {
+  try {
+    const { runId } = decodeValue(value) as WakeJob;
+    return typeof runId === "string" && runId.startsWith("job-") ? runId : undefined;
+  } catch {
+    return undefined;
+  }
+}

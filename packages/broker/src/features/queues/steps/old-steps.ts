@@ -1,0 +1,195 @@
+// Trims the steps of the runs that have ended (ADR 73). Retention never deletes steps, so any doubt keeps them.
+//
+// A run stays while it has a record younger than its `keepMs`, is delayed, or has a record in the queue or among
+// the dead letters at or behind their stored positions. A failure writes its letter before it finishes the job,
+// and a retry writes the job before it finishes the letter. So one pass sees every such run if it takes the
+// queue's position first, and the queue's end last.
+
+import { readOnlyReason, type TopicImage } from "@millrace/controller";
+import {
+  type DecodedRecord,
+  deadLetterMarksGroup,
+  deadLetterTopicOf,
+  JOB_TOKEN_HEADER,
+  jobIdAt,
+  LATEST_TIMESTAMP,
+  Letter,
+  type Offset,
+  type PartitionHold,
+  parseDelayedJobId,
+  parseFirstRecord,
+  RECORD_ID_HEADER,
+  REPLAY_FIRST_HEADER,
+  stepsTopicOf,
+} from "@millrace/protocol";
+import { deletionTime, SharedRun } from "@millrace/runtime";
+import type { Partition } from "../../../partitions/partition.js";
+import { ClusterRequests, demandSuccess } from "../../cluster-requests.js";
+import { askNode } from "../answers/job/peer-requests.js";
+import { PeerLog } from "../letters/peer-log.js";
+import type { QueueBroker } from "../services.js";
+import { isYoung, type OldRuns, oldRunsIn, RUNS_MAX, recordsFrom } from "./old-runs.js";
+
+const TRIM_TIMEOUT_MS = 4_000;
+/** The time for which a pass waits for the transactions that were open at a log's end. */
+const TRANSACTIONS_MS = 10_000;
+const SUFFIX = stepsTopicOf("");
+
+export class OldSteps {
+  readonly #broker: QueueBroker;
+  readonly #requests: ClusterRequests;
+  readonly #holds = new WeakMap<Partition, PartitionHold>();
+  readonly #pass = new SharedRun(() => this.#trimAll());
+
+  constructor(broker: QueueBroker) {
+    this.#broker = broker;
+    this.#requests = new ClusterRequests(broker);
+  }
+
+  trim(): Promise<void> {
+    return this.#pass.run();
+  }
+
+  /** Returns the job that kept the old steps of other jobs at the last pass. */
+  holdOf(partition: Partition): PartitionHold | undefined {
+    const hold = this.#holds.get(partition);
+    return hold && hold.offset >= partition.logStartOffset ? hold : undefined;
+  }
+
+  async #trimAll(): Promise<void> {
+    const { controller, partitions, runtime } = this.#broker;
+    const topics = [...controller.image.topicsById.values()].filter(({ name }) =>
+      name.endsWith(SUFFIX),
+    );
+    for (const topic of topics) {
+      for (const partition of partitions.ledOf(topic).filter(({ log }) => log.config.hasKeyIndex)) {
+        try {
+          while (await this.#trim(topic, partition)) {
+            // The partition had more old runs than one pass takes.
+          }
+        } catch (error) {
+          const fields = { topic: topic.name, partition: partition.partition, error };
+          runtime.logger.warn(fields, "old steps could not be deleted; the next pass tries again");
+        }
+      }
+    }
+  }
+
+  /** Resolves to whether more runs may be ready to go. */
+  async #trim(steps: TopicImage, partition: Partition): Promise<boolean> {
+    const {
+      controller: { image },
+      nodeId,
+      runtime: { clock },
+    } = this.#broker;
+    const name = steps.name.slice(0, -SUFFIX.length);
+    // A topic may be missing because it is about to be restored. A mirror's copy follows its source.
+    const [queue, dead] = [name, deadLetterTopicOf(name)].map((it) => image.topicsByName.get(it));
+    if (!queue || !dead || [steps, queue, dead].some((it) => readOnlyReason(image, it.topicId))) {
+      return false;
+    }
+    const nowMs = deletionTime(clock);
+    const log = await PeerLog.open(this.#broker, steps, partition.partition);
+    const { bytes, end, runs } = await oldRunsIn(recordsFrom(log, 0, clock), nowMs);
+    const needed = runs.size === 0 ? new Set<string>() : await this.#needed(queue, dead, runs);
+    const [origin, first] =
+      [...runs].find(([id, run]) => needed.has(id) || isYoung(run, nowMs)) ?? [];
+    this.#holds.delete(partition);
+    if (first && origin && needed.has(origin) && origin !== [...runs.keys()].at(-1)) {
+      const held = {
+        offset: first.firstOffset,
+        jobId: first.jobId,
+        heldBytes: bytes - first.bytesBefore,
+      };
+      this.#holds.set(partition, {
+        ...held,
+        holder: name,
+        kind: "jobs",
+        untilMs: null,
+        isOfTombstones: false,
+      });
+    }
+    const beforeOffset = first?.firstOffset ?? end;
+    // After a change of leader, the offsets may belong to other records.
+    if (
+      beforeOffset > partition.logStartOffset &&
+      partition.leaderEpoch === log.bounds.leaderEpoch
+    ) {
+      const partitions = [{ topicId: steps.topicId, partition: partition.partition, beforeOffset }];
+      const { body } = await this.#requests.request(nodeId, "deleteRecords", {
+        partitions,
+        timeoutMs: TRIM_TIMEOUT_MS,
+      });
+      demandSuccess(body.partitions);
+    }
+    return first === undefined && runs.size === RUNS_MAX;
+  }
+
+  /** Resolves to those of the runs whose job can still be delivered. */
+  async #needed(queue: TopicImage, dead: TopicImage, runs: OldRuns["runs"]): Promise<Set<string>> {
+    const needed = new Set<string>();
+    const note = (letter: Letter, own: string | undefined): void => {
+      const first = parseFirstRecord(queue.name, letter.text(REPLAY_FIRST_HEADER));
+      for (const id of [
+        own,
+        first && jobIdAt(first),
+        letter.text(JOB_TOKEN_HEADER),
+        letter.text(RECORD_ID_HEADER),
+      ]) {
+        if (id !== undefined && runs.has(id)) {
+          needed.add(id);
+        }
+      }
+    };
+    const positions = await this.#positions(queue.name, queue);
+    const marks = await this.#positions(deadLetterMarksGroup(dead), dead);
+    for await (const { record } of this.#behind(dead, marks)) {
+      const letter = new Letter(record);
+      note(letter, letter.place && jobIdAt(letter.place));
+    }
+    for (const [id, { hasStarted }] of runs) {
+      if (!hasStarted && parseDelayedJobId(id) && (await this.#isDelayed(queue, id))) {
+        needed.add(id);
+      }
+    }
+    for await (const { partition, record } of this.#behind(queue, positions)) {
+      const { offset, timestamp } = record;
+      note(new Letter(record), jobIdAt({ topic: queue.name, partition, offset, timestamp }));
+    }
+    return needed;
+  }
+
+  async #positions(groupId: string, { topicId }: TopicImage): Promise<Map<number, Offset>> {
+    const own = (await this.#requests.offsets(groupId)).filter((it) => it.topicId === topicId);
+    return new Map(own.map(({ offset, partition }) => [partition, offset]));
+  }
+
+  async #isDelayed({ name }: TopicImage, jobId: string): Promise<boolean> {
+    const question = { place: null, isRecordId: false, wantsNewest: true, withResult: false };
+    const request = { groupId: name, topic: name, jobId, ...question };
+    return (await askNode(this.#broker, this.#broker.nodeId, "findJob", request)).delayed !== null;
+  }
+
+  /** Yields the committed records from the positions to the present ends. */
+  async *#behind(
+    topic: TopicImage,
+    positions: ReadonlyMap<number, Offset>,
+  ): AsyncGenerator<{ partition: number; record: DecodedRecord }> {
+    const { clock } = this.#broker.runtime;
+    for (const { partition } of topic.partitions) {
+      const end = await this.#requests.offsetAt(topic, partition, LATEST_TIMESTAMP);
+      const giveUpAtMs = clock.monotonicMs() + TRANSACTIONS_MS;
+      let log = await PeerLog.open(this.#broker, topic, partition);
+      while (log.bounds.end < end) {
+        if (clock.monotonicMs() > giveUpAtMs) {
+          throw new Error(`a transaction is open in ${topic.name}-${partition}`);
+        }
+        await clock.sleep(TRANSACTIONS_MS / 100);
+        log = await PeerLog.open(this.#broker, topic, partition);
+      }
+      for await (const record of recordsFrom(log, positions.get(partition) ?? 0, clock)) {
+        yield { partition, record };
+      }
+    }
+  }
+}

@@ -1,0 +1,122 @@
+// The steps of a job, and the dialog that notifies it.
+
+import type { JobStatus, JobStep } from "millrace";
+import { runsOn } from "millrace/internal";
+import type { ComponentChildren, JSX } from "preact";
+import { useState } from "preact/hooks";
+import { admin, cluster } from "../data/cluster.js";
+import { count, fullTime } from "../data/format.js";
+import { usePolling } from "../data/polling.js";
+import { link } from "../data/router.js";
+import { parseJson, stringifyJson } from "../data/shared.js";
+import { Button, notify, Problem, State } from "../ui/bits.js";
+import { Dialog, Field, Form } from "../ui/dialog.js";
+import { type Column, Table } from "../ui/table.js";
+
+type JobName = Parameters<typeof admin.queues.job>[1];
+
+const tones = {
+  done: "good",
+  failed: "bad",
+  retrying: "warn",
+  waiting: "plain",
+  "timed out": "warn",
+  notified: "plain",
+} as const;
+
+function detailOf({ children, error, value }: JobStep): ComponentChildren {
+  if (children !== undefined) {
+    const { count: all, done, failed, queue } = children;
+    return (
+      <a href={link(["queues", queue])}>
+        {count(done)} of {count(all)} done in {queue}, {count(failed)} failed
+      </a>
+    );
+  }
+  const text = error
+    ? `${error.name}: ${error.message}`
+    : value === undefined
+      ? ""
+      : stringifyJson(value);
+  return <span title={text.slice(0, 1_000)}>{text.slice(0, 200)}</span>;
+}
+
+const columns: readonly Column<JobStep>[] = [
+  { title: "Step", cell: ({ name }) => name },
+  { title: "Kind", cell: ({ kind }) => kind },
+  { title: "State", cell: ({ state }) => <State tone={tones[state]}>{state}</State> },
+  { title: "Tries", isNumber: true, cell: ({ tries }) => tries },
+  { title: "Finished", cell: ({ finishedAt }) => finishedAt && fullTime(finishedAt) },
+  { title: "Detail", cell: detailOf },
+];
+
+/** It shows nothing for a queue without steps. */
+export function JobSteps({
+  groupId,
+  name,
+}: {
+  readonly groupId: string;
+  readonly name: JobName;
+}): JSX.Element {
+  const [awaited, setAwaited] = useState<{ readonly job: JobStatus; readonly wait: string }>();
+  const { data, error } = usePolling(
+    async () => {
+      const runs = await runsOn(cluster(), groupId);
+      const job = runs && (await admin.queues.job(groupId, name));
+      return runs && job ? { job, ...(await runs.stepsOf(job)) } : null;
+    },
+    2_000,
+    [groupId, name],
+  );
+  const { job, steps = [], waitingFor = [] } = data ?? {};
+  return (
+    <>
+      <Problem error={error} />
+      {steps.length > 0 && <h2>Steps</h2>}
+      {waitingFor.map(({ kind, name: wait, untilMs }) => (
+        <p key={wait}>
+          The job waits at {wait}
+          {untilMs !== null && kind !== "children" && `, until ${fullTime(untilMs)}`}.{" "}
+          {job && kind === "waitFor" && (
+            <Button onClick={() => setAwaited({ job, wait })}>Notify…</Button>
+          )}
+        </p>
+      ))}
+      {steps.length > 0 && (
+        <Table label="Steps" columns={columns} rows={steps} keyOf={(step) => step.name} />
+      )}
+      {awaited && (
+        <NotifyDialog groupId={groupId} {...awaited} onClose={() => setAwaited(undefined)} />
+      )}
+    </>
+  );
+}
+
+function NotifyDialog(props: {
+  readonly groupId: string;
+  readonly job: JobStatus;
+  readonly wait: string;
+  readonly onClose: () => void;
+}): JSX.Element {
+  const { groupId, job, onClose, wait } = props;
+  const [text, setText] = useState("true");
+  const submit = async (): Promise<void> => {
+    const value = parseJson(text);
+    const isSent = await (await runsOn(cluster(), groupId))?.notify(job, wait, value);
+    notify(
+      isSent
+        ? `The job is notified of ${wait}. Only the first notification counts.`
+        : "The job had ended already.",
+    );
+    onClose();
+  };
+  return (
+    <Dialog title={`Notify ${wait}`} onClose={onClose}>
+      <Form action="Notify" onSubmit={submit}>
+        <Field label="Value" hint="JSON, which the job's waitFor returns">
+          <textarea value={text} onInput={(event) => setText(event.currentTarget.value)} />
+        </Field>
+      </Form>
+    </Dialog>
+  );
+}

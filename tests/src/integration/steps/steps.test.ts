@@ -1,0 +1,486 @@
+// Jobs with steps, on the test broker, whose time can jump.
+
+import { defineQueue, json, type Millrace } from "millrace";
+import { createTestBroker, type TestBroker } from "millrace/testing";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { millrace } from "../../support/cli/millrace.js";
+
+let broker: TestBroker;
+let client: Millrace;
+beforeEach(async () => {
+  broker = await createTestBroker();
+  client = broker.client();
+});
+afterEach(() => broker.close());
+
+const agents = defineQueue("agents", {
+  steps: true,
+  result: json(),
+  retry: { attempts: 3, backoffMs: "1h", backoffMaxMs: "1h" },
+});
+const pages = defineQueue("pages", { result: json(), retry: { attempts: 1 } });
+const patient = { timeoutMs: "20s" };
+const drain = (definition = agents) => broker.drain(definition, patient);
+const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+const range = (length: number) => Array.from({ length }, (_, index) => index);
+const cli = (...words: string[]) => millrace([...words, "--bootstrap", broker.url]);
+
+/** Starts a worker, and adds one job. `calls` has the names of the steps that have run. */
+async function start(handler, options = {}, definition = agents) {
+  const queue = client.queue(definition);
+  const calls: string[] = [];
+  const step = (job, name, work = () => name) =>
+    job.step(name, (context) => {
+      calls.push(name);
+      return work(context);
+    });
+  const worker = queue.worker();
+  void worker.run((job) => handler(job, step.bind(null, job)), { concurrency: 10 });
+  const { jobId } = await queue.add({}, options);
+  return {
+    calls,
+    jobId,
+    queue,
+    worker,
+    result: () => queue.result(jobId, patient),
+    state: () => queue.job(jobId, { steps: true }),
+  };
+}
+
+describe("a step", () => {
+  it("runs once in a job of forty days, whose finally runs at its real end", async () => {
+    let ends = 0;
+    const { calls, jobId, queue, result, state } = await start(async (job, step) => {
+      try {
+        const plan = await step("plan", () => ({ at: new Date(0), none: undefined }));
+        await job.sleep("pause", "40d");
+        return [plan, await step("nothing", () => {})].map((it) => it ?? "undefined");
+      } finally {
+        ends += 1;
+      }
+    });
+    await drain();
+    await queue.retryNow(jobId);
+    await broker.advance("39d");
+    await drain();
+    expect(await state()).toMatchObject({
+      state: "retrying",
+      waitingFor: [{ name: "pause", kind: "sleep" }],
+    });
+    await broker.advance("1d");
+    expect(await result()).toEqual([{ at: "1970-01-01T00:00:00.000Z" }, "undefined"]);
+    expect([calls, ends]).toEqual([["plan", "nothing"], 1]);
+  });
+
+  it("has its own tries, and a retry of the job resumes at it", async () => {
+    let isMended = false;
+    const ids = new Set();
+    const { calls, jobId, queue, result, state, worker } = await start(
+      async (_, step) => {
+        await step("one", ({ attempt }) => (attempt < 3 ? Promise.reject(new Error("busy")) : 1));
+        return await step("two", ({ id }) => {
+          ids.add(id);
+          return isMended
+            ? 2
+            : Promise.reject(Object.assign(new TypeError("broken"), { code: "E_BROKEN" }));
+        });
+      },
+      { id: "run-1" },
+    );
+    const failures = [];
+    worker.on("failed", ({ isFinal }) => failures.push(isFinal));
+    await drain();
+    expect(await state()).toMatchObject({
+      state: "failed",
+      error: expect.stringContaining("broken"),
+      steps: [
+        { name: "one", state: "done", tries: 3, value: 1 },
+        { name: "two", state: "failed", tries: 3, error: { name: "TypeError", code: "E_BROKEN" } },
+      ],
+    });
+    expect(failures).toEqual([false, false, false, false, true]);
+    await queue.retry(jobId);
+    await drain();
+    isMended = true;
+    expect(await queue.retryFailed()).toBe(1);
+    expect(await result()).toBe(2);
+    expect(calls.join(" ")).toBe(`one one one${" two".repeat(7)}`);
+    expect(ids.size).toBe(1);
+  });
+
+  it("is not tried again once its compensation has run", async () => {
+    let isMended = false;
+    const { calls, queue, result } = await start(async (_, step) => {
+      const cause = await step("book", () =>
+        isMended ? "booked" : Promise.reject(new Error("full")),
+      ).catch(async ({ message }) => {
+        await step("refund");
+        return message;
+      });
+      await step("mail", () => (isMended ? null : Promise.reject(new Error("down"))));
+      return cause;
+    });
+    await drain();
+    isMended = true;
+    await queue.retryFailed();
+    expect(await result()).toBe("full");
+    expect(calls.filter((name) => name !== "mail")).toEqual(["book", "book", "book", "refund"]);
+  });
+
+  it("keeps the winner of a race, and finishes the others of Promise.all before a wait", async () => {
+    const winners = [];
+    const { calls, jobId, queue, result } = await start(async (job, step) => {
+      winners.push(await Promise.race([step("slow", () => pause(100)), step("quick")]));
+      const [, answer] = await Promise.all([step("long", () => pause(150)), job.waitFor("go")]);
+      return answer;
+    });
+    await drain();
+    await queue.notify(jobId, "go", 7);
+    expect(await result()).toBe(7);
+    expect([winners, calls]).toEqual([
+      ["quick", "quick"],
+      ["slow", "quick", "long"],
+    ]);
+  });
+
+  it.each([
+    [
+      "a repeated name",
+      (job) => job.step("a", () => 1).then(() => job.step("a", () => 2)),
+      /used the name "a"/,
+    ],
+    ["a call within a step", (job) => job.step("a", () => job.sleep("b", 1)), /within a step/],
+    [
+      "a value that is no JSON",
+      (job) => job.step("a", () => new Map([[1, 2]])),
+      /cannot be stored/,
+    ],
+    ["a large value", (job) => job.step("a", () => "x".repeat(2 ** 20)), /limit is 1 MiB/],
+    ["a wrong duration", (job) => job.sleep("a", "soon"), /durationMs/],
+    [
+      "a queue without results",
+      (job) => job.children("a", defineQueue("plain"), [1]),
+      /stores no results/,
+    ],
+    ["too many children", (job) => job.children("a", pages, range(1_001)), /up to 1000/],
+    [
+      "an endless loop",
+      async (job) => {
+        for (let at = 0; ; at++) await job.step(`s${at}`, () => "x".repeat(900_000));
+      },
+      /16 MiB/,
+    ],
+  ])("fails its job at once for %s, and no catch sees that", async (_, handler, message) => {
+    const { state } = await start((job) => handler(job).catch(() => "caught"));
+    await drain();
+    expect(await state()).toMatchObject({
+      state: "failed",
+      attempts: 1,
+      error: expect.stringMatching(message),
+    });
+  });
+
+  it("starts afresh for a reused id, for each run of a schedule, and for inherited headers", async () => {
+    const { calls, queue } = await start(
+      async (job, step) => {
+        await step("only");
+        if (job.id === "nightly") {
+          await client.producer().send({
+            topic: "agents",
+            value: "{}",
+            recordId: `copy-${job.offset}`,
+            headers: job.headers,
+          });
+        }
+        return null;
+      },
+      { id: "nightly", unique: true },
+    );
+    await drain();
+    await queue.add({}, { id: "nightly", unique: true });
+    await drain();
+    await queue.schedule("daily", { everyMs: "1d" }, {});
+    for (const _ of range(2)) {
+      await broker.advance("1d");
+      await drain();
+    }
+    expect(calls).toHaveLength(6);
+  });
+
+  it("survives a deploy that adds, removes and reuses names", async () => {
+    const { calls, jobId, queue, state, worker } = await start(async (job, step) => {
+      await step("old");
+      await step("kept");
+      await job.waitFor("go");
+    });
+    await drain();
+    await worker.close();
+    void queue.work(async (job) => {
+      calls.push(await job.step("kept", () => "again"), await job.step("new", () => "new"));
+      await job.sleep("go", 1);
+    });
+    await queue.notify(jobId, "go");
+    await drain();
+    expect(calls).toEqual(["old", "kept", "kept", "new"]);
+    expect((await state()).error).toMatch(/stored "go" as a call of waitFor/);
+  });
+
+  it("fails with STEPS_LOST after a trim, and does not run again", async () => {
+    const { calls, jobId, queue, state } = await start(async (job, step) => {
+      await step("charge");
+      await job.waitFor("go");
+    });
+    await drain();
+    await cli("topics", "trim", "agents-steps", "--partition", "0", "--before", "1", "--yes");
+    await queue.notify(jobId, "go");
+    await drain();
+    expect([calls, (await state()).error]).toEqual([
+      ["charge"],
+      expect.stringMatching(/deleted or lost/),
+    ]);
+  });
+
+  it("needs the option, which excludes ttlMs", async () => {
+    await expect(client.queue(agents).add({}, { ttlMs: "1h" })).rejects.toThrow(/ttlMs/);
+    await expect(client.queue(pages).notify("a", "b")).rejects.toThrow(/steps: true/);
+    const { jobId, queue } = await start((job) => job.step("a", () => 1), {}, pages);
+    await expect(queue.result(jobId)).rejects.toThrow(/steps: true/);
+  });
+});
+
+describe("a notification", () => {
+  const approval = (job) =>
+    job.waitFor("approval", { timeoutMs: "7d" }).then((it) => it ?? "timeout");
+
+  it("reaches 100 jobs at any moment of their first delivery", async () => {
+    const queue = client.queue(agents);
+    void queue.work(
+      (job) => job.step("look", () => pause(job.data % 20)).then(() => approval(job)),
+      { concurrency: 50 },
+    );
+    const ask = async (at: number) => {
+      const { jobId } = await queue.add(at);
+      await pause(at);
+      expect(await queue.notify(jobId, "approval", at)).toBe(true);
+      return await queue.result(jobId, patient);
+    };
+    expect(await Promise.all(range(100).map(ask))).toEqual(range(100));
+  });
+
+  it.each([{}, { id: "run-1" }])(
+    "counts first, also for a delayed job without a worker: %o",
+    async (options) => {
+      const queue = client.queue(agents);
+      const { jobId } = await queue.add({}, { ...options, delayMs: "3d" });
+      await queue.notify(jobId, "approval", "yes");
+      await queue.notify(jobId, "approval", "no");
+      void queue.work(approval);
+      for (const _ of range(3)) {
+        await drain();
+        await broker.advance("1d");
+      }
+      expect(await queue.result(jobId, patient)).toBe("yes");
+      expect([
+        await queue.notify(jobId, "approval"),
+        await queue.notify("other", "approval"),
+      ]).toEqual([false, false]);
+    },
+  );
+
+  it("beats a deadline that has passed while no worker ran", async () => {
+    const { jobId, queue, result, worker } = await start(approval);
+    const late = await queue.add({});
+    await drain();
+    await worker.close();
+    await queue.notify(jobId, "approval", "yes");
+    await broker.advance("8d");
+    void queue.work(approval);
+    expect([await result(), await queue.result(late.jobId, patient)]).toEqual(["yes", "timeout"]);
+  });
+
+  it("waits for the retry of a failed job", async () => {
+    let isMended = false;
+    const { jobId, queue, result } = await start(
+      (job) => (isMended ? approval(job) : job.reject()),
+      { id: "run-1" },
+    );
+    await drain();
+    await queue.retry(jobId);
+    await drain();
+    expect(await queue.notify(jobId, "approval", "yes")).toBe(true);
+    isMended = true;
+    await queue.retry(jobId);
+    expect(await result()).toBe("yes");
+  });
+
+  it("ends a race with a running step", async () => {
+    const { jobId, queue, result } = await start((job, step) =>
+      Promise.race([
+        step(
+          "endless",
+          ({ signal }) => new Promise((_, reject) => signal.addEventListener("abort", reject)),
+        ),
+        job.waitFor("cancel"),
+      ]),
+    );
+    await expect.poll(async () => (await queue.job(jobId)).state).toBe("running");
+    await queue.notify(jobId, "cancel", "cancelled");
+    expect(await result()).toBe("cancelled");
+  });
+
+  it("does not stall a handler that does other I/O after a wait has lost its race", async () => {
+    const { result } = await start(async (job) => {
+      await Promise.race([job.waitFor("never"), job.sleep("short", 1)]);
+      await pause(300);
+      return "went on";
+    });
+    expect(await result()).toBe("went on");
+  });
+
+  it("can be sent, and its wait seen, on the command line", async () => {
+    const { result } = await start((job, step) => step("plan").then(() => approval(job)), {
+      id: "run-1",
+    });
+    await drain();
+    const { stdout } = await cli("queues", "job", "agents", "run-1");
+    expect(stdout).toMatch(/waits for the notification "approval", until.*plan\s+step\s+done\s+1/s);
+    await cli("queues", "notify", "agents", "run-1", "approval", '{"by":"ada"}');
+    expect(await result()).toEqual({ by: "ada" });
+  });
+});
+
+describe("children", () => {
+  const fanOut =
+    (count: number, queue = pages) =>
+    (job) =>
+      job.children("parts", queue, range(count));
+
+  it("give their results in order, and 500 of them start their parent twice", async () => {
+    let starts = 0;
+    const { result } = await start((job) => {
+      starts += 1;
+      return Promise.all([fanOut(500)(job), job.children("none", client.queue(pages), [])]);
+    });
+    await drain();
+    void client.queue(pages).work(({ data }) => data * 2, { concurrency: 50 });
+    expect(await result()).toEqual([range(500).map((at) => at * 2), []]);
+    expect(starts).toBe(2);
+  });
+
+  it("fail their parent, whose retry runs the failed and the removed ones again", async () => {
+    const runs = [];
+    let isMended = false;
+    const { queue, result, state } = await start(fanOut(3));
+    await drain();
+    const [{ children }] = (await state()).steps;
+    await client.queue(pages).remove(`${children.idPrefix}2`);
+    void client.queue(pages).work(({ data }) => {
+      runs.push(data);
+      return data === 1 && !isMended ? Promise.reject(new Error("torn")) : data;
+    });
+    await drain(pages);
+    await broker.advance("2m");
+    await drain();
+    expect(await state()).toMatchObject({
+      state: "failed",
+      error: expect.stringMatching(/2 of the 3 children.*torn/),
+    });
+    isMended = true;
+    await queue.retryFailed();
+    expect(await result()).toEqual([0, 1, 2]);
+    expect(runs.sort()).toEqual([0, 1, 1, 2]);
+  });
+
+  it.each(["the SDK", "the command line"])(
+    "end with a parent that %s removes, and so do theirs",
+    async (by) => {
+      const chapters = defineQueue("chapters", { steps: true, result: json() });
+      void client.queue(chapters).work(fanOut(2));
+      const { jobId, queue } = await start(fanOut(2, chapters));
+      await drain();
+      await drain(chapters);
+      expect(await client.queue(pages).counts()).toMatchObject({ waiting: 4 });
+      await (by === "the SDK" ? queue.remove(jobId) : cli("queues", "remove", "agents", jobId));
+      await drain();
+      await drain(chapters);
+      expect(await client.queue(chapters).counts()).toMatchObject({ waiting: 0, retrying: 0 });
+      expect(await client.queue(pages).counts()).toMatchObject({ waiting: 0 });
+    },
+  );
+
+  it("of a replaced run end when the first of them has", async () => {
+    const { queue } = await start(fanOut(3), { id: "report" });
+    await drain();
+    await queue.add({}, { id: "report", replace: true, delayMs: 0 });
+    await expect.poll(async () => (await client.queue(pages).counts()).waiting).toBe(6);
+    const worker = client.queue(pages).worker();
+    void worker.run(() => {
+      worker.pause();
+      return 1;
+    });
+    await expect.poll(async () => (await client.queue(pages).counts()).waiting).toBe(3);
+  });
+});
+
+describe("old steps", () => {
+  const stored = async () =>
+    new Set(
+      (await broker.records("agents-steps")).map((it) => JSON.parse(it.header("__step")).jobId),
+    );
+  const passDays = async (days: number) => {
+    for (const _ of range(days)) {
+      await broker.advance("1d");
+      await drain();
+    }
+    await broker.advance("2h");
+  };
+
+  it("go after keepMs, but not before an older run that waits, or has an open letter", async () => {
+    let isMended = false;
+    const { calls, queue } = await start(
+      async (job, step) => {
+        await step(job.id);
+        if (job.id === "waits") {
+          await job.waitFor("go");
+        }
+        return job.id === "fails" && !isMended ? job.reject() : null;
+      },
+      { id: "first" },
+    );
+    for (const id of ["waits", "second", "fails", "third"]) {
+      await drain();
+      await queue.add({}, { id, ...(id === "fails" && { delayMs: 0 }) });
+      await expect.poll(() => calls).toContain(id);
+    }
+    await drain();
+    await broker.advance("20h");
+    expect((await stored()).size).toBe(5);
+    await passDays(1);
+    await expect.poll(stored).toEqual(new Set(["waits", "second", "fails", "third"]));
+    expect((await cli("cluster", "health")).stdout).toMatch(
+      /agents-steps-0 is held .* job "waits"/,
+    );
+    await queue.notify("waits", "go");
+    await drain();
+    await passDays(9);
+    // The last records of the run that has waited lie behind those of the failed one.
+    await expect.poll(stored).toEqual(new Set(["fails", "third", "waits"]));
+    isMended = true;
+    await queue.retryFailed();
+    await drain();
+    await passDays(1);
+    await expect.poll(stored).toEqual(new Set());
+    expect(calls).toEqual(["first", "waits", "second", "fails", "third"]);
+  });
+
+  it("go with their queue", async () => {
+    const { result, worker } = await start((_, step) => step("only"));
+    await result();
+    await worker.close();
+    await cli("queues", "delete", "agents", "--yes");
+    expect([await client.admin().listTopics(), await client.admin().listGroups()]).toEqual([
+      [],
+      [],
+    ]);
+  });
+});
