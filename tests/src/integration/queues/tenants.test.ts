@@ -120,6 +120,21 @@ it(
   60_000,
 );
 
+it("keeps a key's order after the end of the only pause", () =>
+  onCluster({}, async ({ crew, queues, simulation, site }) => {
+    await queues.pause(GROUP, { key: "a" });
+    crew.onStart = ({ end }) => simulation.sleep(50).then(end);
+    crew.hire({ concurrency: 1 });
+    await sendKeys(site, [...times(200, "a"), "free"]);
+    await site.until(() => crew.runs.length > 0);
+    await queues.resume(GROUP, { key: "a" });
+    await sendKeys(site, [...times(50, "a"), "free"]);
+    await site.until(() => crew.runs.length === 252);
+    const offsets = crew.runs.filter(({ key }) => key === "a").map(({ record }) => record.offset);
+    expect(offsets).toEqual(range(251).filter((offset) => offset !== 200));
+    expect(crew.offsets.indexOf(251)).toBeLessThan(100);
+  }));
+
 describe("the settings for keys", () => {
   const limitPerKey = { max: 5, perMs: 1_000 };
   const prepare = async (site) => {

@@ -106,9 +106,10 @@ export class KeyLimit {
     this.#readSettings();
   }
 
+  /** Whether keys count. The jobs that a past setting has held back keep their key's order, as after a pause. */
   get isSet(): boolean {
-    const { limitPerKey, maxRunningPerKey, pausedKeys } = this.#queue.gate.values;
-    return (maxRunningPerKey ?? limitPerKey ?? pausedKeys) !== undefined;
+    const { gate, window } = this.#queue;
+    return this.#hasSetting || (window.parked.subqueues.size > 0 && !gate.values.prioritized);
   }
 
   /** Follows the settings, the time and the log's end. Call it before each choice of a job. */
@@ -272,6 +273,7 @@ export class KeyLimit {
   /** Whether a job should join its key's subqueue, so that the keys behind it get their turns. */
   yieldsTurn(offset: Offset, keyHash: number): boolean {
     return (
+      this.#hasSetting &&
       this.#end - offset > SHORT_BACKLOG + 1 &&
       (this.#recent.has(keyHash) || this.#lessRecent.has(keyHash)) &&
       !this.#queue.store.arePagesFull
@@ -360,7 +362,12 @@ export class KeyLimit {
 
   /** @param more the jobs of the key that are about to be locked */
   #isAtLimit(keyHash: number, more = 0): boolean {
-    return this.isSet && this.#placesOf(keyHash) <= more;
+    return this.#hasSetting && this.#placesOf(keyHash) <= more;
+  }
+
+  get #hasSetting(): boolean {
+    const { limitPerKey, maxRunningPerKey, pausedKeys } = this.#queue.gate.values;
+    return (maxRunningPerKey ?? limitPerKey ?? pausedKeys) !== undefined;
   }
 
   get #limit(): number {
