@@ -433,7 +433,11 @@ function entryOf({ action, delayMs, job }: Outcome) {
 
 function notesOf(outcomes: readonly Outcome[]) {
   return outcomes
-    .filter(({ action, job }) => job.errorText ?? ((action === queueActions.renew || action === queueActions.postpone) && job.progress))
+    .filter(
+      ({ action, job }) =>
+        job.errorText ??
+        ((action === queueActions.renew || action === queueActions.postpone) && job.progress),
+    )
     .map(({ job }) => ({
       offset: job.record.offset,
       progress: job.progress,
