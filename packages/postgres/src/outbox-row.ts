@@ -1,7 +1,7 @@
 // A record as a row of `millrace_outbox`, and back.
 
 import { refusal, type Warn } from "@millrace/client-core";
-import { JOB, type ProducerRecord, takeRecord } from "@millrace/client-producer";
+import { JOB, type ProducerRecord, SENT_AS, takeRecord } from "@millrace/client-producer";
 import { REPLAY_FIRST_HEADER, SEND_ID_HEADER, sendIdText } from "@millrace/protocol";
 import type { QueueOptions } from "millrace";
 import { base64Of, bytesOf } from "./database.js";
@@ -53,14 +53,19 @@ export function valuesOf(
   record: ProducerRecord,
   { id, nowMs, queue, warn }: NewRow,
 ): (string | null)[] {
-  const { expiresAtMs, key, schedule, topic, value } = takeRecord(record, nowMs, warn);
+  const { expiresAtMs, key, recordId, schedule, topic, value } = takeRecord(record, nowMs, warn);
   if (record.replace === true) {
     throw refusal(
       "replace: the relay may send a row twice, and it would then replace a newer record; send it after the commit",
     );
   }
+  if (schedule !== undefined && recordId !== undefined) {
+    throw refusal(
+      "a delayed row of an outbox cannot have an id of your own, because a waiting record with that id would drop it; leave out id or recordId, and keep the jobId that add returns",
+    );
+  }
   const deliverAt = schedule && Math.ceil(schedule.timeMs + (schedule.isDelay ? nowMs : 0));
-  const { partition, recordId, timestamp } = record;
+  const { partition, timestamp } = record;
   const expiresAt =
     schedule?.ttlMs === undefined ? expiresAtMs : (deliverAt as number) + schedule.ttlMs;
   const options: RowOptions = { partition, recordId, timestamp, deliverAt, expiresAt, queue };
@@ -87,6 +92,8 @@ export function outgoingOf({ id, key, position, topic, ...row }: Row, nowMs: num
     key: bytesOf(key),
     value: bytesOf(row.value),
     recordId,
+    // A backlog or a resend can bring any two rows into one window of the topic.
+    ...(recordId !== id && { [SENT_AS]: id }),
     headers: [
       ...headers.map(([name, value]) => ({ key: name, value: bytesOf(value) })),
       { key: SEND_ID_HEADER, value: sendIdText(topic, id) },

@@ -45,6 +45,9 @@ export interface TakenRecord extends RecordInput {
 /** A record with this property is part of a copied history, so its append id and its id's rule stay its own. */
 export const IMPORTED: unique symbol = Symbol("imported");
 
+/** Under this property, a record names its send. Only a repeat of that send is a duplicate of its id. */
+export const SENT_AS: unique symbol = Symbol("sent as");
+
 /** A replacement with this property is a unique job, which replaces nothing. */
 export const UNIQUE: unique symbol = Symbol("unique");
 
@@ -145,8 +148,14 @@ function take(
   return UNIQUE in input ? asReplacement(timed, "unique") : withReplace(timed, input.replace);
 }
 
-const markOf = (input: ProducerRecord, headers: RecordInput["headers"], recordId: string): IdMark =>
-  (IMPORTED in input && markIn(headers ?? [], recordId)) || { rule: "once" };
+const markOf = (
+  input: ProducerRecord,
+  headers: RecordInput["headers"],
+  recordId: string,
+): IdMark =>
+  SENT_AS in input
+    ? { rule: "request", digest: input[SENT_AS] as string }
+    : (IMPORTED in input && markIn(headers ?? [], recordId)) || { rule: "once" };
 
 function checkTimestamp(timestamp: number): void {
   if (!Number.isSafeInteger(timestamp) || timestamp < NO_TIMESTAMP) {

@@ -6,7 +6,7 @@
 export type IdMark =
   /** The topic stores the id once. */
   | { readonly rule: "once" }
-  /** The topic stores the id once for each HTTP request, which the digest identifies. */
+  /** The topic stores the id once for each HTTP request or outbox row, which the digest identifies. */
   | { readonly rule: "request"; readonly digest: string }
   /** The record replaces a waiting one, and the topic always stores it. */
   | { readonly rule: "replace" };

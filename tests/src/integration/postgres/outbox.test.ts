@@ -8,7 +8,7 @@ import { sql } from "drizzle-orm";
 import { drizzle } from "drizzle-orm/node-postgres";
 import createKnex from "knex";
 import { CompiledQuery, Kysely, PostgresDialect } from "kysely";
-import { defineQueue } from "millrace";
+import { defineQueue, json } from "millrace";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { z } from "zod";
 import { lacksPostgres } from "../../harnesses/outbox/postgres.js";
@@ -94,6 +94,35 @@ describe.skipIf(lacksPostgres())("an outbox", () => {
       (await broker.records("orders")).filter((record) => !record.header("__send.id")),
     ).toEqual([]);
   });
+
+  it.each([2, 9])(
+    "stores each of %i rows with the same id once, also after a resend",
+    async (count) => {
+      const pool = await connect();
+      const { box, client, relay, sent, values } = await open(pool);
+      const syncs = defineQueue("syncs", { result: json() });
+      const own = { id: "sync-7", key: "7" };
+      await transaction(pool, async (tx) => {
+        for (const value of range(count)) {
+          await box.send(tx, { ...order("same", "7"), recordId: own.id });
+          await box.add(tx, syncs, value, own);
+        }
+      });
+      relay();
+      await sent();
+      await box.resend({ since: new Date(0) });
+      await sent();
+      expect(await values()).toEqual(Array(count).fill("same"));
+      const [queue, done] = [client.queue(syncs), []];
+      void queue.work(once(pool, "syncs", ({ data }) => done.push(data) && data));
+      await expect.poll(() => queue.counts()).toMatchObject({ waiting: 0, running: 0 });
+      expect(done).toEqual(range(count));
+      expect(await queue.result(own.id)).toBe(`${count - 1}`);
+      await expect(
+        transaction(pool, (tx) => box.add(tx, syncs, "", { ...own, delayMs: 5 })),
+      ).rejects.toThrow("cannot have an id of your own");
+    },
+  );
 
   it("holds back only the key of a refused row, until the topic takes it", async () => {
     const pool = await connect();

@@ -25,14 +25,22 @@ export function repeatsAmong(
   replaces: (record: IdRecord) => boolean,
 ): Map<IdRecord, IdRecord> {
   const firsts = new Map<string, IdRecord>();
+  /** The records that share only their id with the first, by that id and their digest. */
+  const requests = new Map<string, IdRecord>();
   const repeats = new Map<IdRecord, IdRecord>();
   for (const record of records) {
     const text: string = Reflect.apply(String.fromCharCode, undefined, record.id);
     const first = firsts.get(text);
     if (first === undefined || replaces(record)) {
       firsts.set(text, record);
+      continue;
+    }
+    const request = JSON.stringify([text, record.digest]);
+    const repeated = first.isRepeatedBy(record) ? first : requests.get(request);
+    if (repeated === undefined) {
+      requests.set(request, record);
     } else {
-      repeats.set(record, first);
+      repeats.set(record, repeated);
     }
   }
   return repeats;

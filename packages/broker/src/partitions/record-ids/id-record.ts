@@ -17,7 +17,7 @@ export interface IdQuery {
   readonly id: Uint8Array;
   /** The checksum of its key and value; undefined if only the id is known. */
   readonly checksum?: number | undefined;
-  /** The digest of the HTTP request that has sent it under an `Idempotency-Key`. */
+  /** The digest of the HTTP request that has sent it under an `Idempotency-Key`, or the id of its outbox row. */
   readonly digest?: string | undefined;
 }
 
