@@ -4,6 +4,7 @@ import { Simulation } from "@millrace/runtime/sim";
 import { defineQueue, json, Millrace } from "millrace";
 import { expect, it } from "vitest";
 import { cluster } from "../operating/operated-cluster.js";
+import { simulated } from "../sdk/sdk-world.js";
 
 const reports = defineQueue("reports", {
   result: json(),
@@ -53,4 +54,34 @@ it("leaves no setting behind a deleted queue", () =>
     expect(await admin.listTopics()).toEqual([]);
     expect(await admin.listGroups()).toEqual([]);
     expect(await admin.queues.settings("reports")).toEqual({ paused: false, rateLimit: null });
+  }));
+
+it("waits for the restore of its topic, and runs no finished job again", () =>
+  simulated(async ({ client, connect, sleep, world: { store } }) => {
+    const mails = defineQueue("mails");
+    const runs = [];
+    const stop = new AbortController();
+    const working = client
+      .queue(mails)
+      .work(({ data }) => runs.push(data), { signal: stop.signal });
+    await client.queue(mails).add("before");
+    await sleep(10_000);
+    stop.abort();
+    await working;
+    const admin = client.admin();
+    await admin.backups.create();
+    await admin.deleteTopic("mails");
+    const get = store.get.bind(store);
+    store.get = async (key, ...rest) => {
+      await sleep(key.endsWith(".log") ? 8_000 : 0);
+      return await get(key, ...rest);
+    };
+    const restoring = admin.restoreTopic("mails");
+    await sleep(3_000);
+    await Promise.allSettled([restoring, connect().queue(mails).add("during")]);
+    void connect()
+      .queue(mails)
+      .work(({ data }) => runs.push(data));
+    await sleep(20_000);
+    expect(runs).toEqual(["before", "during"]);
   }));

@@ -2,7 +2,7 @@
 // sender may have no right to find the queue's coordinator. Each part needs the rights of its own request,
 // and has that request's entry in the audit log.
 
-import { demandUpgradedBrokers } from "@millrace/controller";
+import { demandUpgradedBrokers, isHidden, visibleTopic } from "@millrace/controller";
 import {
   MillraceError,
   pasteable,
@@ -55,8 +55,9 @@ export const ensureQueue: NativeOperation<"ensureQueue", QueueBroker> = {
       // An older leader does not say which run a retried job belongs to.
       demandUpgradedBrokers(broker.controller.image, "a queue with steps");
     }
+    demandVisible(broker, request);
     await createMissing(broker, request, call);
-    const topicId = broker.controller.image.topicsByName.get(queue)?.topicId;
+    const topicId = visibleTopic(broker.controller.image, queue)?.topicId;
     if (topicId === undefined) {
       throw new MillraceError("UNKNOWN_TOPIC_ID", `the topic ${queue} has just been deleted`);
     }
@@ -66,7 +67,7 @@ export const ensureQueue: NativeOperation<"ensureQueue", QueueBroker> = {
     }
     const warnings = await applySettings(broker, request, call);
     for (const topic of role === "sender" ? [] : topics) {
-      const conflict = conflictOf(broker, queue, topic);
+      const conflict = conflictOf(broker, queue, topic, call);
       if (conflict !== undefined) {
         return { body: { topicId, warnings, conflict } };
       }
@@ -80,6 +81,15 @@ export const ensureQueue: NativeOperation<"ensureQueue", QueueBroker> = {
     return { body: { topicId, warnings, conflict: null } };
   },
 };
+
+/** A start that is stored during a restore would replace the restored one, and finished jobs would run again. */
+function demandVisible({ controller: { image } }: QueueBroker, { topics }: Request): void {
+  const hidden = topics.find(({ name }) => isHidden(image, image.topicsByName.get(name)?.topicId));
+  if (hidden !== undefined) {
+    const message = `the topic ${hidden.name} is being restored or copied`;
+    throw new MillraceError("LEADER_NOT_AVAILABLE", message);
+  }
+}
 
 /** An existing topic needs neither the controller, nor a permission to create it. */
 async function createMissing(
@@ -120,14 +130,16 @@ function conflictOf(
   { partitions }: QueueBroker,
   queue: string,
   { config, name, needs }: DefinedTopic,
+  { access }: Call,
 ): string | undefined {
   const entries = partitions.configEntries(name);
   const actualOf = (key: string): string =>
     entries[key] ?? String(topicConfigKeys[key as TopicConfigKeyName]?.default);
   const key = needs.find((it) => actualOf(it) !== config[it]);
+  const maySee = access.may("describeConfigs", "topic", name);
   return (
     key &&
-    `queue ${queue} stores its ${name.slice(queue.length + 1)} in topic ${name}, which needs ${key}=${config[key]} and has ${actualOf(key)}; if the topic has another purpose, give the queue another name`
+    `queue ${queue} stores its ${name.slice(queue.length + 1)} in topic ${name}, which needs ${key}=${config[key]} and has ${maySee ? actualOf(key) : "another value"}; if the topic has another purpose, give the queue another name`
   );
 }
 
