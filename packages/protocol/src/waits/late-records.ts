@@ -35,7 +35,9 @@ export function lateRecordsIn(
     if (count !== undefined) {
       const sum = topics.get(topic) ?? { count: 0, lastAtMs: 0 };
       const lastAtMs = Math.max(sum.lastAtMs, Number(atMs));
-      topics.set(topic, { topic, count: sum.count + Number(count), lastAtMs });
+      // Any client can commit such a note.
+      const total = Math.min(sum.count + Number(count), Number.MAX_SAFE_INTEGER);
+      topics.set(topic, { topic, count: total, lastAtMs });
     }
   }
   return [...topics.values()];

@@ -231,3 +231,13 @@ it("measures every group with the same few requests, also on brokers without the
     expect(few.length).toBeLessThanOrEqual(30);
     expect((await requestsWith(1_000)).length).toBe(few.length);
   }));
+
+it("checks all groups although one has committed an impossible count of late records", () =>
+  withCluster(1, async (scene) => {
+    const admin = scene.client.admin();
+    await admin.createTopic("old", { partitions: 1 });
+    const metadata = `streams:a:1.${"0".repeat(20)}${"1".repeat(13)}${"9".repeat(30)}`;
+    await admin.alterGroupOffsets("odd", [{ topic: "old", partition: 0, offset: 0, metadata }]);
+    const { work } = JSON.parse(await scene.run("cluster health --json"));
+    expect(work.filter(({ kind }) => kind === "unchecked")).toEqual([]);
+  }));
