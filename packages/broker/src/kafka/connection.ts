@@ -14,13 +14,14 @@ import {
 } from "@millrace/runtime";
 import { BaseConnection, type ConnectionOptions } from "../network/base-connection.js";
 import type { Held } from "../network/outstanding.js";
+import { cut } from "../util/cut.js";
 import { wireErrorOf } from "../util/wire-error.js";
 import { type Admitted, admit } from "./admission.js";
 import { type ServedRequest, serve } from "./dispatch.js";
 import type { KafkaApis } from "./kafka-operations.js";
 import { loginStep } from "./security/sasl.js";
 import type { KafkaCall } from "./translation/handler.js";
-import { cut, NAME_LENGTH_MAX } from "./translation/text-limits.js";
+import { NAME_LENGTH_MAX } from "./translation/text-limits.js";
 import { clientIdBytes } from "./unserved.js";
 
 /**

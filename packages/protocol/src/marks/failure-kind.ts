@@ -8,7 +8,7 @@ const codes =
  * ids, and numbers, also as parts of a date, an address or an amount.
  */
 const particulars =
-  /[\w.+-]{1,64}@[\w.-]{1,255}\.[a-z]{2,}|[\w.-]+-\d+@\d+|[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|\b(?=[a-f]*\d)[\da-f]{4,}\b|\b\d+(?:[-.,:T]\d+)*/;
+  /[\w.+-]{1,64}@[\w.-]{1,255}\.[a-z]{2,}|(?<![\w.-])[\w.-]+-\d+@\d+|[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|\b(?=[a-f]*\d)[\da-f]{4,}\b|\b\d+(?:[-.,:T]\d+)*/;
 const numbers = new RegExp(`(${codes.source})|${particulars.source}`, "gi");
 
 /**

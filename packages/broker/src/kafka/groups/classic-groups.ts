@@ -5,10 +5,10 @@ import { MillraceError } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { connectionOf } from "../../handlers/groups/groups.js";
 import { ofGroup } from "../../requests/authorization.js";
+import { cut } from "../../util/cut.js";
 import { kafkaCode } from "../translation/errors.js";
 import type { KafkaOperation } from "../translation/handler.js";
 import { ask } from "../translation/native.js";
-import { cut } from "../translation/text-limits.js";
 
 type Services = Needs<"advertisedUrl" | "controller" | "groups" | "nodeId">;
 

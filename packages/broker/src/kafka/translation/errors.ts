@@ -1,9 +1,9 @@
 // Errors as Kafka's clients know them.
 
 import { errorCode, errorName, MillraceError, type WireErrorName } from "@millrace/protocol";
+import { cut } from "../../util/cut.js";
 import { wireErrorOf } from "../../util/wire-error.js";
 import type { Problem } from "./handler.js";
-import { cut } from "./text-limits.js";
 
 /** A message may quote the request, and must still fit into a string of Kafka's protocol. */
 const MESSAGE_LENGTH_MAX = 2_000;

@@ -1,6 +1,6 @@
 // Tells whether a letter meets a request's filter. Pure.
 
-import { kindOfFailure, type RequestOf } from "@millrace/protocol";
+import type { RequestOf } from "@millrace/protocol";
 import { createTextDecoder } from "@millrace/runtime";
 import { sameBytes } from "../../../util/same-bytes.js";
 import type { StoredLetter } from "./letter-topic.js";
@@ -33,9 +33,8 @@ export function matcherOf(filter: LetterFilter, startedAt: number): Test {
     !!olderThanMs && ((it) => it.failedAtMs <= startedAt - olderThanMs),
     jobIds !== undefined && ((it) => jobIds.has(it.jobId)),
     places !== undefined && ((it) => places.has(`${it.name} ${it.timestamp}`)),
-    kind !== undefined && ((it) => kindOfFailure(it.cause) === kind),
-    cause !== undefined &&
-      ((it) => it.cause.includes(cause) || kindOfFailure(it.cause).includes(cause)),
+    kind !== undefined && ((it) => it.kind === kind),
+    cause !== undefined && ((it) => it.cause.includes(cause) || it.kind.includes(cause)),
     text !== undefined && hasText(text.toLowerCase()),
   ];
   const given = tests.filter((test) => test !== false);

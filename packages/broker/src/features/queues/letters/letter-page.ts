@@ -39,6 +39,14 @@ interface Column {
   head?: StoredLetter | undefined;
 }
 
+/** The letters of one group about one record. The last one that the request covers stands for them. */
+interface Repeats {
+  readonly letters: StoredLetter[];
+  last?: StoredLetter;
+}
+
+const failureOf = ({ group, subject }: StoredLetter): string => JSON.stringify([subject, group]);
+
 const byPlace = (one: StoredLetter, other: StoredLetter): number =>
   one.partition === other.partition
     ? one.offset - other.offset
@@ -97,6 +105,8 @@ export class LetterPage {
   readonly #matches: (letter: StoredLetter) => boolean;
   /** The page's letters and their relatives, by their subject. */
   readonly #known = new Map<string, StoredLetter[]>();
+  /** By failure, for the records that have several letters. */
+  readonly #repeats = new Map<string, Repeats>();
   /** The page has all open letters, so no relative is missing. */
   #isWhole = false;
 
@@ -141,8 +151,7 @@ export class LetterPage {
 
   /** Returns the open letters of the same failure, with this one. A crash can leave several. */
   ofFailure(letter: StoredLetter): readonly StoredLetter[] {
-    const all = this.aboutRecordOf(letter);
-    return all.length === 1 ? all : all.filter(({ group }) => group === letter.group);
+    return this.#repeatsOf(letter)?.letters ?? [letter];
   }
 
   /** Resolves to one letter for each open failure that may have the job id of one of these. */
@@ -163,24 +172,29 @@ export class LetterPage {
     return offset < (this.start.to[partition] ?? 0);
   }
 
-  /** The last letter of a failure stands for it. */
+  #repeatsOf(letter: StoredLetter): Repeats | undefined {
+    return this.aboutRecordOf(letter).length > 1 ? this.#repeats.get(failureOf(letter)) : undefined;
+  }
+
   #standsForFailure(letter: StoredLetter): boolean {
-    const all = this.ofFailure(letter);
-    return (
-      all.length === 1 ||
-      all
-        .filter((it) => this.#isInRange(it))
-        .sort(byPlace)
-        .at(-1) === letter
-    );
+    const repeats = this.#repeatsOf(letter);
+    return repeats === undefined || repeats.letters.length === 1 || repeats.last === letter;
   }
 
   #add(letter: StoredLetter): void {
     const others = this.#known.get(letter.subject);
     if (others === undefined) {
       this.#known.set(letter.subject, [letter]);
-    } else {
-      others.push(letter);
+      return;
+    }
+    others.push(letter);
+    for (const added of others.length === 2 ? others : [letter]) {
+      const repeats = this.#repeats.get(failureOf(added)) ?? { letters: [] };
+      this.#repeats.set(failureOf(added), repeats);
+      repeats.letters.push(added);
+      if (this.#isInRange(added) && (!repeats.last || byPlace(repeats.last, added) < 0)) {
+        repeats.last = added;
+      }
     }
   }
 

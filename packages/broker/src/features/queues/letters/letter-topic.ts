@@ -9,6 +9,8 @@ import {
   deadLetterMarksGroup,
   encodeMarks,
   HAS_RETRIES,
+  kindOfFailure,
+  LETTER_TEXT_MAX,
   Letter,
   type LetterSpan,
   MillraceError,
@@ -22,6 +24,7 @@ import { firstIndexWhere, groupBy } from "@millrace/runtime";
 import { openSpans } from "../../../partitions/open-letters.js";
 import type { Steps } from "../../../requests/caller.js";
 import type { Call } from "../../../requests/operation.js";
+import { cut } from "../../../util/cut.js";
 import { marksOf } from "../answers/job/open-letters.js";
 import { askNode } from "../answers/job/peer-requests.js";
 import type { QueueBroker } from "../services.js";
@@ -33,6 +36,9 @@ type Marks = Map<number, LetterSpan[]>;
 interface Marked extends LetterSpan {
   readonly partition: number;
 }
+
+/** Returns as much of a letter's name or cause as a response repeats. */
+export const shown = (text: string): string => cut(text, LETTER_TEXT_MAX);
 
 export class StoredLetter extends Letter implements Marked {
   readonly partition: number;
@@ -63,6 +69,10 @@ export class StoredLetter extends Letter implements Marked {
 
   get name(): string {
     return `${this.partition}@${this.offset}`;
+  }
+
+  get kind(): string {
+    return kindOfFailure(shown(this.cause));
   }
 
   get isBrief(): boolean {

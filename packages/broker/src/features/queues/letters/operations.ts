@@ -3,8 +3,6 @@
 import { demandUpgradedBrokers, type TopicImage } from "@millrace/controller";
 import {
   deadLetterMarksGroup,
-  kindOfFailure,
-  LETTER_TEXT_MAX,
   MillraceError,
   RecordBatchBuilder,
   type RequestOf,
@@ -24,7 +22,7 @@ import { QueueReader } from "../answers/job/queue-reader.js";
 import type { QueueBroker } from "../services.js";
 import { GroupKinds } from "./group-kinds.js";
 import { LetterPage } from "./letter-page.js";
-import { LetterTopic, type StoredLetter } from "./letter-topic.js";
+import { LetterTopic, type StoredLetter, shown } from "./letter-topic.js";
 import { Settlement } from "./settlement.js";
 
 type Settled = ResponseOf<"settleLetters">;
@@ -80,12 +78,11 @@ async function causesOf(
   letters: readonly StoredLetter[],
   { caller }: Call,
 ): Promise<ResponseOf<"listLetters">["causes"]> {
-  const cut = (text: string): string => text.slice(0, LETTER_TEXT_MAX);
-  const rows = await mapSliced(letters, caller, ({ cause, failedAtMs, group, origin }) => ({
-    kind: kindOfFailure(cut(cause)),
-    cause: cut(cause),
-    source: origin ? cut(origin.topic) : null,
-    group: group && cut(group),
+  const rows = await mapSliced(letters, caller, ({ cause, failedAtMs, group, kind, origin }) => ({
+    kind,
+    cause: shown(cause),
+    source: origin ? shown(origin.topic) : null,
+    group: group && shown(group),
     lastMs: Math.max(0, Math.min(Math.floor(failedAtMs), Number.MAX_SAFE_INTEGER)),
   }));
   return Array.from(

@@ -8,13 +8,7 @@
 //   3. No job of an id comes between the judgement of a retry and its append in the same partition.
 
 import { readOnlyReason, type TopicImage, visibleTopic } from "@millrace/controller";
-import {
-  LETTER_TEXT_MAX,
-  MillraceError,
-  parseJobRecord,
-  type RequestOf,
-  recordIdProblem,
-} from "@millrace/protocol";
+import { MillraceError, parseJobRecord, type RequestOf, recordIdProblem } from "@millrace/protocol";
 import { Budget, groupBy } from "@millrace/runtime";
 import type { Access } from "../../../security/access.js";
 import { itemError } from "../../../util/wire-error.js";
@@ -23,7 +17,7 @@ import { QueueReader } from "../answers/job/queue-reader.js";
 import { type Audience, audienceOf, hasKeyIndex, type Outcome } from "./audience.js";
 import { GroupKinds } from "./group-kinds.js";
 import type { LetterPage } from "./letter-page.js";
-import type { LetterTopic, StoredLetter } from "./letter-topic.js";
+import { type LetterTopic, type StoredLetter, shown } from "./letter-topic.js";
 import { type Replay, ReplaySender } from "./replay-sender.js";
 import { type Failure, isSuperseded, judgeFailures, oldestJobFirst } from "./supersession.js";
 
@@ -48,6 +42,12 @@ interface Due {
   readonly finishes: readonly StoredLetter[];
 }
 
+/** Letters with one record, and the chosen one among them whose record is sent. */
+interface Alike {
+  readonly letters: readonly StoredLetter[];
+  readonly sender: StoredLetter | undefined;
+}
+
 export class Settlement {
   readonly #topic: LetterTopic;
   readonly #page: LetterPage;
@@ -55,6 +55,8 @@ export class Settlement {
   readonly #access: Access;
   readonly #kinds: GroupKinds;
   readonly #jobs = new Map<StoredLetter, Judged>();
+  /** By subject and checksum, the letters that one record for all readers finishes. */
+  readonly #alike = new Map<string, ReadonlyMap<number, Alike>>();
   readonly #outcomes = new Map<string, Outcome & { count: number; examples: string[] }>();
 
   constructor(topic: LetterTopic, page: LetterPage, request: Request, access: Access) {
@@ -123,25 +125,25 @@ export class Settlement {
   }
 
   #writable(name: string): TopicImage | MillraceError {
-    const shown = name.slice(0, LETTER_TEXT_MAX);
     const topic = this.#visible(name);
-    const problem = this.#access.problemOf("write", "topic", shown);
+    const problem = this.#access.problemOf("write", "topic", shown(name));
     if (problem === undefined && topic?.isInternal) {
       return new MillraceError("POLICY_VIOLATION", `${name} is an internal topic`);
     }
     return (
       problem ??
       topic ??
-      new MillraceError("UNKNOWN_TOPIC_OR_PARTITION", `there is no topic ${shown}`)
+      new MillraceError("UNKNOWN_TOPIC_OR_PARTITION", `there is no topic ${shown(name)}`)
     );
   }
 
   /** Judges the jobs among these letters of one source, and among the other letters of their records and ids. */
   async #judge(source: TopicImage, letters: readonly StoredLetter[]): Promise<void> {
     const page = this.#page;
-    const related = letters.flatMap((letter) =>
-      page.aboutRecordOf(letter).filter((it) => it === letter || page.isChosen(it)),
-    );
+    const own = new Set(letters);
+    const related = [...new Set(letters.map((letter) => page.aboutRecordOf(letter)))]
+      .flat()
+      .filter((it) => own.has(it) || page.isChosen(it));
     await this.#kinds.lookUp(related);
     const jobs = new Set(related.filter((letter) => this.#kinds.isJob(letter)));
     const queues = new Set([...jobs].map(({ group }) => group));
@@ -156,8 +158,8 @@ export class Settlement {
         jobs.add(letter);
       }
     }
-    for (const [groupId, own] of groupBy([...jobs], ({ group }) => group ?? "")) {
-      const failures = own.flatMap((letter): Failure | [] => {
+    for (const [groupId, ofQueue] of groupBy([...jobs], ({ group }) => group ?? "")) {
+      const failures = ofQueue.flatMap((letter): Failure | [] => {
         const { first, hasOwnId, jobId = "", place } = letter;
         return place === undefined || recordIdProblem(jobId)
           ? []
@@ -229,8 +231,9 @@ export class Settlement {
       : this.#kinds.lookUp(chosen.filter(({ origin }) => origin?.topic === to)));
     const letters = this.#inOrder(chosen);
     if (to === undefined) {
-      const sharesHeldJob = (letter: StoredLetter): boolean =>
-        page.aboutRecordOf(letter).some((it) => this.#isHeld(it));
+      const held = isForAll ? [...this.#jobs.keys()].filter((it) => this.#isHeld(it)) : [];
+      const heldSubjects = new Set(held.map(({ subject }) => subject));
+      const sharesHeldJob = ({ subject }: StoredLetter): boolean => heldSubjects.has(subject);
       audience = await audienceOf(
         { topic, access, kinds: this.#kinds, allow, isForAll, sharesHeldJob },
         target,
@@ -267,22 +270,35 @@ export class Settlement {
     });
   }
 
-  /** One record for all readers finishes the letters of all groups. It must have the id if a queue is among them. */
+  /** One record for all readers finishes the letters of all groups. */
   #forAll(letter: StoredLetter, fate: Fate): Due | [] {
-    const page = this.#page;
-    const finishes = page
-      .aboutRecordOf(letter)
-      .filter((it) => it.group === letter.group || it.checksum === letter.checksum);
-    const [sender = letter] = finishes
-      .filter((it) => it === letter || page.isChosen(it))
-      .sort(
-        (one, other) =>
-          Number(this.#jobs.has(other)) - Number(this.#jobs.has(one)) ||
-          one.partition - other.partition ||
-          one.offset - other.offset,
-      );
+    const byChecksum = this.#alike.get(letter.subject) ?? this.#byChecksum(letter);
+    this.#alike.set(letter.subject, byChecksum);
+    const { letters = [], sender = letter } = byChecksum.get(letter.checksum) ?? {};
+    if (sender !== letter) {
+      return [];
+    }
+    const finishes = [...new Set([...letters, ...this.#page.ofFailure(letter)])];
     const isShared = finishes.some(({ group }) => group !== letter.group) || undefined;
-    return sender === letter ? { letter, fate: { ...fate, isShared }, finishes } : [];
+    return { letter, fate: { ...fate, isShared }, finishes };
+  }
+
+  /** The record must have the id if a queue is among the groups. */
+  #byChecksum(letter: StoredLetter): Map<number, Alike> {
+    const page = this.#page;
+    const jobsFirst = (one: StoredLetter, other: StoredLetter): number =>
+      Number(this.#jobs.has(other)) - Number(this.#jobs.has(one)) ||
+      one.partition - other.partition ||
+      one.offset - other.offset;
+    return new Map(
+      Array.from(
+        groupBy(page.aboutRecordOf(letter), (it) => it.checksum),
+        ([checksum, letters]) => {
+          const [sender] = letters.filter((it) => page.isChosen(it)).sort(jobsFirst);
+          return [checksum, { letters, sender }];
+        },
+      ),
+    );
   }
 
   async #send(target: TopicImage, all: readonly Due[]): Promise<void> {
@@ -380,10 +396,7 @@ export class Settlement {
   }
 
   #tally(letter: StoredLetter, target: string, fate: Fate): void {
-    const [topic, group] = [
-      target.slice(0, LETTER_TEXT_MAX),
-      letter.group?.slice(0, LETTER_TEXT_MAX) ?? null,
-    ];
+    const [topic, group] = [shown(target), letter.group && shown(letter.group)];
     const name = `${fate.fate} ${fate.hold} ${fate.doubt} ${fate.isShared} ${fate.error?.errorCode} ${topic} ${group}`;
     const outcome = this.#outcomes.get(name) ?? { ...fate, topic, group, count: 0, examples: [] };
     this.#outcomes.set(name, outcome);
