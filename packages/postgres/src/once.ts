@@ -1,7 +1,7 @@
 import { optional, readArgument, readOptions, refusal, rule } from "@millrace/client-core";
 import { reasonOf } from "@millrace/protocol";
 import type { ConsumerRecord, Duration, RecordContext } from "millrace";
-import { EncodedResult, resultSerdeOf } from "millrace/internal";
+import { decodeValue, EncodedResult, encodeValue, resultSerdeOf } from "millrace/internal";
 import {
   aPool,
   base64Of,
@@ -15,6 +15,7 @@ import {
 } from "./database.js";
 import { chosenIdentityOf, identityOf } from "./identity.js";
 import type { PgClient, PgPool } from "./pg-types.js";
+import { hasSteps, withoutSteps } from "./without-steps.js";
 
 /** A record, a typed record or a job. */
 export type Handled = Pick<ConsumerRecord, "headers" | "offset" | "partition" | "topic">;
@@ -58,6 +59,25 @@ function hashOf(item: Handled, id: ((record: Handled) => unknown) | undefined): 
     );
   }
   return chosenIdentityOf(item.topic, chosen);
+}
+
+interface ResultCodec {
+  encode(value: unknown): string | Uint8Array | null;
+  decode(bytes: Uint8Array | null): unknown;
+}
+
+/** In a queue with steps, the handler's value is that of a step. */
+function codecOf(item: Handled): ResultCodec | undefined {
+  if (hasSteps(item)) {
+    return { encode: (value) => encodeValue(value, "the handler's value"), decode: decodeValue };
+  }
+  const serde = resultSerdeOf(item);
+  return (
+    serde && {
+      encode: (value) => serde.serialize(value),
+      decode: (bytes) => new EncodedResult(bytes),
+    }
+  );
 }
 
 /** Calls `work`, and tells whether it has given the job back or rejected it. Such a job is not done. */
@@ -132,7 +152,7 @@ export function once<Item extends Handled, Result, Tx extends PgClient>(
   return async (item, context) => {
     const hash = `decode('${hashOf(item, id)}', 'hex')`;
     const isOwn = `name = '${name}' and hash = ${hash}`;
-    const serde = resultSerdeOf(item);
+    const codec = codecOf(item);
     const result = await withConnection(pool, async (tx, commit): Promise<unknown> => {
       // A delivery that runs at the same time waits here for the other's end.
       const { rowCount } = await lastResultOf(tx, [
@@ -141,11 +161,13 @@ export function once<Item extends Handled, Result, Tx extends PgClient>(
       ]);
       if (rowCount === 0) {
         const stored =
-          serde &&
+          codec &&
           (await tx.query(`select encode(result, 'base64') from millrace_once where ${isOwn}`));
-        return stored && new EncodedResult(bytesOf(stored.rows[0]?.encode ?? null));
+        return stored && codec.decode(bytesOf(stored.rows[0]?.encode ?? null));
       }
-      const { isDone, value } = await watchingJob(item, () => handler(item, tx, context));
+      const { isDone, value } = await watchingJob(item, () =>
+        withoutSteps(item, () => handler(item, tx, context)),
+      );
       if (!isDone) {
         return value;
       }
@@ -153,9 +175,9 @@ export function once<Item extends Handled, Result, Tx extends PgClient>(
       if (context?.signal?.aborted) {
         throw context.signal.reason;
       }
-      if (serde !== undefined) {
+      if (codec !== undefined) {
         const text = `update millrace_once set result = decode($1::text, 'base64') where ${isOwn}`;
-        await tx.query(text, [base64Of(serde.serialize(value))]);
+        await tx.query(text, [base64Of(codec.encode(value))]);
       }
       await commit();
       return value;

@@ -226,6 +226,34 @@ describe.skipIf(lacksPostgres())("once", () => {
     },
   );
 
+  it("refuses steps in its transaction, and works within a step", async () => {
+    const pool = await connect();
+    await using broker = await createTestBroker();
+    const options = { steps: true, result: z.string(), retry: { attempts: 1 } };
+    const queue = broker.client().queue(defineQueue("agents", options));
+    const handler = once(pool, "agents", async (job, tx) => {
+      await apply(tx, job.data);
+      if (job.data === "around") {
+        await job.sleep("pause", "3s");
+      }
+      await tx.query("select pg_sleep(0.3)");
+      return { saved: job.data };
+    });
+    void queue.work(async (job, context) => {
+      if (job.data === "around") {
+        return await handler(job, context);
+      }
+      const beside = job.step("first", () => 1).then(() => job.step("second", () => 2));
+      await Promise.all([job.step("write", () => handler(job, context)), beside]);
+      return (await job.step("repeat", () => handler(job, context))).saved;
+    });
+    const resultOf = async (data) =>
+      queue.result((await queue.add(data)).jobId, { timeoutMs: 10_000 });
+    expect(await resultOf("within")).toBe("within");
+    await expect(resultOf("around")).rejects.toThrow("within a step");
+    expect([await appliedIn(pool), pool.idleCount]).toEqual([["within"], pool.totalCount]);
+  });
+
   it("commits no job that is given back, and gives a repeated job its first result", async () => {
     const pool = await connect();
     await using broker = await createTestBroker();
