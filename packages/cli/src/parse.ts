@@ -113,6 +113,19 @@ export function parseAcks(text: string): Acks {
   }
 }
 
+/** For a filter, whose empty value is most likely an unset variable of the shell. */
+export function parseNotEmpty(text: string): string {
+  if (text === "") {
+    throw new InvalidArgumentError("Expected a value that is not empty.");
+  }
+  return text;
+}
+
+export const collectNotEmpty = (text: string, previous: readonly string[] = []): string[] => [
+  ...previous,
+  parseNotEmpty(text),
+];
+
 /** Collects repeated `key=value` options into one object. */
 export function collectKeyValue(
   text: string,

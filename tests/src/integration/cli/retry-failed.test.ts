@@ -96,3 +96,22 @@ it("sends a job that has outlived later records only with --superseded", async (
   await expect.poll(() => stored).toEqual(["new", "old"]);
   await worker.close();
 });
+
+it("refuses an empty filter, which an unset variable of the shell leaves", async () => {
+  const queue = keyed.client.queue(defineQueue("unset", { retry: { attempts: 1 } }));
+  await queue.add(1);
+  const worker = queue.worker();
+  void worker.run(() => Promise.reject(new Error("down")));
+  await expect.poll(async () => (await queue.counts()).failed).toBe(1);
+  await worker.close();
+  for (const verb of ["drop", "replay"]) {
+    for (const filter of ["--cause", "--search", "--key", "--id", "--group"]) {
+      const args = ["dead", verb, "unset-dead", filter, "", "--yes", "-b", keyed.broker.url];
+      expect(await millrace(args)).toMatchObject({
+        code: 64,
+        stderr: expect.stringContaining("not empty"),
+      });
+    }
+  }
+  expect(await queue.counts({ states: ["failed", "waiting"] })).toEqual({ failed: 1, waiting: 0 });
+});

@@ -7,7 +7,7 @@ import type { Command } from "commander";
 import { CliError } from "../../cli-error.js";
 import type { OutputOptions } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import { asArgument } from "../../parse.js";
+import { asArgument, collectNotEmpty, parseNotEmpty } from "../../parse.js";
 
 export interface FilterOptions {
   readonly id?: readonly string[];
@@ -20,17 +20,14 @@ export interface FilterOptions {
 
 export function addFilterOptions(command: Command): Command {
   return command
-    .option("--cause <text>", "only those whose cause contains this")
-    .option("--group <group>", "only those that failed in this consumer group")
-    .option("--key <key>", "only those with this key")
-    .option(
-      "--id <job-id>",
-      "only the failed jobs with this id; repeatable",
-      (jobId: string, earlier: readonly string[] = []) => [...earlier, jobId],
-    )
+    .option("--cause <text>", "only those whose cause contains this", parseNotEmpty)
+    .option("--group <group>", "only those that failed in this consumer group", parseNotEmpty)
+    .option("--key <key>", "only those with this key", parseNotEmpty)
+    .option("--id <job-id>", "only the failed jobs with this id; repeatable", collectNotEmpty)
     .option(
       "--search <text>",
       "only those with this text in their cause, key, value or id, in any case",
+      parseNotEmpty,
     )
     .option(
       "--since <time>",

@@ -9,12 +9,12 @@ import type { Command } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
 import type { CliCommand, ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
+import { parseNotEmpty } from "../../parse.js";
 import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
 import { showRemoval } from "../../terminal/removal.js";
 import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";
-import { parseKey } from "./key-option.js";
 import { onlyTopicOf } from "./only-topic.js";
 import { removeWithChildren, runsOf } from "./queue-steps.js";
 import { retryFailed } from "./retry-failed.js";
@@ -226,7 +226,7 @@ export const queuesRetryCommand: Definition = (command) =>
     .argument("[job-id...]", "the jobs, by the column JobId of `queues jobs`")
     .option("--all", "all retrying jobs, but no failed ones")
     .option("--failed", "all failed jobs, or those with the ids; each keeps its id")
-    .option("--key <key>", "with --failed: only the jobs with this key", parseKey)
+    .option("--key <key>", "with --failed: only the jobs with this key", parseNotEmpty)
     .examples([
       "millrace queues retry webhooks hook-17",
       "millrace queues retry webhooks --failed",
@@ -244,7 +244,7 @@ export const queuesRemoveCommand: Definition = (command) =>
 export const queuesClearCommand: Definition = (command) =>
   command
     .with(addQueue)
-    .option("--key <key>", "only the jobs with this key", parseKey)
+    .option("--key <key>", "only the jobs with this key", parseNotEmpty)
     .option("-y, --yes", "do not ask")
     .examples(["millrace queues clear webhooks", "millrace queues clear webhooks --key acme"])
     .runs(clear);

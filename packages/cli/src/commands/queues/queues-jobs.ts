@@ -27,7 +27,7 @@ import { Option } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import { parseCount, parsePartition, parsePositiveCount } from "../../parse.js";
+import { parseCount, parseNotEmpty, parsePartition, parsePositiveCount } from "../../parse.js";
 import { jsonText } from "../../terminal/json.js";
 import { formatTimestamp } from "../../terminal/numbers.js";
 import { printTable } from "../../terminal/results.js";
@@ -35,7 +35,6 @@ import type { Column } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";
 import { workWatchOf } from "../groups/work-watch.js";
-import { parseKey } from "./key-option.js";
 import { onlyTopicOf } from "./only-topic.js";
 import { printSteps, stepsOf } from "./queue-steps.js";
 
@@ -335,7 +334,7 @@ export const queuesJobsCommand: Definition = (command) =>
       new Option("--state <state>", "the jobs to list").choices(listedStates).default("waiting"),
     )
     .option("--topic <topic>", "only the jobs of this topic")
-    .option("--key <key>", "only the jobs with this key", parseKey)
+    .option("--key <key>", "only the jobs with this key", parseNotEmpty)
     .option(
       "-n, --max <n>",
       "show this many jobs, each with its first 256 bytes",

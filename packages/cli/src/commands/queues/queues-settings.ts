@@ -6,11 +6,10 @@ import { type Command, Option } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
 import type { CliCommand, ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import { parseDurationMs } from "../../parse.js";
+import { collectNotEmpty, parseDurationMs } from "../../parse.js";
 import { jsonText } from "../../terminal/json.js";
 import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";
-import { collectKey } from "./key-option.js";
 import { formatRateLimit, parseRateLimit } from "./rate-limit.js";
 import {
   furtherLimitTexts,
@@ -102,14 +101,14 @@ const setPaused =
 export const queuesPauseCommand: Definition = (command) =>
   command
     .with(addQueue)
-    .option("--key <key>", "only the jobs with this key; repeatable", collectKey)
+    .option("--key <key>", "only the jobs with this key; repeatable", collectNotEmpty)
     .examples(["millrace queues pause mailers", "millrace queues pause webhooks --key acme"])
     .runs(setPaused("pause"));
 
 export const queuesResumeCommand: Definition = (command) =>
   command
     .with(addQueue)
-    .option("--key <key>", "a paused key instead of the queue; repeatable", collectKey)
+    .option("--key <key>", "a paused key instead of the queue; repeatable", collectNotEmpty)
     .addOption(new Option("--all-keys", "all paused keys instead of the queue").conflicts("key"))
     .examples(["millrace queues resume mailers", "millrace queues resume webhooks --key acme"])
     .runs(setPaused("resume"));
