@@ -2,7 +2,12 @@
 
 import { refusal, type Warn } from "@millrace/client-core";
 import { JOB, type ProducerRecord, SENT_AS, takeRecord } from "@millrace/client-producer";
-import { REPLAY_FIRST_HEADER, SEND_ID_HEADER, sendIdText } from "@millrace/protocol";
+import {
+  REPLAY_FIRST_HEADER,
+  SEND_ID_HEADER,
+  sendIdText,
+  topicNameProblem,
+} from "@millrace/protocol";
 import type { QueueOptions } from "millrace";
 import { base64Of, bytesOf } from "./database.js";
 
@@ -54,6 +59,10 @@ export function valuesOf(
   { id, nowMs, queue, warn }: NewRow,
 ): (string | null)[] {
   const { expiresAtMs, key, recordId, schedule, topic, value } = takeRecord(record, nowMs, warn);
+  const problem = topicNameProblem(topic);
+  if (problem !== undefined) {
+    throw refusal(`topic: the name ${JSON.stringify(topic)} ${problem}`);
+  }
   if (record.replace === true) {
     throw refusal(
       "replace: the relay may send a row twice, and it would then replace a newer record; send it after the commit",

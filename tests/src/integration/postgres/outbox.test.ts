@@ -194,6 +194,9 @@ describe.skipIf(lacksPostgres())("an outbox", () => {
     await expect(box.send(pool, order("a"))).rejects.toThrow("a pool would commit");
     await transaction(pool, async (tx) => {
       await expect(box.send(tx, order({}))).rejects.toThrow("value: expected a string");
+      await expect(box.send(tx, { ...order("a"), topic: "new orders" })).rejects.toThrow(
+        'topic: the name "new orders" may only hold',
+      );
       await expect(box.send(() => undefined, order("a"))).rejects.toThrow(
         "must return the promise",
       );
