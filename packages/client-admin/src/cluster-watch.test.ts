@@ -1,3 +1,4 @@
+import { MillraceError } from "@millrace/protocol";
 import { expect, test } from "vitest";
 import type { NodeStats, TopicStats } from "./cluster/stats.js";
 import { ClusterWatch } from "./cluster-watch.js";
@@ -98,3 +99,16 @@ test("a cluster whose nodes are all slow gets more time", async () => {
   });
   expect((await watch.read()).nodes).toMatchObject([{ nodeId: 0 }, { nodeId: 1 }]);
 });
+
+test("a refusal does not wait for a node that is down", async () => {
+  const brokers = [{ nodeId: 0, state: "fenced" }, { nodeId: 1 }];
+  const watch = new ClusterWatch({
+    describeCluster: async () => ({ brokers }) as never,
+    describeStats: ({ nodeId } = {}) =>
+      nodeId === 0
+        ? new Promise(() => undefined)
+        : Promise.reject(new MillraceError("CLUSTER_AUTHORIZATION_FAILED", "no right")),
+  });
+  await expect(watch.read()).rejects.toThrow("no right");
+  await expect(watch.read()).rejects.toThrow("no right");
+}, 5_000);

@@ -1,7 +1,7 @@
 // A cluster's traffic as one: each node's statistics, added up, and what changed since the time
 // before.
 
-import type { NodeId } from "@millrace/protocol";
+import { isMillraceError, type NodeId } from "@millrace/protocol";
 import type { Admin } from "./admin.js";
 import type { BrokerDescription, ClusterDescription } from "./cluster/cluster.js";
 import type { GroupStats, NodeStats, NodeStatsOptions, TopicStats } from "./cluster/stats.js";
@@ -83,13 +83,20 @@ export class ClusterWatch {
   ): Promise<ClusterTraffic["nodes"]> {
     const nodes = brokers.map((): NodeStats | undefined => undefined);
     let failure: unknown;
+    let refusal: unknown;
     const ask = async (nodeId: NodeId, index: number, timeoutMs: number): Promise<void> => {
       try {
         nodes[index] = await this.#admin.describeStats({ timeoutMs, ...options, nodeId });
         this.#silent.delete(nodeId);
       } catch (error) {
-        failure ??= error;
-        this.#silent.add(nodeId);
+        if (isMillraceError(error) && error.code === "CLUSTER_AUTHORIZATION_FAILED") {
+          // The node has answered, and the others would say the same.
+          refusal = error;
+          this.#silent.delete(nodeId);
+        } else {
+          failure ??= error;
+          this.#silent.add(nodeId);
+        }
       }
     };
     const quick: Promise<void>[] = [];
@@ -107,8 +114,8 @@ export class ClusterWatch {
       // A copy: what comes later is for the next reading.
       return [...nodes];
     }
-    if (quick.length === 0) {
-      throw failure;
+    if (refusal !== undefined || quick.length === 0) {
+      throw refusal ?? failure;
     }
     return this.#ask(brokers, options);
   }
