@@ -28,6 +28,7 @@ export {
 export type { ResponseOf } from "@millrace/protocol";
 export {
   aclCommand,
+  DEAD_LETTER_MARKS_PREFIX,
   deadLetterTopicOf,
   delayedJobId,
   headersOfOneSend,

@@ -195,5 +195,9 @@ export const jobCases: Cases = {
     await scene.sees("Retry 40 records");
     await scene.press("Retry");
     await scene.sees("Waiting 40");
+    await scene.page.evaluate('location.hash = "#/groups"');
+    await scene.page.reload();
+    await scene.logIn("ada");
+    assert.deepEqual(await scene.column("Your groups", "Name"), ["mails"]);
   },
 };

@@ -6,7 +6,7 @@ import { admin } from "../../data/cluster.js";
 import { isRefusal } from "../../data/errors.js";
 import { count, duration, plural } from "../../data/format.js";
 import { go, link, route } from "../../data/router.js";
-import type { GroupHealth } from "../../data/shared.js";
+import { DEAD_LETTER_MARKS_PREFIX, type GroupHealth } from "../../data/shared.js";
 import { useWork } from "../../data/use-work.js";
 import { Empty, Pending, Snippet } from "../../ui/bits.js";
 import { NameFilter } from "../../ui/navigation.js";
@@ -72,10 +72,14 @@ export function GroupsTable({ groups }: { readonly groups: readonly GroupHealth[
   );
 }
 
+/** Leaves out the groups that mark dead letters, as the list with figures does. */
+const listOwnGroups = async (): ReturnType<typeof admin.listGroups> =>
+  (await admin.listGroups()).filter(({ groupId }) => !groupId.startsWith(DEAD_LETTER_MARKS_PREFIX));
+
 const GroupNames = (): JSX.Element => (
   <NameList
     of="groups"
-    load={() => admin.listGroups()}
+    load={listOwnGroups}
     nameOf={({ groupId }) => groupId}
     columns={[
       { title: "State", cell: ({ state }) => <GroupState state={state} stall={null} /> },
