@@ -89,6 +89,23 @@ describe("clear", () => {
       expect([await clear({ olderThanMs: "30s" }), await failedIds(queue)]).toEqual([1, ["late"]]);
     }));
 
+  it("refuses a selection without a value, which would apply to all failed jobs", () =>
+    simulated(async ({ client, sleep }) => {
+      const queue = client.queue(defineQueue("mails", once));
+      await queue.add(1, { id: "a" });
+      void queue.work(fail);
+      await sleep(5_000);
+      for (const call of [
+        () => queue.clear({ states: ["failed"], jobIds: undefined }),
+        () => queue.clear({ states: ["failed"], olderThanMs: undefined }),
+        () => queue.clear({ jobIds: undefined }),
+        () => queue.retryFailed({ jobIds: undefined }),
+      ]) {
+        await expect(call()).rejects.toThrow("leave it out for all jobs");
+      }
+      expect(await failedIds(queue)).toEqual(["a"]);
+    }));
+
   it("refuses both options for other states, and removes nothing", () =>
     simulated(async ({ client }) => {
       const queue = client.queue(defineQueue("mails"));

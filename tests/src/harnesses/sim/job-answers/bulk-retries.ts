@@ -169,7 +169,7 @@ export class BulkRetries {
       const jobIds = random.below(3) === 0 ? [...this.#accepted.keys()].slice(-2) : undefined;
       await client
         .queue(prices)
-        .retryFailed({ jobIds })
+        .retryFailed(jobIds && { jobIds })
         .catch(() => undefined);
       if (random.below(10) === 0) {
         await trim().catch(() => undefined);
