@@ -31,3 +31,12 @@ it.each([
 ])("continues rightly after %s", async (_, minutes, end, isCompacted, expected) => {
   expect(await witnessedEnd(logOf(minutes), end, seen, { isCompacted })).toBe(expected);
 });
+
+it("finds no loss where compaction has left only the marker behind the batch", async () => {
+  const log = logOf([10, 20, 58, 59, 60, 61]);
+  const { chunks } = log.read({ offset: 5 });
+  const CONTROL_BIT = 0x20;
+  chunks[0][22] |= CONTROL_BIT;
+  const compacted = { ...log, read: () => ({ chunks }) };
+  expect(await witnessedEnd(compacted, 6, seen, { isCompacted: true })).toBe(6);
+});

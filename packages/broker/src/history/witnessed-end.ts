@@ -1,18 +1,15 @@
 // Finds a loss that a position's own log had before it was copied. The copy has other leader epochs, but
 // the same batches, so the time of the batch that the reader has seen last shows it (ADR 30).
 
-import { batchHeaders, type Offset, type RequestOf } from "@millrace/protocol";
+import { type BatchHeader, batchHeaders, type Offset, type RequestOf } from "@millrace/protocol";
 import { type Partition, UNCOMMITTED } from "../partitions/partition.js";
 
-type Witness = NonNullable<NonNullable<RequestOf<"checkPositions">["witnesses"]>[number]>;
+export type Witness = NonNullable<NonNullable<RequestOf<"checkPositions">["witnesses"]>[number]>;
 
 /** A record that waited in its producer during the loss is this much older than the lost ones at most. */
 const IN_FLIGHT_MS = 300_000;
 
-async function batchAt(
-  partition: Partition,
-  offset: Offset,
-): Promise<{ baseOffset: Offset; maxTimestamp: number } | undefined> {
+async function batchAt(partition: Partition, offset: Offset): Promise<BatchHeader | undefined> {
   const slice = await partition.read({
     offset,
     maxBytes: 1,
@@ -37,7 +34,12 @@ export async function witnessedEnd(
   const offset = Math.min(witness.offset, end - 1);
   const isStored = offset >= partition.logStartOffset && offset < partition.highWatermark;
   const batch = isStored ? await batchAt(partition, offset) : undefined;
-  if (batch === undefined || batch.baseOffset >= end) {
+  // Compaction can remove the batch, and leave the later marker of its transaction.
+  if (
+    batch === undefined ||
+    batch.baseOffset >= end ||
+    (batch.isControl && batch.baseOffset > offset)
+  ) {
     return end;
   }
   // Compaction can take a batch's newest record.

@@ -30,7 +30,8 @@ async function follow(simulation: Simulation, broker: string, start: string) {
 const cursorAt = async (simulation: Simulation, broker: string, offset = "-1") =>
   (await get(simulation, broker, offset)).cursor;
 /** Returns the cursor as 675763c3 writes it. */
-const unstamped = (cursor: string) => cursor.replace(/[-_][0-9a-z]+/g, "");
+const unstamped = (cursor: string) =>
+  cursor.replace(/[-_][0-9a-z]+/g, "").replace(/~(\w+)\.[^~]+(?=~\1\.)/g, "");
 
 it("refuses a cursor whose branches and starts do not fit", () =>
   withSites(async ({ simulation }) => {
@@ -241,4 +242,27 @@ describe("a cursor behind a fork continues there", () => {
       },
       { nodes: 3 },
     ));
+
+  it.each(["-1", "now"])(
+    "in a topic that was restored after a power cut, from offset=%s",
+    (start) =>
+      World.run(async ({ prod, simulation }) => {
+        await prod.admin.createTopic("orders", { partitions: 1, config: { flush: "os" } });
+        await prod.write("orders", ["a"]);
+        await simulation.sleep(600_000);
+        const kept = await cursorAt(simulation, "prod-1", start);
+        await prod.write("orders", ["lost"]);
+        const cursor = await cursorAt(simulation, "prod-1", start);
+        await prod.cutPower();
+        await simulation.sleep(10_000);
+        await prod.write("orders", ["b"]);
+        await prod.write("orders", ["c"]);
+        await prod.admin.backups.create();
+        await prod.admin.deleteTopic("orders");
+        await prod.admin.restoreTopic("orders");
+        expect(await follow(simulation, "prod-1", kept)).toEqual(["b", "c"]);
+        const seen = await follow(simulation, "prod-1", cursor);
+        expect(seen.filter((value) => value !== "a")).toEqual([410, "b", "c"]);
+      }),
+  );
 });

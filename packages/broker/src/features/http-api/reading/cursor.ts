@@ -1,15 +1,19 @@
 // A reader's place in a topic. The cursor holds all of it, so that any node can resume.
 //
-//   cursor   := ("a" | "s") topic-id [history] *("~" position)       a: all partitions, s: a selection
+//   cursor   := ("a" | "s") topic-id [history] *(["~" witness] "~" position)   a: all partitions, s: a selection
 //   history  := "-" log-id *("-" branch-id)
 //   position := partition "." offset ["." leader-epoch] *("_" start)  one start for each branch
+//   witness  := partition "." timestamp ["." distance]
 //
+// A witness has the largest timestamp of the last batch that was read, and its distance from the position, or
+// else the time of the reader's start. It looks like a position, which 0.10.0 replaces with the next one.
 // Numbers are in base 36. The history and a position's starts make up that position's stamp.
 // The positions stand in the order in which the next read visits them.
 
 import { quoteInput } from "@millrace/client-core";
 import type { TopicId } from "@millrace/protocol";
 import type { Stamp } from "../../../history/stamp.js";
+import type { Witness } from "../../../history/witnessed-end.js";
 import { invalid } from "../parameters.js";
 
 /** The cursor must fit into a URL and into the header `Last-Event-ID`. */
@@ -21,6 +25,8 @@ export interface Position {
   readonly offset: number;
   /** The leader epoch of the record before `offset`; -1 if it is unknown. */
   readonly epoch: number;
+  /** Shows a loss in a copy of the log. A position without one keeps the cursor's, if that lies before it. */
+  readonly witness?: Witness | undefined;
 }
 
 /** Returns the stamp of a partition's position. All stamps of a cursor have the same ids. */
@@ -38,6 +44,31 @@ export function historyText(stamps: Stamps | undefined): string {
   return stamp ? `-${[stamp.logId, ...stamp.branches.map(({ id }) => id)].join("-")}` : "";
 }
 
+function witnessText({ offset, partition }: Position, witness: Witness | undefined): string {
+  const distance = offset - (witness?.offset ?? offset);
+  if (witness === undefined || distance > INT32_MAX || witness.latest >= 36 ** 10) {
+    return "";
+  }
+  const isExact = witness.earliest === witness.latest;
+  const numbers = [partition, witness.latest, ...(isExact ? [distance] : [])];
+  return isExact || distance === 1 ? `~${numbers.map((it) => it.toString(36)).join(".")}` : "";
+}
+
+/** Reads the first of two entries for a partition as the witness of the second. */
+function withWitnesses(entries: readonly Position[]): Position[] {
+  return entries.flatMap((position, at) => {
+    const { epoch: distance = 0, offset: latest = 0, partition } = entries[at - 1] ?? {};
+    const witness = {
+      offset: position.offset - Math.abs(distance),
+      earliest: distance < 0 ? -1 : latest,
+      latest,
+    };
+    return entries[at + 1]?.partition === position.partition
+      ? []
+      : { ...position, witness: partition === position.partition ? witness : undefined };
+  });
+}
+
 function textOf({ epoch, offset, partition }: Position, stamp: Stamp | undefined): string {
   const starts = stamp?.branches.map(({ start }) => `_${start.toString(36)}`).join("") ?? "";
   const numbers = epoch < 0 ? [partition, offset] : [partition, offset, epoch];
@@ -52,8 +83,11 @@ export class Cursor {
   readonly stamps: Stamps | undefined;
   readonly history: string;
   readonly #positions = new Map<number, Position>();
+  /** Readers share their reads by position, so the witnesses stay apart. */
+  readonly #witnesses = new Map<number, Witness | undefined>();
   /** An event stream writes the cursor after each record, and only one position changes. */
   readonly #texts = new Map<number, string>();
+  readonly #witnessTexts = new Map<number, string>();
 
   constructor(
     topicId: TopicId,
@@ -98,20 +132,29 @@ export class Cursor {
       logId: logId ?? "",
       branches: branchIds.map((id, index) => ({ id, start: starts.get(partition)?.[index] ?? 0 })),
     });
-    return new Cursor(topicId, scope === "a", positions, logId === undefined ? undefined : stamps);
+    const witnessed = withWitnesses(positions);
+    return new Cursor(topicId, scope === "a", witnessed, logId === undefined ? undefined : stamps);
   }
 
   get positions(): Position[] {
     return [...this.#positions.values()];
   }
 
+  get witnessed(): Position[] {
+    return this.positions.map((it) => ({ ...it, witness: this.#witnesses.get(it.partition) }));
+  }
+
   has(partition: number): boolean {
     return this.#positions.has(partition);
   }
 
-  move(position: Position): void {
-    this.#positions.set(position.partition, position);
-    this.#texts.set(position.partition, textOf(position, this.stamps?.(position.partition)));
+  move({ epoch, offset, partition, witness = this.#witnesses.get(partition) }: Position): void {
+    const position = { partition, offset, epoch };
+    const isBefore = witness !== undefined && witness.offset >= 0 && witness.offset < offset;
+    this.#positions.set(partition, position);
+    this.#witnesses.set(partition, isBefore ? witness : undefined);
+    this.#texts.set(partition, textOf(position, this.stamps?.(partition)));
+    this.#witnessTexts.set(partition, witnessText(position, isBefore ? witness : undefined));
   }
 
   /** Puts these partitions first, in their present order, and the others behind them by number. */
@@ -132,7 +175,11 @@ export class Cursor {
   }
 
   toString(): string {
-    const positions = [...this.#texts.values()].join("");
+    const hasRoom = 2 * this.#texts.size <= PARTITIONS_MAX;
+    let positions = "";
+    for (const [partition, text] of this.#texts) {
+      positions += hasRoom ? `${this.#witnessTexts.get(partition)}${text}` : text;
+    }
     return `${this.isWholeTopic ? "a" : "s"}${this.topicId.replaceAll("-", "")}${this.history}${positions}`;
   }
 }

@@ -75,6 +75,9 @@ export async function checkAt(
       leaderEpoch,
       stamp: stampOf(partition),
     })),
+    witnesses: positions.some(({ witness }) => witness)
+      ? positions.map(({ witness }) => witness ?? null)
+      : undefined,
   };
   const { body } = await broker.nodes.request(leader, "checkPositions", request, AT_ONCE);
   return body.positions.map(({ leaderEpoch: epoch, offset, partition }) => ({

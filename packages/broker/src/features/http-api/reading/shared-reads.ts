@@ -3,6 +3,7 @@
 // for batches and gives other clients the event loop in between.
 
 import {
+  type BatchHeader,
   batchHeaders,
   countsFor,
   errorName,
@@ -68,6 +69,13 @@ const keyOf = ({ leader, positions, topicId }: LeaderPositions): string =>
 
 const placeOf = (topicId: string, { offset, partition }: Position): string =>
   `${topicId} ${partition} ${offset}`;
+
+function witnessOf(header: BatchHeader): Position["witness"] {
+  const { baseOffset: offset, isControl, maxTimestamp: latest, recordCount } = header;
+  return isControl || recordCount === 0 || latest < 0
+    ? undefined
+    : { offset, earliest: latest, latest };
+}
 
 export class SharedReads {
   readonly ends: ConfirmedEnds;
@@ -218,6 +226,7 @@ export class SharedReads {
           break;
         }
         const { lastOffset, leaderEpoch: epoch } = at.header;
+        const witness = witnessOf(at.header) ?? next.witness;
         const { payload } = await this.#batches.open(`${topicId} ${partition}`, batches, at);
         for (const record = new RecordWalker(at.header, payload); record.next(); ) {
           if (isFull()) {
@@ -225,13 +234,13 @@ export class SharedReads {
           }
           if (record.offset >= from.offset && countsFor(readers.history, record, topic)) {
             const line = this.#line(record, { topicId, at: next, encoding });
-            next = { partition, offset: record.offset + 1, epoch };
+            next = { partition, offset: record.offset + 1, epoch, witness };
             records.push({ ...line, next });
             room.bytes -= line.sizeBytes;
             room.records -= 1;
           }
         }
-        next = { partition, offset: lastOffset + 1, epoch };
+        next = { partition, offset: lastOffset + 1, epoch, witness };
       }
     } catch (error) {
       return failed(records, next, error);

@@ -344,7 +344,7 @@ export class TopicReader {
       stale.map(({ next }) => next.partition),
       EARLIEST_TIMESTAMP,
     );
-    const valid = new Cursor(cursor.topicId, cursor.isWholeTopic, cursor.positions, cursor.stamps);
+    const valid = new Cursor(cursor.topicId, cursor.isWholeTopic, cursor.witnessed, cursor.stamps);
     for (const position of earliest) {
       const { divergesAt = 0 } =
         stale.find(({ next }) => next.partition === position.partition) ?? {};

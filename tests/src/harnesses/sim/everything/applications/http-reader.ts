@@ -85,8 +85,14 @@ export class HttpReader extends Application {
   /** A restored topic answers before the history has learnt which of its records are lost. */
   #forgetFrom(cursor: string): void {
     const history = this.checker.history(this.#topic);
-    for (const position of cursor.split("~").slice(1)) {
-      const [partition, offset = 0] = position.split(".").map((it) => Number.parseInt(it, 36));
+    // A partition's position follows its witness.
+    const offsets = new Map(
+      cursor
+        .split("~")
+        .slice(1)
+        .map((entry) => entry.split(".").map((it) => Number.parseInt(it, 36)) as [number, number]),
+    );
+    for (const [partition, offset] of offsets) {
       for (const value of this.#read) {
         const place = history.entry(value)?.place;
         if (place !== undefined && place.partition === partition && place.offset >= offset) {
