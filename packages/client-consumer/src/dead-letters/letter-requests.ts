@@ -260,7 +260,7 @@ class Settling {
       requestId ??= base64Of(random.fill(new Uint8Array(12)));
       const request = { ...query, topicId, cursor, requestId, repeatAgeMs };
       const { body } = await client.request(owner, "settleLetters", request, { signal, timeoutMs });
-      [requestId, cursor] = [undefined, body.next];
+      [requestId, cursor] = [body.outcomes.length > 0 ? undefined : requestId, body.next];
       this.#add(body);
       if (body.errorCode !== 0) {
         throw errorFromItem(body);

@@ -71,6 +71,8 @@ export const REPLAY_TARGET_HEADER = "__dlq.replay.for";
 export const REPLAY_ORIGIN_HEADER = "__dlq.replay.of";
 /** Names the record that failed first, in every replay to its topic. The replay's dead letter and its result inherit it. */
 export const REPLAY_FIRST_HEADER = "__dlq.replay.first";
+/** Names the request that has retried one job, so that its repetition finds the record. */
+export const REPLAY_REQUEST_HEADER = "__dlq.replay.request";
 /** Ties the target to the replay's key and value. */
 export const REPLAY_SEAL_HEADER = "__dlq.replay.seal";
 
@@ -121,6 +123,7 @@ export const headersOfOneSend = (): readonly string[] => [
   REPLAY_TARGET_HEADER,
   REPLAY_ORIGIN_HEADER,
   REPLAY_FIRST_HEADER,
+  REPLAY_REQUEST_HEADER,
   REPLAY_SEAL_HEADER,
 ];
 

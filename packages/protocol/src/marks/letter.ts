@@ -11,6 +11,7 @@ import {
   RECORD_MARK_HEADER,
   REPLAY_FIRST_HEADER,
   REPLAY_ORIGIN_HEADER,
+  REPLAY_REQUEST_HEADER,
   REPLAY_SEAL_HEADER,
   REPLAY_TARGET_HEADER,
 } from "./control-headers.js";
@@ -24,6 +25,7 @@ const addedHeaders = new Set<string>([
   ...Object.values(deadLetterHeaders),
   REPLAY_FIRST_HEADER,
   REPLAY_ORIGIN_HEADER,
+  REPLAY_REQUEST_HEADER,
   REPLAY_SEAL_HEADER,
   REPLAY_TARGET_HEADER,
   EXPIRY_HEADER,

@@ -16,6 +16,7 @@ const steering: ReadonlySet<string> = new Set([
   names.PLACED_BY_KEY_HEADER,
   names.REPLAY_FIRST_HEADER,
   names.REPLAY_ORIGIN_HEADER,
+  names.REPLAY_REQUEST_HEADER,
   names.REPLAY_SEAL_HEADER,
   names.REPLAY_TARGET_HEADER,
   names.SEND_ID_HEADER,

@@ -2,6 +2,7 @@
 
 import { settleLetters } from "@millrace/client-consumer";
 import { GroupCoordinator } from "@millrace/groups";
+import { firstRecordHeader } from "@millrace/protocol";
 import { withBudgets } from "@millrace/runtime";
 import { defineQueue, MillraceError, originalOf } from "millrace";
 import { Client } from "millrace/internal";
@@ -163,6 +164,70 @@ it("sends each record once, and counts it, when a request is repeated after its 
     );
     expect([count, await doneWith("data"), audited]).toEqual([2, [1], [1]]);
     expect((await client.deadLetters(DEAD)).open).toEqual([]);
+  }));
+
+it.each([
+  ["runs", false],
+  ["fails again", true],
+])("counts a retry whose marks had to wait, and that %s meanwhile", (_, fails) =>
+  simulated(async (scene) => {
+    const { add, queue, state } = working(scene);
+    const jobId = await add(1);
+    let runs = 0;
+    state.fails = () => ++runs > 0 && fails;
+    const cluster = Client.clusterOf(scene.client);
+    const request = cluster.request.bind(cluster);
+    cluster.request = async (target, api, body, options) => {
+      await scene.sleep(api === "settleLetters" && body.repeatAgeMs !== undefined ? 3_000 : 0);
+      return await request(target, api, body, options);
+    };
+    refuseMarks(1, "COORDINATOR_NOT_AVAILABLE");
+    expect(await queue.retry(jobId)).toBe(true);
+    await scene.sleep(5_000);
+    expect([runs, (await queue.counts()).failed]).toEqual([1, Number(fails)]);
+  }),
+);
+
+it("counts a retry whose broker has died before its response", () =>
+  simulated(async (scene) => {
+    const { add, doneWith, mend, queue } = working(scene);
+    const jobId = await add(1);
+    mend();
+    const cluster = Client.clusterOf(scene.client);
+    const request = cluster.request.bind(cluster);
+    cluster.request = async (target, api, body, options) => {
+      const response = await request(target, api, body, options);
+      if (api === "settleLetters" && body.repeatAgeMs === undefined) {
+        scene.world.prod.host.hosts[0].crash({}, 1_000);
+        throw new MillraceError("NETWORK_EXCEPTION");
+      }
+      return response;
+    };
+    expect([await queue.retry(jobId), await queue.retry(jobId)]).toEqual([true, false]);
+    await scene.sleep(60_000);
+    expect(new Set(await doneWith("offset"))).toEqual(new Set([1]));
+  }));
+
+it("repeats a request without losing a record that has forwarded a replay's headers", () =>
+  simulated(async ({ client, sleep }) => {
+    await client.admin().createTopic("pages", { partitions: 1 });
+    const first = firstRecordHeader({ topic: "pages", partition: 0, offset: 0, timestamp: 1 });
+    await client
+      .producer()
+      .send(["a", "b"].map((value) => ({ topic: "pages", value, headers: [first] })));
+    const seen = [];
+    const crawl = (record) => seen.push(record.text()) > 2 || Promise.reject(new Error("down"));
+    void client
+      .consumer({ group: "crawler", topics: "pages", from: "earliest" })
+      .run(crawl, { deadLetter: "pages-dead", retry: { attempts: 1 } });
+    await sleep(20_000);
+    refuseMarks(1, "COORDINATOR_NOT_AVAILABLE");
+    const source = { client: Client.clusterOf(client), topic: "pages-dead" };
+    await withBudgets(budget("dead.replay.letters", 1), () =>
+      settleLetters(source, { action: "replay" }),
+    );
+    await sleep(5_000);
+    expect(seen).toEqual(["a", "b", "a", "b"]);
   }));
 
 it("retries one job with one request", () =>

@@ -2,6 +2,7 @@
 
 import { settleLetters } from "@millrace/client-consumer";
 import { RecordBatchBuilder } from "@millrace/protocol";
+import { withBudgets } from "@millrace/runtime";
 import { defineQueue, json, Millrace, originalOf, partitionForKey } from "millrace";
 import { Client } from "millrace/internal";
 import { expect, it, vi } from "vitest";
@@ -258,6 +259,33 @@ it("leaves a letter open whose id gets a job between the verdict and the write",
     await scene.sleep(3_000);
     expect([state.stored, await open()]).toEqual([["new", "old"], ["old"]]);
     expect(scene.warnings.at(-1)).toMatch(/supersedes.*"sku"/);
+  }));
+
+it("leaves a letter open whose id gets a job in another partition during the retry", () =>
+  simulated(async (scene) => {
+    const { add, open, queue, retry, state } = shop(scene);
+    const admin = scene.client.admin();
+    await queue.ready();
+    await admin.createPartitions("prices", 2, { allowReordering: true });
+    await admin.alterConfig({ topic: "prices" }, { set: { "deduplication.window.ms": 1 } });
+    await scene.sleep(400_000);
+    const [here, there] = [0, 1].map((partition) =>
+      [..."abcdef"].find((it) => partitionForKey(Buffer.from(it), 2) === partition),
+    );
+    state.failing = ["other", "old"];
+    await add("other", { key: here, id: "other" });
+    await add("old", { key: here, id: "sku" });
+    const { buildCompressed } = RecordBatchBuilder.prototype;
+    const building = vi.spyOn(RecordBatchBuilder.prototype, "buildCompressed");
+    building.mockImplementation(async function (options) {
+      building.mockRestore();
+      await add("new", { key: there, id: "sku" });
+      return await buildCompressed.call(this, options);
+    });
+    const limitOf = ({ defaultLimit, name }) => (name === "dead.replay.letters" ? 1 : defaultLimit);
+    expect(await withBudgets(limitOf, () => retry([]))).toBe(1);
+    await scene.sleep(3_000);
+    expect([state.stored, await open()]).toEqual([["new", "other"], ["old"]]);
   }));
 
 it("holds a superseded job back after its group was deleted", () =>

@@ -116,7 +116,7 @@ export const settleLettersRequest = withOptional<
     filter: letterFilter,
     /** The `next` of the previous response, or the `start` of a dry run; null at first. */
     cursor: nullable(letterCursor),
-    /** A random text, which stays the same until the client gets a response. */
+    /** A random text, which stays the same until the client gets a response with outcomes. */
     requestId: text(16),
     /** The time since the first attempt, if an earlier one may have sent records. */
     repeatAgeMs: ifAny(integer(0)),
@@ -211,7 +211,7 @@ export const findNamesResponse = map({
 
 export const appendReplaysRequest = map({
   topicId,
-  /** A partition that this node leads. One batch follows the body. */
+  /** A partition that this node leads. One batch follows the body; without one, only the guards are checked. */
   partition: count,
   /** `[jobId, from]`: the batch is stored only if no record from that offset on has the id. */
   guards: array(tuple({ jobId, from: offset })),

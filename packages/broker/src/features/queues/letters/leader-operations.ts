@@ -103,14 +103,14 @@ export const appendReplays: NativeOperation<"appendReplays", QueueBroker> = {
     // The check may outlast the request's buffer.
     const batch = new Uint8Array(records);
     const partition = broker.partitions.led(request.topicId, request.partition);
-    if (!broker.registration.isDone) {
+    if (batch.length > 0 && !broker.registration.isDone) {
       throw new MillraceError("STORAGE_FULL", "the disk is so full that this broker only reads");
     }
     for (let tries = 0; tries < APPEND_TRIES; tries++) {
       const { leaderEpoch } = partition;
       const { logEndOffset } = partition.log;
       const taken = await takenAmong(broker, partition, guards);
-      if (taken.length > 0) {
+      if (taken.length > 0 || batch.length === 0) {
         return { body: { taken, end: 0 } };
       }
       const appending = partition.appender.append({

@@ -15,14 +15,12 @@ import type { Call } from "../../../requests/operation.js";
 import { mapSliced } from "../../../requests/slices.js";
 import { KeyedSemaphore } from "../../../util/keyed-semaphore.js";
 import { itemError, noError } from "../../../util/wire-error.js";
-import { answerForId } from "../answers/job/job-answer.js";
-import { FAILED, type RecordPlace } from "../answers/job/job-rules.js";
 import { catchUp } from "../answers/job/peer-requests.js";
-import { QueueReader } from "../answers/job/queue-reader.js";
 import type { QueueBroker } from "../services.js";
 import { GroupKinds } from "./group-kinds.js";
 import { LetterPage } from "./letter-page.js";
 import { LetterTopic, type StoredLetter, shown } from "./letter-topic.js";
+import { type NamedJob, namedJobOf } from "./named-job.js";
 import { Settlement } from "./settlement.js";
 
 type Settled = ResponseOf<"settleLetters">;
@@ -30,6 +28,8 @@ type Settled = ResponseOf<"settleLetters">;
 /** The pages that a broker holds in memory at once, for lists and for settlements each. */
 const PAGES_AT_ONCE = 4;
 const REMEMBERED_RESPONSES = 256;
+/** The letters choose the number of outcomes. A request with more is served again when it is repeated. */
+const REMEMBERED_OUTCOMES = 32;
 /** A larger list is compressed, so that a single large letter fits into a response. */
 const PLAIN_BYTES_MAX = 32 * 1024 * 1024;
 
@@ -48,11 +48,15 @@ export class LetterTurns {
     return this.#topics.run(topicId, () => this.#pages.run("settle", work));
   }
 
-  /** Gives a request that is repeated after a lost response that response. */
+  /** Gives a request that is repeated after a lost response that response, if it has outcomes. */
   once(requestName: string, work: () => Promise<Settled>): Promise<Settled> {
     const responses = this.#responses;
     const response = responses.get(requestName) ?? work();
-    response.catch(() => responses.delete(requestName));
+    const forget = (): boolean => responses.delete(requestName);
+    response.then(
+      ({ outcomes: { length } }) => (length === 0 || length > REMEMBERED_OUTCOMES) && forget(),
+      forget,
+    );
     if (responses.set(requestName, response).size > REMEMBERED_RESPONSES) {
       responses.delete(responses.keys().next().value as string);
     }
@@ -144,39 +148,13 @@ export const listLetters: NativeOperation<"listLetters", Services> = {
   },
 };
 
-/** Resolves to the record of the id's job; null if that has not failed. */
-async function failedRecordOf(
-  broker: QueueBroker,
-  { filter, jobId = "" }: RequestOf<"settleLetters">,
-  { access }: Call,
-): Promise<RecordPlace | null> {
-  const { group: groupId, source: topic } = filter;
-  if (groupId === undefined || topic === undefined) {
-    throw new MillraceError("INVALID_REQUEST", "jobId needs a filter with group and source");
-  }
-  const problem =
-    access.problemOf("read", "topic", topic) ?? access.problemOf("describe", "group", groupId);
-  if (problem !== undefined) {
-    throw problem;
-  }
-  const reader = new QueueReader(broker, { groupId, topic }, access);
-  const { job, record } = await answerForId(reader, {
-    jobId,
-    wantsNewest: false,
-    withResult: false,
-  });
-  return job?.state === FAILED && !job.isRemoved ? record : null;
-}
-
 async function settle(
   broker: QueueBroker,
   image: TopicImage,
-  {
-    failed,
-    ...request
-  }: RequestOf<"settleLetters"> & { readonly failed: RecordPlace | null | undefined },
+  { named, ...request }: RequestOf<"settleLetters"> & { readonly named: NamedJob | undefined },
   call: Call,
 ): Promise<Settled> {
+  const failed = named?.failed;
   const topic = await LetterTopic.open(broker, image, call);
   const filter = failed === null ? { places: [] } : request.filter;
   const page = await LetterPage.read(topic, {
@@ -188,7 +166,12 @@ async function settle(
   const settlement = new Settlement(topic, page, request, call.access);
   try {
     await (request.action === "replay" ? settlement.replay() : settlement.drop());
-    return { outcomes: settlement.outcomes, isForeign, start, next, ...noError };
+    const { outcomes } = settlement;
+    if (named?.isRetried && outcomes.length === 0) {
+      const { group = null, source = "" } = request.filter;
+      outcomes.push({ fate: "group", topic: source, group, count: 1, examples: [] });
+    }
+    return { outcomes, isForeign, start, next, ...noError };
   } catch (error) {
     if (!(error instanceof MillraceError)) {
       throw error;
@@ -213,10 +196,10 @@ export const settleLetters: NativeOperation<"settleLetters", Services> = {
     call.access.demand([groupResource(deadLetterMarksGroup(image))]);
     const work = async (): Promise<Settled> => {
       // Calls that arrive together mean one failure, although the job may fail again before their turns.
-      const failed =
-        request.jobId === undefined ? undefined : await failedRecordOf(broker, request, call);
+      const named =
+        request.jobId === undefined ? undefined : await namedJobOf(broker, request, call.access);
       return await broker.letterTurns.settle(topicId, () =>
-        settle(broker, image, { ...request, failed }, call),
+        settle(broker, image, { ...request, named }, call),
       );
     };
     return {

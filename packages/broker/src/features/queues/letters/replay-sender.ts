@@ -3,6 +3,7 @@
 import { textBytes } from "@millrace/client-core";
 import { partitionsAddedAtMs, type TopicImage } from "@millrace/controller";
 import {
+  contentChecksum,
   isMillraceError,
   type LetterSpan,
   murmur2,
@@ -12,8 +13,10 @@ import {
   REPLAY_TARGET_HEADER,
   RecordBatchBuilder,
   type ReplayHeader,
+  type RequestOf,
 } from "@millrace/protocol";
 import { decodeUtf8, groupBy } from "@millrace/runtime";
+import { inParallel } from "../../../partitions/in-parallel.js";
 import { askNode, leaderOf, offsetAt } from "../answers/job/peer-requests.js";
 import type { QueueBroker } from "../services.js";
 import { hasKeyIndex } from "./audience.js";
@@ -52,11 +55,23 @@ const bytesOf = (replays: readonly Replay[]): number =>
     0,
   );
 
-const identityOf = (headers: readonly ReplayHeader[]): string =>
+/** A handler can forward a replay's headers to other records, so their content counts too. */
+const identityOf = (
+  headers: readonly ReplayHeader[],
+  content: Pick<StoredLetter, "key" | "value">,
+): string =>
   [REPLAY_FIRST_HEADER, REPLAY_TARGET_HEADER]
     .map((name) => headers.findLast(({ key }) => key === name)?.value ?? "")
     .map((value) => (typeof value === "string" ? value : decodeUtf8(value, 0, value.length)))
+    .concat(String(contentChecksum(content.key, content.value)))
     .join(" ");
+
+function markOvertaken(replays: readonly Replay[], taken: readonly string[]): void {
+  const jobIds = new Set(taken);
+  for (const replay of replays.filter(({ guard }) => guard && jobIds.has(guard.jobId))) {
+    replay.result = "overtaken";
+  }
+}
 
 export class ReplaySender {
   readonly #broker: QueueBroker;
@@ -76,6 +91,7 @@ export class ReplaySender {
 
   /** Sets each replay's `result`. @throws MillraceError the first error that concerns more than one record */
   async send(replays: readonly Replay[]): Promise<void> {
+    await this.#checkOtherPartitions(replays);
     const sendTo = async ([partition, own]: [number, Replay[]]): Promise<void> => {
       await this.#recognize(partition, own);
       await this.#sendAll(
@@ -89,6 +105,40 @@ export class ReplaySender {
         throw outcome.reason;
       }
     }
+  }
+
+  /** An id can get a job under another key. Only its own partition is checked in one step with the append. */
+  async #checkOtherPartitions(replays: readonly Replay[]): Promise<void> {
+    const { partitions, topicId } = this.#topic;
+    const shared = partitions.length > 1 ? replays.filter(({ letter }) => letter.hasOwnId) : [];
+    const byPartition = [...groupBy(shared, ({ letter }) => this.#partitionOf(letter))];
+    const check = async ({ partition }: { readonly partition: number }): Promise<void> => {
+      const others = byPartition.flatMap(([own, some]) => (own === partition ? [] : some));
+      const guards = this.#guardsOf(partition, others);
+      if (guards.length > 0) {
+        const leader = leaderOf(this.#broker, this.#topic, partition);
+        const request = { topicId, partition, guards };
+        markOvertaken(
+          others,
+          (await askNode(this.#broker, leader, "appendReplays", request)).taken,
+        );
+      }
+    };
+    await inParallel(partitions, check);
+  }
+
+  /** The guards leave out the records of this request: those of the same id, and those that follow the verdict directly. */
+  #guardsOf(partition: number, replays: readonly Replay[]): RequestOf<"appendReplays">["guards"] {
+    const written = this.#written.get(partition) ?? [];
+    return replays.flatMap(({ guard }) => {
+      if (guard === undefined) {
+        return [];
+      }
+      const { ends, jobId } = guard;
+      const skip = (from: Offset, run: Written): Offset =>
+        run.from === from || run.jobIds.has(jobId) ? run.to : from;
+      return { jobId, from: written.reduce(skip, ends[partition] ?? 0) };
+    });
   }
 
   /** A replay goes to the member that has the other records of its key. */
@@ -130,7 +180,7 @@ export class ReplaySender {
       const { place } = replay.letter;
       // The letter's own record may be an earlier replay.
       if (
-        (earlier.get(identityOf(replay.headers)) ?? -1) >
+        (earlier.get(identityOf(replay.headers, replay.letter)) ?? -1) >
         (place?.partition === partition ? place.offset : -1)
       ) {
         replay.result = "sent";
@@ -147,10 +197,8 @@ export class ReplaySender {
       Math.max(0, sinceMs - CLOCK_SLACK_MS),
     );
     const log = await PeerLog.open(this.#broker, this.#topic, partition);
-    for await (const { headers, offset } of log.records(
-      from < 0 ? [] : [{ from, to: log.bounds.end }],
-    )) {
-      earlier.set(identityOf(headers), offset);
+    for await (const record of log.records(from < 0 ? [] : [{ from, to: log.bounds.end }])) {
+      earlier.set(identityOf(record.headers, record), record.offset);
     }
     return earlier;
   }
@@ -190,17 +238,7 @@ export class ReplaySender {
 
   async #append(partition: number, replays: readonly Replay[]): Promise<void> {
     const broker = this.#broker;
-    const written = this.#written.get(partition) ?? [];
-    // The guards leave out the records of this request: those of the same id, and those that follow the verdict directly.
-    const guards = replays.flatMap(({ guard }) => {
-      if (guard === undefined) {
-        return [];
-      }
-      const { ends, jobId } = guard;
-      const skip = (from: Offset, run: Written): Offset =>
-        run.from === from || run.jobIds.has(jobId) ? run.to : from;
-      return { jobId, from: written.reduce(skip, ends[partition] ?? 0) };
-    });
+    const guards = this.#guardsOf(partition, replays);
     const request = { topicId: this.#topic.topicId, partition, guards };
     const batch = await this.#batchOf(replays);
     const { end, taken } = await askNode(
@@ -210,17 +248,14 @@ export class ReplaySender {
       request,
       batch,
     );
-    for (const replay of replays) {
-      if (taken.length === 0) {
-        replay.result = "sent";
-      } else if (replay.guard && taken.includes(replay.guard.jobId)) {
-        replay.result = "overtaken";
-      }
-    }
+    markOvertaken(replays, taken);
     if (taken.length === 0) {
+      for (const replay of replays) {
+        replay.result = "sent";
+      }
       const from = end - replays.length;
       this.#written.set(partition, [
-        ...written,
+        ...(this.#written.get(partition) ?? []),
         { from, to: end, jobIds: new Set(guards.map(({ jobId }) => jobId)) },
       ]);
     }

@@ -6,6 +6,7 @@
 //   2. A letter is marked only after its record is durable. A crash between the two repeats no job, because
 //      the next settlement finds the retry in the history of its id.
 //   3. No job of an id comes between the judgement of a retry and its append in the same partition.
+//      The other partitions are checked just before it.
 
 import { readOnlyReason, type TopicImage, visibleTopic } from "@millrace/controller";
 import { MillraceError, parseJobRecord, type RequestOf, recordIdProblem } from "@millrace/protocol";
@@ -18,6 +19,7 @@ import { type Audience, audienceOf, hasKeyIndex, type Outcome } from "./audience
 import { GroupKinds } from "./group-kinds.js";
 import type { LetterPage } from "./letter-page.js";
 import { type LetterTopic, type StoredLetter, shown } from "./letter-topic.js";
+import { requestHeader } from "./named-job.js";
 import { type Replay, ReplaySender } from "./replay-sender.js";
 import { type Failure, isSuperseded, judgeFailures, oldestJobFirst } from "./supersession.js";
 
@@ -345,6 +347,7 @@ export class Settlement {
     const whole = new Map(
       (await this.#topic.readAt(offsets, { isBrief: false })).map((it) => [it.name, it]),
     );
+    const added = this.#request.jobId === undefined ? [] : [requestHeader(this.#request)];
     return due.map(({ fate, letter: known }) => {
       const letter = known.isBrief ? whole.get(known.name) : known;
       const judged = this.#jobs.get(known);
@@ -354,7 +357,7 @@ export class Settlement {
       return (
         letter && {
           letter,
-          headers: letter.replayHeaders({ topic: name, group, jobId }),
+          headers: letter.replayHeaders({ topic: name, group, jobId }).concat(added),
           guard: judged && { jobId: judged.failure.jobId, ends: judged.ends },
           ...(this.#wasSent(known) && { result: "sent" as const }),
         }
