@@ -58,11 +58,6 @@ export function replayGroupIn(headers: readonly RecordHeader[], topic: string): 
 export const replayOriginText = ({ offset, partition, topic }: Origin): string =>
   `1:${topic}/${partition}@${offset}`;
 
-export const replayOriginHeader = (origin: Origin): RecordHeader => ({
-  key: REPLAY_ORIGIN_HEADER,
-  value: encoder.encode(replayOriginText(origin)),
-});
-
 /** Returns `PARTITION@OFFSET` if the headers name a failed record of this topic. */
 export function replayOriginIn(
   headers: readonly RecordHeader[],

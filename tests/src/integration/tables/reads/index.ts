@@ -34,6 +34,7 @@ export const neutralHeaders = [
   "__dlq.record.timestamp",
   "__dlq.replay.first",
   "__dlq.replay.of",
+  "__dlq.replay.request",
   "__expires.after",
   "__job.error",
   "__job.key",
