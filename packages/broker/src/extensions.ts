@@ -84,6 +84,11 @@ export interface Extensions extends PartitionExtensions {
   readonly holds?: Holds;
   /** Tells which job keeps the old steps of other jobs. */
   readonly stepHolds?: { holdOf(partition: Partition): PartitionHold | undefined };
+  /** Tells whether a led partition has dead letters; undefined if that is unknown. Only `has` reads the log. */
+  readonly letters?: {
+    known(partition: Partition): boolean | undefined;
+    has(partition: Partition): Promise<boolean | undefined>;
+  };
   readonly groupHolds?: GroupHolds;
   /** Resolves to the reason why a topic of one partition gets no second one, if any. */
   readonly partitionObstacle?: (topic: TopicImage) => Promise<MillraceError | undefined>;

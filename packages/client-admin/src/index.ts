@@ -135,7 +135,6 @@ export type {
   GroupOffsetChange,
 } from "./groups/groups.js";
 export { deleteDefinedQueue, type QueuePartition } from "./groups/queues.js";
-export { brokerFactsOf } from "./internal/broker-facts.js";
 export {
   type ClusterFigures,
   clusterFigures,

@@ -43,6 +43,7 @@ const probes: Record<string, Probe> = {
     client.request("schemaRegistry", { method: "GET", path: "/subjects", body: null }),
   scheduling: (client, topicId) => client.request("prepareSchedule", { topicId }),
   queues: (client) => client.request("describeQueue", { groupId: "g", partitions: [] }),
+  work: (client) => client.request("describeWork", {}),
   keys: (client) =>
     client.request("fetchKeys", {
       sessionId: 0,

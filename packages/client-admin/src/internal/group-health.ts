@@ -3,13 +3,13 @@
 import { type GroupWork, pasteable, type WaitReason } from "@millrace/protocol";
 import type { GroupListing } from "../groups/groups.js";
 import {
+  nameOf,
   type PartitionLag,
   type PartitionVerdict,
   partitionLagOf,
   verdictsOn,
 } from "./partition-lag.js";
 import { lateRecordsText } from "./wait-texts.js";
-import { nameOf } from "./work-sources.js";
 
 /** Health names late records for this long. */
 const LATE_RECORDS_MS = 86_400_000;

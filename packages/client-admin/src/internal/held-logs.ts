@@ -3,9 +3,9 @@
 import { type HoldKind, type PartitionHold, pasteable } from "@millrace/protocol";
 import { counted, groupBy } from "@millrace/runtime";
 import type { ClusterTraffic } from "../cluster-watch.js";
+import { nameOf } from "./partition-lag.js";
 import { sumOf } from "./removal-losses.js";
 import type { WorkProblem } from "./work-problems.js";
-import { nameOf } from "./work-sources.js";
 
 /** Health has a line for this many holders, and for as many groups whose hold has ended. */
 const LINES_MAX = 10;

@@ -67,3 +67,6 @@ export function partitionLagOf(work: PartitionWork): PartitionLag {
     })),
   };
 }
+
+export const nameOf = ({ partition, topic }: Pick<GroupLag, "partition" | "topic">): string =>
+  `${topic}-${partition}`;

@@ -2,8 +2,7 @@
 
 import { type LateRecords, pasteable, type WaitReason } from "@millrace/protocol";
 import { counted } from "@millrace/runtime";
-import { type PartitionVerdict, verdictsOn } from "./partition-lag.js";
-import { nameOf } from "./work-sources.js";
+import { nameOf, type PartitionVerdict, verdictsOn } from "./partition-lag.js";
 
 export function ageText(ms: number): string {
   const minutes = Math.floor(ms / 60_000);

@@ -1,22 +1,19 @@
+import { silentLogger } from "@millrace/runtime";
 import { describe, expect, test } from "vitest";
 import type { ClusterTraffic } from "../cluster-watch.js";
 import { clusterFigures, topicState } from "./cluster-figures.js";
-import { WorkWatch, type WorkWatchOptions } from "./work-watch.js";
+import { WorkWatch } from "./work-watch.js";
 
 const HOUR = 3_600_000;
 
-/** One group on one partition with 10 records, and topics whose first record may be a letter. */
+/** One group without members on one partition with 10 records. The topic `failed` has letters. */
 function setUp(change = {}) {
   const state = {
     nowMs: 10 * HOUR,
     committed: 4,
-    committedAtMs: 9 * HOUR,
-    recordAtMs: (9 * HOUR) as number | null,
-    end: 10,
-    reads: 0,
     seesAll: true,
-    retentionMs: -1,
     work: {},
+    letters: {},
     failure: undefined as Error | undefined,
     ...change,
   };
@@ -35,44 +32,24 @@ function setUp(change = {}) {
       state.committed < 10 ? [{ ...place, waits: [{ reason: "no-worker", forMs: HOUR }] }] : [],
     ...state.work,
   });
+  const answers = {
+    describeCluster: () => ({ brokers: [{ nodeId: 1 }] }),
+    describeWork: () =>
+      state.failure ? Promise.reject(state.failure) : { groups: [workOf("billing")], next: null },
+    countLetters: () => ({ open: 7, unread: 0, deleted: 0, ...state.letters }),
+    checkAccess: () => ({ isAllowed: state.seesAll, reasons: [], rules: [] }),
+  };
+  const clock = {
+    nowMs: () => state.nowMs,
+    monotonicMs: () => 0,
+    setTimer: () => ({ cancel() {} }),
+  };
   const watch = new WorkWatch({
-    clock: { nowMs: () => state.nowMs, setTimer: () => ({ cancel() {} }) },
-    admin: {
-      acls: { check: async () => ({ isAllowed: state.seesAll }) },
-      describeConfigs: async ([{ topic }]) => [
-        {
-          ok: true,
-          name: topic,
-          entries: [{ key: "retention.ms", value: String(state.retentionMs), source: "topic" }],
-        },
-      ],
-      listGroupOffsets: async () => [
-        { ...place, offset: state.committed, committedAtMs: state.committedAtMs },
-      ],
-      listOffsets: async (_: string, at: string) => [
-        { partition: 0, offset: at === "latest" ? state.end : 0 },
-      ],
-    },
-    brokers: {
-      groups: async (groupIds: string[]) => ({
-        groups: new Map(state.failure ? [] : groupIds.map((groupId) => [groupId, workOf(groupId)])),
-        error: state.failure,
-      }),
-      letters: async () =>
-        state.end > 10_000
-          ? { open: state.end, unread: state.end - 10_000 }
-          : { open: 7, unread: 0 },
-      recordTimes: async () => new Map(),
-    },
-    probe: {
-      firstRecords: async (ranges: { topic: string }[]) => {
-        state.reads += ranges.length;
-        const factsOf = (topic: string) =>
-          state.recordAtMs && { timestamp: state.recordAtMs, isDeadLetter: topic === "failed" };
-        return new Map(ranges.map(({ topic }) => [`${topic}-0`, factsOf(topic)]));
-      },
-    },
-  } as unknown as WorkWatchOptions);
+    runtime: { clock, logger: silentLogger },
+    requestTimeoutMs: 1_000,
+    retry: (attempt) => attempt(0),
+    request: async (_, api) => ({ body: await answers[api]() }),
+  } as never);
   const read = (memberCount: number, names: string[] = []) =>
     watch.read({
       groups: [{ groupId: "billing", state: "stable", memberCount, lag: 0 }],
@@ -83,7 +60,7 @@ function setUp(change = {}) {
         ledCount: 1,
         partitionCount: 1,
       })),
-      nodes: [],
+      nodes: [{ letterTopics: ["failed"] }],
     } as unknown as ClusterTraffic);
   const stall = async (memberCount: number) => (await read(memberCount)).groups[0]?.stall;
   return { state, read, stall, watch };
@@ -97,7 +74,7 @@ describe("a group", () => {
   });
 
   test("that advances without members works", async () => {
-    const { stall, state } = setUp({ committedAtMs: 10 * HOUR });
+    const { stall, state } = setUp();
     expect(await stall(0)).toBe("no-members");
     state.committed += 1;
     expect(await stall(0)).toBeNull();
@@ -131,19 +108,21 @@ test("a topic is not online while a partition has no leader", () => {
   expect(topicState(topic as Parameters<typeof topicState>[0])).toBe("leaderless");
 });
 
-test("dead letters are recognised by their headers, whatever the topic is called", async () => {
+test("dead letters are counted where a broker has found them, whatever the topic is called", async () => {
   const { deadLetters, problems } = await setUp({ committed: 10 }).read(1, ["failed", "deadlines"]);
   expect(deadLetters).toEqual([{ topic: "failed", open: 7, isUpperBound: false, failure: null }]);
   expect(problems).toMatchObject([{ kind: "dead-letters", name: "failed" }]);
 });
 
 test("a dead letter past half of its retention is announced", async () => {
-  const { deadLetters } = await setUp({ retentionMs: 1.5 * HOUR }).read(1, ["failed"]);
+  const { deadLetters } = await setUp({ letters: { isExpiring: true } }).read(1, ["failed"]);
   expect(deadLetters).toMatchObject([{ open: 7, isExpiring: true }]);
 });
 
 test("a large dead-letter topic is counted from its offsets", async () => {
-  const { deadLetters } = await setUp({ end: 1e6 }).read(1, ["failed"]);
+  const { deadLetters } = await setUp({ letters: { open: 1e6, unread: 990_000 } }).read(1, [
+    "failed",
+  ]);
   expect(deadLetters).toMatchObject([{ open: 1e6, isUpperBound: true }]);
 });
 
@@ -159,14 +138,6 @@ test("the figures show the fullest disk, and leave out internal topics and group
     partitionCount: 3,
     groupCount: 1,
   });
-});
-
-test("a second reading fetches no record again", async () => {
-  const { read, state } = setUp();
-  const first = await read(1, ["failed"]);
-  state.reads = 0;
-  expect(await read(1, ["failed"])).toEqual(first);
-  expect(state.reads).toBe(0);
 });
 
 test("a reading says that ACLs may hide groups and topics", async () => {

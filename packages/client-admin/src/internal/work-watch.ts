@@ -4,21 +4,21 @@
 import { AbortSource, onAbort } from "@millrace/client-core";
 import { type GroupWork, type QueueActivity, reasonOf, STUCK_AFTER_MS } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
+import { type AdminContext, askAny } from "../calls/call.js";
 import type { GroupStats } from "../cluster/stats.js";
 import type { ClusterTraffic } from "../cluster-watch.js";
 import { userGroups } from "./cluster-figures.js";
-import { type DeadLetterCount, DeadLetterCounter } from "./dead-letter-counts.js";
+import { countDeadLetters, type DeadLetterCount } from "./dead-letter-counts.js";
 import { type GroupHealth, type GroupSummary, healthOf, uncheckedGroup } from "./group-health.js";
+import { collectWork, describeWork } from "./group-work.js";
 import { endedHoldProblems, heldLogProblems } from "./held-logs.js";
 import { type PartitionLag, partitionLagOf } from "./partition-lag.js";
-import { recordTimesOf } from "./record-times.js";
 import {
   historyProblems,
   problemsOf,
   retentionProblems,
   type WorkProblem,
 } from "./work-problems.js";
-import type { WorkSources } from "./work-sources.js";
 
 export interface WorkReading {
   readonly groups: readonly GroupHealth[];
@@ -32,28 +32,25 @@ export interface DescribedWork extends Pick<GroupWork, "memberCount" | "missingT
   readonly activity: readonly QueueActivity[];
 }
 
-export interface WorkWatchOptions extends Omit<WorkSources, "recordTimes"> {
-  readonly clock: ClientRuntime["clock"];
-}
-
 interface ReadOptions {
   readonly signal?: AbortSignalLike | undefined;
 }
 
 /** A whole reading ends after this time, and reports what it could not check. */
 const READING_TIMEOUT_MS = 8_000;
+const REQUEST_TIMEOUT_MS = 30_000;
 const CHECK_TIMEOUT_MS = 5_000;
 
 /** Reads the health of the work, once or repeatedly. */
 export class WorkWatch {
-  readonly #options: WorkWatchOptions & WorkSources;
-  readonly #deadLetters: DeadLetterCounter;
+  readonly #context: AdminContext;
+  readonly #clock: ClientRuntime["clock"];
   /** The groups without members, as of the previous reading. */
   #memberless = new Map<string, { readonly progress: number; readonly advancedAtMs: number }>();
 
-  constructor(options: WorkWatchOptions) {
-    this.#options = { ...options, recordTimes: recordTimesOf(options, options.clock) };
-    this.#deadLetters = new DeadLetterCounter(this.#options);
+  constructor(client: AdminContext["client"]) {
+    this.#context = { client, timeoutMs: REQUEST_TIMEOUT_MS };
+    this.#clock = client.runtime.clock;
   }
 
   /** `traffic` must include groups and topics. A check that fails becomes a problem. */
@@ -62,7 +59,7 @@ export class WorkWatch {
       const ranked = userGroups(traffic.groups).toSorted(byActivity);
       const [checked, deadLetters, hidden] = await Promise.all([
         this.groups(ranked, { signal: limit }),
-        this.#deadLetters.count(traffic, { nowMs: this.#options.clock.nowMs(), signal: limit }),
+        countDeadLetters(this.#context, traffic, limit),
         Promise.all([
           this.hidden("group", { signal: limit }),
           this.hidden("topic", { signal: limit }),
@@ -99,7 +96,7 @@ export class WorkWatch {
         name: "*",
       } as const;
       const { isAllowed, principal } = await this.#within(CHECK_TIMEOUT_MS, signal, (limit) =>
-        this.#options.admin.acls.check(question, { signal: limit }),
+        askAny(this.#context, "checkAccess", question, { signal: limit }),
       );
       if (isAllowed) {
         return [];
@@ -116,16 +113,16 @@ export class WorkWatch {
     groups: readonly GroupSummary[],
     { signal }: ReadOptions = {},
   ): Promise<GroupHealth[]> {
-    const { brokers, clock } = this.#options;
     const groupIds = groups.map(({ groupId }) => groupId);
     const { failure, found } = await this.#within(READING_TIMEOUT_MS, signal, async (limit) => {
-      const { error = "its coordinator has changed", groups: found } = await brokers.groups(
+      const { error = "its coordinator has changed", groups: found } = await collectWork(
+        this.#context,
         groupIds,
         limit,
       );
       return { found, failure: limit.aborted ? "no response in time" : reasonOf(error) };
     });
-    const [before, nowMs] = [this.#memberless, clock.nowMs()];
+    const [before, nowMs] = [this.#memberless, this.#clock.nowMs()];
     this.#memberless = new Map();
     return groups.map((group) => {
       const work = found.get(group.groupId);
@@ -145,25 +142,22 @@ export class WorkWatch {
 
   /** Describes one group with all its partitions. @throws MillraceError `GROUP_ID_NOT_FOUND`, ... */
   async describe(groupId: string, { signal }: ReadOptions = {}): Promise<DescribedWork> {
-    const { memberCount, missingTopics, partitions } = await this.#within(
-      undefined,
+    const { memberCount, missingTopics, partitions } = await describeWork(this.#context, groupId, {
       signal,
-      (limit) => this.#options.brokers.group(groupId, limit),
-    );
+    });
     const activity = partitions.flatMap(({ queue }) => queue?.activity ?? []);
     return { memberCount, missingTopics, partitions: partitions.map(partitionLagOf), activity };
   }
 
   /** Runs `work` with a signal that aborts with `outer`, or after the timeout. */
   async #within<Result>(
-    timeoutMs: number | undefined,
+    timeoutMs: number,
     outer: AbortSignalLike | undefined,
     work: (signal: AbortSignalLike) => Promise<Result>,
   ): Promise<Result> {
     const limit = new AbortSource();
     const abort = (): void => limit.abort("the check has ended");
-    const timer =
-      timeoutMs === undefined ? undefined : this.#options.clock.setTimer(timeoutMs, abort);
+    const timer = this.#clock.setTimer(timeoutMs, abort);
     const stopListening = onAbort(outer, abort);
     if (outer?.aborted === true) {
       abort();
@@ -171,7 +165,7 @@ export class WorkWatch {
     try {
       return await work(limit.signal);
     } finally {
-      timer?.cancel();
+      timer.cancel();
       stopListening();
     }
   }

@@ -224,12 +224,13 @@ it("measures every group with the same few requests, also on brokers without the
       expect(lines.filter(({ message }) => message.includes(" 7 records "))).toHaveLength(
         count / 10,
       );
-      return apis;
+      expect(apis.length).toBeLessThanOrEqual(30);
+      // The command repeats this one at the controller, unless it has reached that by chance.
+      return apis.filter((api) => api !== "describeCluster").sort();
     };
     const few = await requestsWith(100);
     expect(few).toContain("describeWork");
-    expect(few.length).toBeLessThanOrEqual(30);
-    expect((await requestsWith(1_000)).length).toBe(few.length);
+    expect(await requestsWith(1_000)).toEqual(few);
   }));
 
 it("checks all groups although one has committed an impossible count of late records", () =>

@@ -1,8 +1,7 @@
 // Retention and the unfinished jobs of a queue.
 
 import { loadMirrors } from "@millrace/broker";
-import { brokerFactsOf, ClusterWatch, planRemoval, WorkWatch } from "@millrace/client-admin";
-import { recordProbeOf } from "@millrace/client-consumer";
+import { ClusterWatch, planRemoval, WorkWatch } from "@millrace/client-admin";
 import { defineQueue, Millrace } from "millrace";
 import { expect, it } from "vitest";
 import { Site } from "../../harnesses/sim/site.js";
@@ -55,12 +54,7 @@ const heldLogs = async ({ admin }) => (await admin.describeStats({ include: ["to
 
 async function problemsOf({ admin, client }) {
   const traffic = await new ClusterWatch(admin).read({ include: ["groups", "topics"] });
-  const watch = new WorkWatch({
-    admin,
-    clock: client.runtime.clock,
-    brokers: brokerFactsOf(client),
-    probe: recordProbeOf(client),
-  });
+  const watch = new WorkWatch(client);
   return (await watch.read(traffic)).problems;
 }
 

@@ -453,18 +453,25 @@ describe("open dead letters", () => {
       expect(await planOf("cluster", { "log.retention.ms": "1d" })).not.toContain(loss);
     }));
 
-  it("stay in a topic whose first record, which has expired, was no letter", () =>
+  it.each([
+    [0, 0],
+    [30_000, 1],
+  ])("stay behind a first record that is no letter, and %i ms older", (ageMs, start) =>
     scenario(
       async (scene) => {
         await scene.admin.createTopic("charges-dead", { partitions: 1 });
         await scene.prod.write("charges-dead", ["a trial"]);
-        await scene.sleep(30_000);
+        await scene.sleep(ageMs);
         const queue = await withFailed(scene, 3, 1);
         await scene.sleep(30_000);
-        expect([await scene.startOf("charges-dead"), await queue.retryFailed()]).toEqual([1, 3]);
+        expect([await scene.startOf("charges-dead"), await queue.retryFailed()]).toEqual([
+          start,
+          3,
+        ]);
       },
       { broker: { "log.retention.ms": "20000" } },
-    ));
+    ),
+  );
 
   it("expire by their topic's own retention", () =>
     scenario(async (scene) => {

@@ -6,6 +6,7 @@ import { type FeatureContext, type RunningFeature, withServices } from "../featu
 import { type QueueShares, recordQueue } from "../queues/shared.js";
 import { HoldBounds } from "./bounds.js";
 import { expiryOf, lossesOf } from "./ended-holds.js";
+import { LetterPartitions } from "./letter-partitions.js";
 import * as operations from "./operations.js";
 import { RecordHolds } from "./record-holds.js";
 import { HoldRules } from "./rules.js";
@@ -17,13 +18,19 @@ export function holds(
   broker: FeatureContext & Partial<QueueShares>,
 ): RunningFeature<keyof typeof operations> {
   const rules = new HoldRules(broker);
-  const parts = { rules, bounds: new HoldBounds(broker), survey: new HoldSurvey(broker, rules) };
+  const letters = new LetterPartitions(broker.runtime.compute);
+  const parts = {
+    rules,
+    bounds: new HoldBounds(broker),
+    survey: new HoldSurvey(broker, rules, letters),
+  };
   return {
     operations: withServices({ ...broker, rules }, operations),
     kafkaOperations: {},
     extensions: {
       holds: new RecordHolds(broker, { ...parts, jobs: broker.heldJobs }),
       tombstoneHolds: new TombstoneHolds(broker, parts),
+      letters,
       groupHolds: groupHolds(broker),
     },
     shares: { holdRules: rules } satisfies HoldShares,

@@ -1,11 +1,10 @@
 // Finds the first record that a position needs. Markers and aborted records reach no reader, so a
 // group that has read everything else holds nothing.
 
-import { deadLetterHeaders, type LetterSpan, type Offset } from "@millrace/protocol";
+import type { LetterSpan, Offset } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
 import { firstRecordFrom } from "../../handlers/records/first-record.js";
-import { BatchCursor } from "../../partitions/batch-cursor.js";
-import { COMMITTED, type Partition } from "../../partitions/partition.js";
+import type { Partition } from "../../partitions/partition.js";
 
 /**
  * Returns the offset of the first committed record from `from` on that lies in no finished span; the
@@ -51,21 +50,4 @@ export async function visibleEndBefore(
     [low, high] = (await isBehindAll(probe)) ? [low, probe] : [probe + 1, high];
   }
   return high;
-}
-
-/**
- * Resolves to whether the partition's first record is a dead letter; to undefined without a record.
- * @throws MillraceError the errors of a read
- */
-export async function beginsWithLetter(
-  partition: Partition,
-  compute: Compute,
-): Promise<boolean | undefined> {
-  // A record on disk needs no object store.
-  const first =
-    (await firstRecordFrom(partition, partition.log.logStartOffset, compute)) ??
-    (await firstRecordFrom(partition, partition.logStartOffset, compute));
-  const cursor = new BatchCursor(partition, compute, "one batch");
-  const record = first && (await cursor.getIfStored(first.offset, COMMITTED))?.record(first.offset);
-  return record?.headers.some(({ key }) => key === deadLetterHeaders.topic);
 }

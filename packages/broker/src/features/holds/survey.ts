@@ -13,7 +13,8 @@ import { groupBy } from "@millrace/runtime";
 import { inParallel } from "../../partitions/in-parallel.js";
 import type { Partition } from "../../partitions/partition.js";
 import { knownEnd } from "../queues/shared.js";
-import { beginsWithLetter, firstNeeded } from "./first-needed.js";
+import { firstNeeded } from "./first-needed.js";
+import type { LetterPartitions } from "./letter-partitions.js";
 import { type HoldRules, isFirm, type Keeps } from "./rules.js";
 import type { HoldsBroker } from "./services.js";
 
@@ -48,10 +49,10 @@ const atStart = (kind: HoldKind, groupId = ""): Position => ({
 export class HoldSurvey {
   readonly #broker: HoldsBroker;
   readonly #rules: HoldRules;
-  /** Whether the first record was a letter, as of a log start. */
-  readonly #firstRecords = new WeakMap<Partition, { start: Offset; isLetter: boolean }>();
+  readonly #letters: LetterPartitions;
 
-  constructor(broker: HoldsBroker, rules: HoldRules) {
+  constructor(broker: HoldsBroker, rules: HoldRules, letters: LetterPartitions) {
+    this.#letters = letters;
     this.#broker = broker;
     this.#rules = rules;
   }
@@ -123,7 +124,7 @@ export class HoldSurvey {
       .queuesOf(topic)
       .filter((queue) => (queue === topic ? lacks(queue) : isSilent(queue)));
     const marks = deadLetterMarksGroup({ name: topic, topicId });
-    const hasLetters = keeps.letters && lacks(marks) && (await this.#beginsWithLetter(partition));
+    const hasLetters = keeps.letters && lacks(marks) && (await this.#letters.has(partition));
     const isUnknown =
       hasLetters === undefined ||
       (keeps.groups ? silent.size > 0 : keeps.letters && isSilent(marks));
@@ -132,23 +133,6 @@ export class HoldSurvey {
       ...(hasLetters === true ? [atStart("letters")] : []),
       ...(isUnknown ? [atStart("unanswered")] : []),
     ];
-  }
-
-  /** Letters have no marks until the first one is finished. Resolves to undefined if a read fails. */
-  async #beginsWithLetter(partition: Partition): Promise<boolean | undefined> {
-    const [known, start] = [this.#firstRecords.get(partition), partition.log.logStartOffset];
-    if (known?.isLetter === true || known?.start === start) {
-      return known.isLetter;
-    }
-    try {
-      const isLetter = await beginsWithLetter(partition, this.#broker.runtime.compute);
-      if (isLetter !== undefined) {
-        this.#firstRecords.set(partition, { start, isLetter });
-      }
-      return isLetter === true;
-    } catch {
-      return undefined;
-    }
   }
 
   async #fit(partition: Partition, position: Position): Promise<Holder> {

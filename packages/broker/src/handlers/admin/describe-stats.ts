@@ -7,10 +7,12 @@ import type { Needs } from "../../broker-services.js";
 import { idleMsOf, lagOf } from "../../coordinators/group-lags.js";
 import { statsSeriesNames } from "../../monitoring/node-stats.js";
 import { isStatsInterval } from "../../monitoring/stats-history.js";
+import { inParallel } from "../../partitions/in-parallel.js";
 import type { Partition } from "../../partitions/partition.js";
 import { type CountBudget, countRecords } from "../../partitions/record-count.js";
 import { onCluster } from "../../requests/authorization.js";
 import type { Access } from "../../security/access.js";
+import { within } from "../../util/within.js";
 import type { NativeOperation } from "../base/handler.js";
 import { shown } from "../groups/groups.js";
 import { historyExpiresBy } from "./history-retention.js";
@@ -58,6 +60,7 @@ export const describeStats: NativeOperation<"describeStats", Services> = {
     const exceededRetention: { topic: string; key: string }[] = [];
     const allLed = visible.flatMap((topic) => broker.partitions.ledOf(topic));
     const heldLogs = await heldLogsOf(broker, allLed, call.access);
+    const letterTopics = await letterTopicsOf(broker, allLed);
     const losses = (request.groups && broker.extensions.groupHolds?.losses()) || [];
     const endedHolds = shown(losses, call.access)
       .filter(({ topicId }) => topicId === null || !call.access.topicProblem(topicId, "describe"))
@@ -91,6 +94,7 @@ export const describeStats: NativeOperation<"describeStats", Services> = {
         ...(estimated.size > 0 && { estimatedTopics: [...estimated] }),
         ...(undelivered.length > 0 && { undelivered }),
         ...(exceededRetention.length > 0 && { exceededRetention }),
+        ...(letterTopics.length > 0 && { letterTopics }),
         ...(heldLogs.length > 0 && { heldLogs }),
         ...(endedHolds.length > 0 && { endedHolds }),
       },
@@ -98,6 +102,29 @@ export const describeStats: NativeOperation<"describeStats", Services> = {
     };
   },
 };
+
+/** The smallest logs come first, and a later request goes on where the time has ended. */
+async function letterTopicsOf(
+  { extensions: { letters }, runtime: { clock } }: Services,
+  led: readonly Partition[],
+): Promise<string[]> {
+  const own = led.filter(({ topic }) => !topic.startsWith("__"));
+  const unknown = own.filter((partition) => letters?.known(partition) === undefined);
+  const rank = ({ log, topic }: Partition): number =>
+    /dead|dlq|dlt/i.test(topic) ? -1 : log.sizeBytes;
+  const endMs = clock.monotonicMs() + COUNTING_MS_MAX;
+  await inParallel(
+    unknown.sort((one, other) => rank(one) - rank(other)),
+    async (partition) => {
+      if (letters !== undefined && clock.monotonicMs() < endMs) {
+        await within(clock, COUNTING_MS_MAX, letters.has(partition)).catch(() => undefined);
+      }
+    },
+  );
+  return [
+    ...new Set(own.filter((partition) => letters?.known(partition)).map(({ topic }) => topic)),
+  ];
+}
 
 function describeClients(broker: Services): StatsResponse["clients"] {
   return [...broker.clients()]

@@ -11,6 +11,7 @@ import {
   summaryOf,
   type WorkProblem,
   type WorkReading,
+  WorkWatch,
 } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
 import { quoteInput, zoneDoubt } from "@millrace/client-core";
@@ -23,7 +24,6 @@ import type { CommandContext } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";
 import { jsonText } from "../../terminal/json.js";
 import { escapeControls } from "../../terminal/text.js";
-import { workWatchOf } from "../groups/work-watch.js";
 
 interface HealthOptions extends ClientOptions {
   readonly strict?: boolean;
@@ -98,7 +98,7 @@ async function workProblems(
       describeStats: (options) => admin.describeStats(options),
     });
     const traffic = await watch.read({ include: ["groups", "topics"], points: 1, signal });
-    const { groups, problems } = await workWatchOf(client).read(traffic, { signal });
+    const { groups, problems } = await new WorkWatch(client).read(traffic, { signal });
     const ofNodes = nodeProblems(traffic).map(
       ({ message }): WorkProblem => ({ kind: "node", name: null, message }),
     );

@@ -1,7 +1,13 @@
 // `millrace groups describe NAME`: how far the group is in each partition, and who its members are.
 
 import type { DescribedWork, GroupDescription, GroupMember } from "@millrace/client-admin";
-import { missingTopicsText, type PartitionLag, verdictsOn, waitText } from "@millrace/client-admin";
+import {
+  missingTopicsText,
+  type PartitionLag,
+  verdictsOn,
+  WorkWatch,
+  waitText,
+} from "@millrace/client-admin";
 import { counted } from "@millrace/runtime";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
@@ -13,7 +19,6 @@ import type { Column } from "../../terminal/table.js";
 import type { Colors } from "../../terminal/terminal.js";
 import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";
-import { workWatchOf } from "./work-watch.js";
 
 const BAR_WIDTH = 12;
 
@@ -151,7 +156,7 @@ async function describeGroup(
   const { signal, terminal } = context;
   await withAdmin(context, options, async (admin, client) => {
     const group = await admin.describeGroup(name, { signal });
-    const work = await workWatchOf(client).describe(name, { signal });
+    const work = await new WorkWatch(client).describe(name, { signal });
     const { partitions } = work;
     if (options.json) {
       const isKnown = !partitions.some(({ isOffline }) => isOffline);

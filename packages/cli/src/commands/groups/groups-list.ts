@@ -1,7 +1,13 @@
 // `millrace groups list`
 
 import type { GroupListing } from "@millrace/client-admin";
-import { type GroupHealth, reasonForWaiting, userGroups, verdictsOn } from "@millrace/client-admin";
+import {
+  type GroupHealth,
+  reasonForWaiting,
+  userGroups,
+  verdictsOn,
+  WorkWatch,
+} from "@millrace/client-admin";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { jsonText } from "../../terminal/json.js";
@@ -11,7 +17,6 @@ import type { Column } from "../../terminal/table.js";
 import type { Colors } from "../../terminal/terminal.js";
 import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";
-import { workWatchOf } from "./work-watch.js";
 
 /** Groups whose lag is not known by then are listed without it. */
 const LAG_TIMEOUT_MS = 20_000;
@@ -58,7 +63,7 @@ async function listGroups(context: CommandContext, options: ClientOptions): Prom
   const { all, hidden } = await withAdmin(context, options, async (admin, client) => {
     const listed = await admin.listGroups({ signal });
     const limit = AbortSignal.any([signal, AbortSignal.timeout(LAG_TIMEOUT_MS)]);
-    const watch = workWatchOf(client);
+    const watch = new WorkWatch(client);
     const [health, problems] = await Promise.all([
       watch.groups(listed, { signal: limit }),
       watch.hidden("group", { signal: limit }),

@@ -18,6 +18,7 @@ import {
   type PartitionVerdict,
   reasonForWaiting,
   verdictsOn,
+  WorkWatch,
   waitText,
 } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
@@ -34,7 +35,6 @@ import { printTable } from "../../terminal/results.js";
 import type { Column } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";
-import { workWatchOf } from "../groups/work-watch.js";
 import { onlyTopicOf } from "./only-topic.js";
 import { printSteps, stepsOf } from "./queue-steps.js";
 
@@ -265,7 +265,7 @@ async function waitOf(
   { partition, topic }: QueueJob,
 ): Promise<PartitionVerdict | undefined> {
   try {
-    const { partitions: rows } = await workWatchOf(client).describe(queue, { signal });
+    const { partitions: rows } = await new WorkWatch(client).describe(queue, { signal });
     const own = verdictsOn(rows).filter(
       ({ row }) => row.topic === topic && row.partition === partition,
     );

@@ -2,14 +2,13 @@
 // picture of it.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { type ClusterTraffic, ClusterWatch } from "@millrace/client-admin";
+import { type ClusterTraffic, ClusterWatch, WorkWatch } from "@millrace/client-admin";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { parseSeconds } from "../../parse.js";
 import { FullScreen } from "../../terminal/full-screen.js";
 import { jsonText } from "../../terminal/json.js";
 import { withAdmin } from "../../with-admin.js";
-import { workWatchOf } from "../groups/work-watch.js";
 import { type ListName, listNames, type TopReading } from "./top-lists.js";
 import { type ScreenView, screenOf } from "./top-screen.js";
 
@@ -40,7 +39,7 @@ async function top(context: CommandContext, options: TopOptions): Promise<void> 
   const { signal, terminal } = context;
   await withAdmin(context, options, async (admin, client) => {
     const watch = new ClusterWatch(admin);
-    const workWatch = workWatchOf(client);
+    const workWatch = new WorkWatch(client);
     const readTraffic = (): Promise<ClusterTraffic> =>
       watch.read({ points: POINTS, include, signal });
     let [work] = await Promise.all([

@@ -138,10 +138,13 @@ function queueRecords(
   created: readonly CreatedTopic[],
 ): MetadataRecord[] {
   const groupId = topics[0]?.queue;
+  if (groupId === undefined) {
+    return [];
+  }
   const own = created.flatMap(({ topicId }, index) =>
     topicId === null ? [] : { topicId, retentionMs: topics[index]?.config[RETENTION_KEY] },
   );
-  if (groupId === undefined || own.length === 0) {
+  if (own.length === 0) {
     return [];
   }
   const claim = alterQueue(image, { groupId, newTopicIds: own.map(({ topicId }) => topicId) });

@@ -1,15 +1,8 @@
 // The checks on groups and dead letters, and the lag that this page has seen since it was opened.
 
-import {
-  brokerFactsOf,
-  type ShownProblem,
-  summaryOf,
-  type WorkReading,
-  WorkWatch,
-} from "@millrace/client-admin";
-import { recordProbeOf } from "@millrace/client-consumer";
+import { type ShownProblem, summaryOf, type WorkReading, WorkWatch } from "@millrace/client-admin";
 import type { ClusterTraffic } from "millrace";
-import { admin, cluster } from "./cluster.js";
+import { cluster } from "./cluster.js";
 import { lagHistory } from "./lag-history.js";
 import { link } from "./router.js";
 import { clusterWatch } from "./stats.js";
@@ -21,14 +14,7 @@ const watches = new WeakMap<object, WorkWatch>();
 
 export function workWatch(): WorkWatch {
   const client = cluster();
-  const watch =
-    watches.get(client) ??
-    new WorkWatch({
-      admin,
-      brokers: brokerFactsOf(client),
-      probe: recordProbeOf(client),
-      clock: client.runtime.clock,
-    });
+  const watch = watches.get(client) ?? new WorkWatch(client);
   watches.set(client, watch);
   return watch;
 }

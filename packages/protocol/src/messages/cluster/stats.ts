@@ -97,7 +97,12 @@ const heldLog = tuple({ topic: text(249), partition: count, ...holdFields });
 const endedHold = tuple({ groupId: text(), message: text() });
 
 export const describeStatsResponse = withOptional<
-  "estimatedTopics" | "undelivered" | "exceededRetention" | "heldLogs" | "endedHolds"
+  | "estimatedTopics"
+  | "undelivered"
+  | "exceededRetention"
+  | "heldLogs"
+  | "endedHolds"
+  | "letterTopics"
 >()(
   map({
     nodeId: int32,
@@ -128,6 +133,8 @@ export const describeStatsResponse = withOptional<
     heldLogs: sparse<readonly Infer<typeof heldLog>[] | undefined>(array(heldLog), undefined),
     /** With `groups`: those for which retention has stopped waiting, and which have not moved on. */
     endedHolds: sparse<readonly Infer<typeof endedHold>[] | undefined>(array(endedHold), undefined),
+    /** With `topics`: those in whose led partitions the node has found dead letters. */
+    letterTopics: sparse<readonly string[] | undefined>(array(text(249)), undefined),
     topics: array(topicStats),
   }),
 );

@@ -270,6 +270,10 @@ export const countLettersResponse = map({
   open: integer(0),
   /** The part of `open` that is offsets which no leader has read, and so may be no letters. */
   unread: integer(0),
+  /** The letters behind the last mark that the topic has deleted. */
+  deleted: sparse(integer(0), 0),
+  /** An open letter is older than half the topic's own `retention.ms`, which waits for no letter. */
+  isExpiring: sparse(boolean, false),
 });
 
 export const readFailuresRequest = withOptional<"wantsCount">()(

@@ -2,7 +2,7 @@
 
 import { errorFromItem } from "@millrace/client-core";
 import type { TopicImage } from "@millrace/controller";
-import { demandUpgradedBrokers, visibleTopic } from "@millrace/controller";
+import { demandUpgradedBrokers, topicConfig, visibleTopic } from "@millrace/controller";
 import {
   deadLetterMarksGroup,
   deadLetterTopicOf,
@@ -99,6 +99,34 @@ async function countOpen(
   return { count: (responses[0]?.count ?? jobs.size) + unread, unread };
 }
 
+/** Resolves to the open letters that the topic has deleted, and to whether it will soon delete more. */
+async function lossesOf(
+  broker: QueueBroker,
+  topic: TopicImage,
+): Promise<{ deleted: number; isExpiring: boolean }> {
+  const { finished } = await marksOf(broker, topic);
+  const retentionMs = Number(topicConfig(broker.controller.image, topic.name).get("retention.ms"));
+  const all = await Promise.all(
+    topic.partitions.map(async ({ partition }) => {
+      const [first] = finished.get(partition) ?? [];
+      const offset = first?.from === 0 ? first.to : 0;
+      const positions = [{ topicId: topic.topicId, partition, offset }];
+      const answer = await askNode(
+        broker,
+        leaderOf(broker, topic, partition),
+        "describePositions",
+        { positions },
+      );
+      const { ageMs = null, endOffset = 0, lag = 0 } = answer.positions[0] ?? {};
+      return { deleted: lag > 0 ? Math.max(0, endOffset - lag - offset) : 0, ageMs: ageMs ?? 0 };
+    }),
+  );
+  return {
+    deleted: all.reduce((sum, { deleted }) => sum + deleted, 0),
+    isExpiring: retentionMs > 0 && all.some(({ ageMs }) => ageMs > retentionMs / 2),
+  };
+}
+
 export const countLetters: NativeOperation<"countLetters", QueueBroker> = {
   authorize: { topic: "describe", whole: ({ topic }) => [topicResource(topic)] },
   audit: "none",
@@ -106,8 +134,12 @@ export const countLetters: NativeOperation<"countLetters", QueueBroker> = {
   async handle(broker, request) {
     await catchUp(broker);
     demandUpgradedBrokers(broker.controller.image, "a count of open letters");
-    const { count, unread } = await countOpen(broker, "", demandTopic(broker, request.topic));
-    return { body: { open: count, unread } };
+    const topic = demandTopic(broker, request.topic);
+    const [{ count, unread }, losses] = await Promise.all([
+      countOpen(broker, "", topic),
+      lossesOf(broker, topic),
+    ]);
+    return { body: { open: count, unread, ...losses } };
   },
 };
 
