@@ -20,8 +20,11 @@ export const outdated = signal<{ readonly atMs: number; readonly error: unknown 
 );
 
 const queryCache = new QueryCache({
-  onError(error) {
+  onError(error, query) {
     isLoginNeeded.value ||= isUnauthenticated(error);
+    if (voidsData(error)) {
+      query.setState({ data: undefined });
+    }
   },
 });
 
@@ -76,7 +79,7 @@ function useLoaded<T>(load: Load<T>, key: unknown, everyMs: number | "once"): Po
   const failure = useRef<unknown>(undefined);
   failure.current =
     error ?? (data === undefined && errorUpdatedAt > 0 ? failure.current : undefined);
-  return { data: voidsData(error) ? undefined : data?.value, error: failure.current };
+  return { data: data?.value, error: failure.current };
 }
 
 /**

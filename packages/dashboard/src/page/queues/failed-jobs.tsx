@@ -76,6 +76,7 @@ export function FailedJobs({
   return (
     <>
       <LetterActions
+        key={text}
         subject={text === "" ? all : "all matches"}
         disabled={failed === 0}
         choose={choose}

@@ -45,17 +45,23 @@ const columns: readonly Column<JobStep>[] = [
   { title: "Step", cell: ({ name }) => name },
   { title: "Kind", cell: ({ kind }) => kind },
   { title: "State", cell: ({ state }) => <State tone={tones[state]}>{state}</State> },
-  { title: "Tries", isNumber: true, cell: ({ tries }) => tries },
-  { title: "Finished", cell: ({ finishedAt }) => finishedAt && fullTime(finishedAt) },
-  { title: "Detail", cell: detailOf },
+  { title: "Tries", isNumber: true, cell: ({ tries }) => tries ?? "–" },
+  {
+    title: "Finished",
+    class: "minor",
+    cell: ({ finishedAt }) => finishedAt && fullTime(finishedAt),
+  },
+  { title: "Detail", class: "wide", cell: detailOf },
 ];
 
 /** It shows nothing for a queue without steps. */
 export function JobSteps({
   groupId,
+  isDelayed,
   name,
 }: {
   readonly groupId: string;
+  readonly isDelayed: boolean;
   readonly name: JobName;
 }): JSX.Element {
   const [awaited, setAwaited] = useState<{ readonly job: JobStatus; readonly wait: string }>();
@@ -63,7 +69,9 @@ export function JobSteps({
     async () => {
       const runs = await runsOn(cluster(), groupId);
       const job = runs && (await admin.queues.job(groupId, name));
-      return runs && job ? { job, ...(await runs.stepsOf(job)) } : null;
+      // The brokers describe an older job of a delayed job's id while that one is in the topic.
+      const isOlder = isDelayed && job?.state !== "delayed";
+      return runs && job && !isOlder ? { job, ...(await runs.stepsOf(job)) } : null;
     },
     2_000,
     [groupId, name],

@@ -131,6 +131,7 @@ export function JobView({
       {jobId && job && (
         <JobSteps
           groupId={groupId}
+          isDelayed={job.state === "delayed"}
           name={
             job.state !== "delayed" &&
             job.partition !== null &&

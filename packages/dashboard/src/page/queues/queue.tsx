@@ -68,7 +68,7 @@ export function QueueView({ groupId }: { readonly groupId: string }): JSX.Elemen
   ): JSX.Element => (
     <>
       <ListActions
-        key={listed}
+        key={`${listed} ${searchText()}`}
         groupId={groupId}
         source={source}
         state={listed}

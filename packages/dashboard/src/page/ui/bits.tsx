@@ -4,7 +4,7 @@ import { signal } from "@preact/signals";
 import type { ButtonHTMLAttributes, ComponentChildren, JSX } from "preact";
 import { useRef } from "preact/hooks";
 import { act } from "../data/actions.js";
-import { reason } from "../data/cluster.js";
+import { reason, userName } from "../data/cluster.js";
 import { isRefusal } from "../data/errors.js";
 import { Icon, type IconName } from "./icons.js";
 
@@ -181,6 +181,11 @@ interface Note {
 
 const notes = signal<readonly Note[]>([]);
 let lastNote = 0;
+
+// A failure stays until it is dismissed, and may name things that the next user may not see.
+userName.subscribe(() => {
+  notes.value = notes.peek().filter(({ isFailure }) => !isFailure);
+});
 
 function dismiss(id: number): void {
   notes.value = notes.value.filter((note) => note.id !== id);

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { generateKeyPairSync, sign } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { defineQueue } from "millrace";
 import { allow, type Cases, PASSWORD, times } from "./scene.js";
 
 export const accessCases: Cases = {
@@ -60,6 +61,26 @@ export const accessCases: Cases = {
     const created = (await admin.tokens.list()).find(({ owner }) => owner === "ada");
     await admin.tokens.revoke(created?.tokenId ?? "");
     await scene.loses("Copy this token now");
+  },
+
+  async "the next user does not see the failures of the last one"(scene) {
+    const root = await scene.startSecured();
+    const { acls, users } = root.admin();
+    await root.queue(defineQueue("salaries")).add(1);
+    await Promise.all(["ada", "eve"].map((name) => users.create(name, PASSWORD)));
+    await acls.add(
+      ["read topic:salaries", "describe group:salaries"].map((it) => allow("ada", it)),
+    );
+    await scene.open("queues/salaries");
+    await scene.logIn("ada");
+    await scene.press("Pause");
+    await scene.sees("Could not pause salaries");
+    await users.delete("ada");
+    await scene.page.getByRole("heading", { name: "Log in" }).waitFor();
+    await scene.open("topics");
+    await scene.logIn("eve");
+    await scene.sees("No topics found");
+    assert.doesNotMatch(await scene.page.locator("body").innerText(), /salaries/);
   },
 
   async "the login form drops the news of an outage when the broker is back"(scene) {

@@ -91,6 +91,19 @@ export const jobCases: Cases = {
     await scene.page.locator(".job-head").getByText("waiting").waitFor();
   },
 
+  async "the dialog for a search's matches ends with that search"(scene) {
+    const queue = (await scene.start()).queue(defineQueue("imports"));
+    await Promise.all(times(1_100, (at) => queue.add(at === 7 ? "needle" : "hay")));
+    await scene.open("queues/imports?state=waiting");
+    await scene.sees("Remove all 1,100…");
+    await scene.open("queues/imports?state=waiting&q=needle");
+    await scene.press("Remove all matches…");
+    await scene.sees("Remove 1 waiting job");
+    await scene.page.goBack();
+    await scene.sees("Remove all 1,100…");
+    assert.deepEqual(await scene.dialog.getByRole("heading").allInnerTexts(), []);
+  },
+
   async "a deleted queue is not paused"(scene) {
     const client = await scene.start();
     const { queues } = client.admin();

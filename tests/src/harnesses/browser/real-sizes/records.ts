@@ -178,6 +178,19 @@ export const recordCases: Cases = {
     await scene.sees("first");
   },
 
+  async "a deleted topic does not return when its broker stops"(scene) {
+    const server = await scene.broker();
+    const admin = scene.client(server.url).admin();
+    await admin.createTopic("notes", { partitions: 1 });
+    await scene.open("topics/notes/partitions");
+    await scene.sees("Add partitions…");
+    await admin.deleteTopic("notes");
+    await scene.sees("There is no topic notes");
+    await server.stop();
+    await scene.loses("There is no topic notes");
+    assert.equal(await scene.page.getByRole("link", { name: "Partitions" }).count(), 0);
+  },
+
   async "a closed send form stores nothing later"(scene) {
     const server = await scene.broker();
     const client = scene.client(server.url);

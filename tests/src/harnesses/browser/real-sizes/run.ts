@@ -12,10 +12,12 @@ import { jobCases } from "./jobs.js";
 import { letterCases } from "./letters.js";
 import { recordCases } from "./records.js";
 import { type Cases, Scene } from "./scene.js";
+import { stepCases } from "./steps.js";
 
 const cases: Cases = {
   ...recordCases,
   ...jobCases,
+  ...stepCases,
   ...letterCases,
   ...accessCases,
   ...clusterCases,

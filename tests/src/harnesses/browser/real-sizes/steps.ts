@@ -1,0 +1,54 @@
+// The steps on a job's page.
+
+import assert from "node:assert/strict";
+import { defineQueue, json, type Millrace } from "millrace";
+import { until } from "../../../support/process/until.js";
+import type { Cases } from "./scene.js";
+
+/** Resolves when the job `book` has written its pages and waits for an approval. */
+async function startBook(client: Millrace) {
+  const pages = client.queue(
+    defineQueue("pages", { data: json<number>(), result: json<number>() }),
+  );
+  const books = client.queue(defineQueue("books", { steps: true, result: json<unknown>() }));
+  void pages.work(({ data }) => data);
+  void books.work(async (job) => {
+    await job.step("plan", () => "<b>two pages</b>");
+    await job.children("write", pages, [1, 2]);
+    return await job.waitFor("approval", { timeoutMs: "7d" });
+  });
+  await books.add({}, { id: "book" });
+  await until(
+    "the wait",
+    async () => (await books.job("book")).waitingFor?.[0]?.name === "approval",
+  );
+  return books;
+}
+
+export const stepCases: Cases = {
+  async "a job shows its steps, and a notification ends its wait"(scene) {
+    const books = await startBook(await scene.start());
+    await scene.open("queues/books/books?id=book");
+    await scene.sees("2 of 2 done in pages, 0 failed");
+    await scene.sees("<b>two pages</b>");
+    assert.deepEqual(await scene.column("Steps", "State"), ["done", "done", "waiting"]);
+    await scene.look("steps");
+    await scene.press("Notify…");
+    await scene.dialog.getByLabel("Value").fill('{"by":"ada"}');
+    await scene.look("notify");
+    await scene.press("Notify");
+    assert.deepEqual(await books.result("book"), { by: "ada" });
+    await scene.loses("The job waits at");
+  },
+
+  async "a delayed job does not show the steps of the older job of its id"(scene) {
+    const books = await startBook(await scene.start());
+    await books.add({}, { id: "book", replace: true, delayMs: "1h" });
+    await scene.open("queues/books?state=delayed");
+    await scene.follow("book");
+    await scene.page.locator(".job-head").getByText("delayed").waitFor();
+    // The page asks for steps every two seconds.
+    await scene.page.waitForTimeout(3_000);
+    assert.doesNotMatch(await scene.page.locator("main").innerText(), /Notify|two pages/);
+  },
+};
