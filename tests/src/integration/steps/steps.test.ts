@@ -391,6 +391,22 @@ describe("children", () => {
     expect(runs.sort()).toEqual([0, 1, 1, 2]);
   });
 
+  it("that end without a note after days are noticed before their result expires", async () => {
+    const { state } = await start(fanOut(1));
+    await drain();
+    await broker.advance("5d");
+    await drain();
+    // This stand-in does not name its parent, so its worker sends no note.
+    const id = `${(await state()).steps[0].children.idPrefix}0`;
+    await client.queue(pages).remove(id);
+    await client.queue(pages).add(7, { id, replace: true, delayMs: 0 });
+    void client.queue(pages).work(({ data }) => data);
+    await client.queue(pages).result(id, patient);
+    await broker.advance("13h");
+    await drain();
+    expect(await state()).toMatchObject({ state: "done", result: [7] });
+  });
+
   it.each(["the SDK", "the command line"])(
     "end with a parent that %s removes, and so do theirs",
     async (by) => {

@@ -1,5 +1,5 @@
 // A call of `children`. The children's workers send notes. A removed or crashing child sends none, so the
-// parent also looks for them, at intervals that double.
+// parent also looks for them, at intervals that double up to a bound.
 
 import { mapBounded } from "@millrace/client-admin";
 import type { Transaction } from "@millrace/client-producer";
@@ -10,6 +10,8 @@ import type { StepRecord, WithValue } from "./run-log.js";
 
 export const CHILDREN_MAX = 1_000;
 const FIRST_LOOK_MS = 60_000;
+/** A child's result lasts a day by default, and a look must come before it expires. */
+const LOOK_MS_MAX = 12 * 3_600_000;
 
 /** The queue of the children, as a parent's worker uses it. */
 export interface ChildJobs {
@@ -93,7 +95,8 @@ export class Children implements Call {
       await log.append(() => this.#outcome(stored));
     } else {
       await this.#look(stored);
-      this.#lookAtMs = nowMs() + Math.max(FIRST_LOOK_MS, nowMs() - stored.added.atMs);
+      const waitedMs = nowMs() - stored.added.atMs;
+      this.#lookAtMs = nowMs() + Math.min(Math.max(FIRST_LOOK_MS, waitedMs), LOOK_MS_MAX);
     }
   }
 
