@@ -65,7 +65,7 @@ export class AttemptHistory {
     return this.#seriesStartMs !== undefined;
   }
 
-  /** Whether so many attempts have failed in a row that the time between them does not matter. */
+  /** True after a long series of failed attempts, however little time they took. */
   get hasBurst(): boolean {
     return this.isFailing && this.#seriesLength >= BURST_FAILURES;
   }

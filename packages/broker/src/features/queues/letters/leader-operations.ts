@@ -46,7 +46,7 @@ async function lostAmong(
   const cursor = new BatchCursor(partition, runtime.compute, READ_BYTES);
   const isCompacted = partitions.deleteRetentionMs(partition.topic) !== undefined;
   const areLost: boolean[] = [];
-  /** Of the batch that was read last. */
+  /** The timestamps of the batch that was read last. */
   const timestamps = new Map<Offset, number>();
   for (const { offset, timestamp } of places) {
     if (offset < partition.wholeLog.localStartOffset || offset >= partition.highWatermark) {
