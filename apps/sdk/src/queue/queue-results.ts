@@ -35,7 +35,7 @@ export class QueueResults<In, Out> {
       queue: this.#definition.name,
       topic: this.#topic,
       serde: this.#serde,
-      createTopic: async () => void (await ensureQueue(this.#parts, this.#definition, "worker")),
+      createTopic: async () => void (await ensureQueue(this.#parts, this.#definition, "results")),
     });
   }
 

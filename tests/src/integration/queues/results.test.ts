@@ -198,9 +198,10 @@ describe("a result", () => {
   });
 
   it("is stored without a second run, if its topic was deleted meanwhile", async () => {
-    const { client, queue, untilState } = await scene();
+    const { client, queue, untilState } = await scene({ maxRunning: 50 });
     await queue.ready();
     const handler = vi.fn(async (job) => {
+      await client.admin().queues.setLimits("reports", { maxRunning: 2 });
       await client.admin().deleteTopic("reports-results");
       return echo(job);
     });
@@ -209,6 +210,7 @@ describe("a result", () => {
     expect(await queue.result(jobId)).toEqual({ text: "kept" });
     await untilState(jobId, "done");
     expect(handler).toHaveBeenCalledOnce();
+    expect(await client.admin().queues.settings("reports")).toMatchObject({ maxRunning: 2 });
   });
 });
 

@@ -51,7 +51,7 @@ export function RemoveDialog(props: {
     const { offset, partition, topic } = job;
     const found = runs && (await admin.queues.job(groupId, { topic, partition, offset }));
     const isRemoved = await admin.queues.remove(groupId, job);
-    if (found && isRemoved) {
+    if (found && (isRemoved || found.state === "removed")) {
       await runs.endChildren(found);
     }
     notify(`${name} ${isRemoved ? "is removed" : "had ended already"}.`);

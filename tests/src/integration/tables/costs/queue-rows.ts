@@ -21,6 +21,7 @@ interface Call {
   call(queue: Mails, id: string): Promise<unknown>;
   /** The call is made once before its measurement, so that the broker knows what it may remember. */
   readonly isRepeat?: boolean;
+  readonly hasSteps?: true | undefined;
   readonly grows?: string;
   /** The number of jobs that it returns. Each may cost twice its data, and 1 kB. */
   readonly returns?: number;
@@ -33,12 +34,13 @@ const hourly = { everyMs: "1h" } as const;
 
 async function prepare(
   { backlog, client, sdk, world }: MeteredScene,
-  state: ListedState,
+  { hasSteps, state }: Call,
 ): Promise<Mails> {
   for (const topic of ["mails", "mails-dead", "mails-results"]) {
     await createTiered({ client, world }, topic);
   }
-  const queue = client.queue(sdk.defineQueue("mails", { result: sdk.json() }));
+  const options = { result: sdk.json(), ...(hasSteps && { steps: true }) };
+  const queue = client.queue(sdk.defineQueue("mails", options));
   const delayMs = state === "delayed" ? "1h" : undefined;
   for (let from = 0; from < backlog; from += BATCH_RECORDS) {
     await Promise.all(
@@ -140,6 +142,7 @@ const calls: Record<string, Call> = {
     grows: ALL_LETTERS,
     call: (queue) => queue.retryFailed(),
   },
+  notify: { state: "waiting", hasSteps: true, call: (queue, id) => queue.notify(id, "approval") },
   ready: { state: "waiting", call: (queue) => queue.ready() },
   pause: { state: "waiting", call: (queue) => queue.pause() },
   resume: { state: "waiting", call: (queue) => queue.pause().then(() => queue.resume()) },
@@ -172,12 +175,12 @@ const calls: Record<string, Call> = {
 export const queueRows: Record<string, Way> = waysOf(
   "queue",
   calls,
-  ({ call, grows, isRepeat, returns, state }, name) => ({
+  ({ call, grows, hasSteps, isRepeat, returns, state }, name) => ({
     covers: [`Queue.${name.split(" ")[0]}`],
     grows,
     bytesMax: returns && returns * (2 * VALUE.length + 1_000),
     measure: metered(async (scene) => {
-      const queue = await prepare(scene, state);
+      const queue = await prepare(scene, { call, hasSteps, state });
       if (isRepeat) {
         await call(queue, "");
       }
