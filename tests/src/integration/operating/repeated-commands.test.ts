@@ -166,6 +166,18 @@ const steps = [
     },
   ],
   [
+    "queues notify agents run approval true",
+    async () => (await found.agents.job("run", { steps: true })).steps.length,
+    1,
+    {
+      async before() {
+        found.agents = clients.main.queue(defineQueue("agents", { steps: true }));
+        await found.agents.ready();
+        await found.agents.add(1, { id: "run" });
+      },
+    },
+  ],
+  [
     "queues remove exports first",
     () => statesOf("exports", ["first", "second"]),
     ["removed", "waiting"],

@@ -233,7 +233,11 @@ describe("a delayed record", () => {
     expect(plain).toMatchObject({ offset: 0 });
     await using consumer = client.consumer({ topics: topic, from: { offset: 1 } });
     const record = (await consumer.records().next()).value;
-    expect(record.toJSON()).toMatchObject({ key: "k", value: "due", headers });
+    expect(record.toJSON()).toMatchObject({
+      key: "k",
+      value: "due",
+      headers: [...headers, { key: "__send.id" }],
+    });
     expect(record.timestamp).toBeGreaterThanOrEqual(due?.timestamp ?? Number.NaN);
     const { scheduled } = client.admin();
     const ids = async () => (await scheduled.list({ topic })).records.map(({ id }) => id);

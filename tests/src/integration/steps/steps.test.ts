@@ -482,7 +482,8 @@ describe("old steps", () => {
     // The last records of the run that has waited lie behind those of the failed one.
     await expect.poll(stored).toEqual(new Set(["fails", "third", "waits"]));
     isMended = true;
-    await queue.retryFailed();
+    // A bulk retry would leave it, because retention has deleted later jobs, which may have had its id.
+    await queue.retry("fails");
     await drain();
     await passDays(1);
     await expect.poll(stored).toEqual(new Set());

@@ -3,6 +3,7 @@
 import type { Admin, QueueAdmin, RateLimit } from "@millrace/client-admin";
 import { isMillraceError } from "@millrace/protocol";
 import { type Command, Option } from "commander";
+import { assuming } from "../../assumptions.js";
 import { CliError, usageError } from "../../cli-error.js";
 import type { CliCommand, ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
@@ -19,6 +20,11 @@ import {
 } from "./running-limits.js";
 
 type Options = ClientOptions & { readonly new?: boolean };
+
+const parseLock = assuming(
+  (text) => (text === "default" ? undefined : parseDurationMs.assumption(text)),
+  (text: string) => (text === "default" ? "none" : parseDurationMs(text)),
+);
 
 /** A mistyped name must not look like a paused queue. @throws CliError */
 async function requireKnown(
@@ -210,9 +216,7 @@ export const queuesLimitCommand: Definition = (command) =>
       parseRunningLimit,
     )
     .option("--per-key <rate>", "the jobs with one key per period, or none", parseRateLimit)
-    .option("--lock <duration>", "how long a job stays with a silent worker, or default", (text) =>
-      text === "default" ? "none" : parseDurationMs(text),
-    )
+    .option("--lock <duration>", "how long a job stays with a silent worker, or default", parseLock)
     .examples([
       "millrace queues limit mailers 100/s",
       "millrace queues limit webhooks --per-key 5/s",
