@@ -20,7 +20,7 @@ export interface DeadLetterCount {
   readonly failure: string | null;
 }
 
-/** A topic with such a name is reported if a leader that could tell more is down. */
+/** A topic with such a name is reported if a leader that could tell more is down, or not upgraded yet. */
 const likelyName = /dead|dlq|dlt/i;
 
 export function countDeadLetters(
@@ -30,11 +30,12 @@ export function countDeadLetters(
 ): Promise<DeadLetterCount[]> {
   const groupIds = new Set(groups.map(({ groupId }) => groupId));
   const found = new Set(nodes.flatMap((node) => node?.letterTopics ?? []));
+  const hasOldNode = nodes.some((node) => node !== undefined && node.letterTopics === undefined);
   const names = topics.flatMap(({ ledCount, name, partitionCount, records }) => {
     const isKnown = found.has(name) || groupIds.has(DEAD_LETTER_MARKS_PREFIX + name);
-    return (ledCount < partitionCount ? isKnown || likelyName.test(name) : isKnown && records > 0)
-      ? name
-      : [];
+    const isLed = ledCount >= partitionCount;
+    const isLikely = (hasOldNode || !isLed) && likelyName.test(name);
+    return (isKnown || isLikely) && (records > 0 || !isLed) ? name : [];
   });
   return mapBounded(names.sort(), async (topic) => {
     try {

@@ -14,6 +14,7 @@ function setUp(change = {}) {
     seesAll: true,
     work: {},
     letters: {},
+    nodes: [{ letterTopics: ["failed"] }],
     failure: undefined as Error | undefined,
     ...change,
   };
@@ -60,7 +61,7 @@ function setUp(change = {}) {
         ledCount: 1,
         partitionCount: 1,
       })),
-      nodes: [{ letterTopics: ["failed"] }],
+      nodes: state.nodes,
     } as unknown as ClusterTraffic);
   const stall = async (memberCount: number) => (await read(memberCount)).groups[0]?.stall;
   return { state, read, stall, watch };
@@ -112,6 +113,11 @@ test("dead letters are counted where a broker has found them, whatever the topic
   const { deadLetters, problems } = await setUp({ committed: 10 }).read(1, ["failed", "deadlines"]);
   expect(deadLetters).toEqual([{ topic: "failed", open: 7, isUpperBound: false, failure: null }]);
   expect(problems).toMatchObject([{ kind: "dead-letters", name: "failed" }]);
+});
+
+test("dead letters are asked for by their topic's name while a broker is not upgraded", async () => {
+  const { deadLetters } = await setUp({ nodes: [{}] }).read(1, ["mails", "mails-dead"]);
+  expect(deadLetters).toMatchObject([{ topic: "mails-dead" }]);
 });
 
 test("a dead letter past half of its retention is announced", async () => {

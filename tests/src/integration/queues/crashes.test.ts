@@ -139,7 +139,7 @@ describe("a job that blocks the event loop beyond its lock", () => {
     World.run(async (world) => {
       const { runs, warnings } = await runBlocking(world, ignore);
       expect(runs).toBe(2);
-      expect(warnings).toContainEqual(expect.stringMatching(/event loop.*lock\.duration\.ms/));
+      expect(warnings).toContainEqual(expect.stringMatching(/event loop.*lockMs/));
     }, shortLocks));
 
   it("runs again if its handler may have stopped at the aborted signal", () =>

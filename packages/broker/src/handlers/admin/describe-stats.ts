@@ -94,7 +94,7 @@ export const describeStats: NativeOperation<"describeStats", Services> = {
         ...(estimated.size > 0 && { estimatedTopics: [...estimated] }),
         ...(undelivered.length > 0 && { undelivered }),
         ...(exceededRetention.length > 0 && { exceededRetention }),
-        ...(letterTopics.length > 0 && { letterTopics }),
+        ...(request.topics && { letterTopics }),
         ...(heldLogs.length > 0 && { heldLogs }),
         ...(endedHolds.length > 0 && { endedHolds }),
       },

@@ -117,7 +117,10 @@ async function lossesOf(
         "describePositions",
         { positions },
       );
-      const { ageMs = null, endOffset = 0, lag = 0 } = answer.positions[0] ?? {};
+      const { ageMs = null, endOffset = 0, errorCode = 0, lag = 0 } = answer.positions[0] ?? {};
+      if (errorCode !== 0) {
+        throw errorFromItem({ errorCode, errorMessage: null });
+      }
       return { deleted: lag > 0 ? Math.max(0, endOffset - lag - offset) : 0, ageMs: ageMs ?? 0 };
     }),
   );
