@@ -1,6 +1,6 @@
 // The dashboard's schema views, and registered records under the page's content security policy.
 
-import type { Millrace } from "millrace";
+import { defineQueue, type Millrace } from "millrace";
 import { avro } from "millrace/avro";
 import { protobuf } from "millrace/protobuf";
 import type { Page } from "playwright-core";
@@ -90,6 +90,9 @@ async function sendDecimal(page: Page, client: Millrace, base: string): Promise<
   await sendValue(page, '{"total":"1200"}');
   await page.getByRole("dialog").waitFor({ state: "detached" });
   await page.getByRole("button", { name: '{"total":"1200.00"}' }).waitFor();
+  await client.queue(defineQueue("fees")).ready();
+  await page.goto(`${base}/#/queues/fees?state=waiting&q=1200.00`);
+  await page.getByRole("table", { name: "waiting jobs" }).getByRole("link").first().waitFor();
 }
 
 async function refuseMistypedJson(page: Page, client: Millrace, base: string): Promise<void> {

@@ -15,6 +15,7 @@ function sourceOf(values: readonly string[], ids: Record<number, string> = {}) {
   }));
   return {
     list: async (after, { limit }) => jobs.slice((after?.offset ?? -1) + 1).slice(0, limit),
+    decode: async () => [],
     complete: async (job) =>
       job.jobId === "lost" ? job : { ...job, value: bytes(values[job.offset]) },
   };
@@ -38,4 +39,11 @@ it("searches whole values, and names the jobs that it could not read whole", asy
   const source = sourceOf([long, `${long}needle`, `${long}needle`], { 2: "lost" });
   const { jobs, unsure } = await readMatches(source, search);
   expect([offsetsOf(jobs), offsetsOf(unsure)]).toEqual([[1], [2]]);
+});
+
+it("searches the JSON of values with a schema, and names those that it could not decode", async () => {
+  const parts = [{ json: '{"kind":"NEEDLE"}' }, { json: "{}" }, { problem: "no access" }];
+  const source = { ...sourceOf(["a", "b", "c"]), decode: async ({ offset }) => [parts[offset]] };
+  const { jobs, unsure } = await readMatches(source, search);
+  expect([offsetsOf(jobs), offsetsOf(unsure)]).toEqual([[0], [2]]);
 });

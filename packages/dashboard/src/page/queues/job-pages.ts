@@ -1,5 +1,6 @@
 // Turns a list that the brokers give in steps into pages of the jobs that match a search.
 
+import type { DecodedPart } from "@millrace/client-schemas";
 import type { QueueJob, ScheduledRecord } from "millrace";
 import type { ListPosition } from "../data/queues.js";
 
@@ -15,6 +16,8 @@ export interface JobSource<J> {
   ): Promise<readonly J[]>;
   /** Reads the whole key and value of a listed job, as far as the brokers give them. */
   complete(job: J): Promise<J>;
+  /** Decodes a key and a value that have a registered schema. */
+  decode(job: J): Promise<readonly DecodedPart[]>;
   /** Default: all listed jobs belong to the view. */
   readonly includes?: (job: J) => boolean;
 }
@@ -41,6 +44,9 @@ function hasText(job: Job, text: string): boolean {
   );
 }
 
+const hasJson = (parts: readonly DecodedPart[], text: string): boolean =>
+  parts.some((part) => "json" in part && part.json.toLowerCase().includes(text.toLowerCase()));
+
 const isPartial = (job: Job): boolean =>
   (job.value?.length ?? 0) < job.valueBytes || job.key?.length === LISTED_BYTES;
 
@@ -49,6 +55,23 @@ const abridged = <J extends Job>(job: J): J => ({
   ...job,
   value: job.value?.slice(0, LISTED_BYTES) ?? null,
 });
+
+async function judge<J extends Job>(
+  source: JobSource<J>,
+  listed: J,
+  text: string,
+): Promise<{ job: J; list: "jobs" | "unsure" | undefined }> {
+  const job = isPartial(listed) && !hasText(listed, text) ? await source.complete(listed) : listed;
+  if (hasText(job, text)) {
+    return { job, list: "jobs" };
+  }
+  const parts = await source.decode(job);
+  if (hasJson(parts, text)) {
+    return { job, list: "jobs" };
+  }
+  const isUnsure = isPartial(job) || parts.some((part) => "problem" in part);
+  return { job, list: isUnsure ? "unsure" : undefined };
+}
 
 interface Search<J> {
   readonly text: string;
@@ -69,12 +92,9 @@ export async function readMatches<J extends Job>(
     const step = await source.list(last, { limit, withValue: text !== "", signal });
     for (const listed of step.filter(source.includes ?? (() => true))) {
       signal.throwIfAborted();
-      const job =
-        isPartial(listed) && !hasText(listed, text) ? await source.complete(listed) : listed;
-      if (hasText(job, text)) {
-        found.jobs.push(abridged(job));
-      } else if (isPartial(job)) {
-        found.unsure.push(abridged(job));
+      const { job, list } = await judge(source, listed, text);
+      if (list !== undefined) {
+        found[list].push(abridged(job));
       }
       found.searched += 1;
       if (found.jobs.length === most) {

@@ -5,6 +5,7 @@ import { admin } from "../data/cluster.js";
 import { endOf, findScheduled, type JobList, listJobs, queryOf } from "../data/queues.js";
 import { delayedJobId, parseScheduleId } from "../data/shared.js";
 import { findRecord } from "../records/find-record.js";
+import { decodedParts } from "../schemas/decoded-records.js";
 import type { DelayedJob, JobSource, StoredJob } from "./job-pages.js";
 
 /** Reads a done job's result, which also has its attempts and times. */
@@ -37,6 +38,7 @@ export const storedJobs = (
     const found = await findRecord(job.topic, job.partition, job.offset);
     return "record" in found ? { ...job, key: found.record.key, value: found.record.value } : job;
   },
+  decode: decodedParts,
 });
 
 function delayedJobOf(record: ScheduledRecord): DelayedJob {
@@ -68,5 +70,6 @@ export const delayedJobs = (topics?: readonly string[]): JobSource<DelayedJob> =
     return (await admin.scheduled.list({ topic, after, limit, signal })).records.map(delayedJobOf);
   },
   complete: async (job) => (await findDelayed(job.topic, job.id)) ?? job,
+  decode: decodedParts,
   includes: ({ topic }) => topics?.includes(topic) !== false,
 });

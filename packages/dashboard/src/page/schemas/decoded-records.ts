@@ -26,6 +26,15 @@ export const loadSchemas = (records: Iterable<ConsumerRecord>): Promise<void> =>
 export const decodedPart = (record: ConsumerRecord, part: RecordPart): DecodedPart | undefined =>
   decoder().decode(record, part);
 
+/** Resolves to the parts of a listed job that have a schema's id. A list has no headers. */
+export async function decodedParts(
+  job: Pick<ConsumerRecord, "key" | "topic" | "value">,
+): Promise<DecodedPart[]> {
+  const record = { ...job, headers: [] };
+  await decoder().prepare([record]);
+  return (["key", "value"] as const).flatMap((part) => decoder().decode(record, part) ?? []);
+}
+
 /** Returns the JSON of a registered key or value, and the stored bytes of any other. */
 export function shownBytes(record: ConsumerRecord, part: RecordPart): Uint8Array | null {
   const decoded = decodedPart(record, part);
