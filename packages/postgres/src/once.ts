@@ -175,12 +175,14 @@ export function once<Item extends Handled, Result, Tx extends PgClient>(
       if (context?.signal?.aborted) {
         throw context.signal.reason;
       }
-      if (codec !== undefined) {
+      const encoded = codec && base64Of(codec.encode(value));
+      if (encoded !== undefined) {
         const text = `update millrace_once set result = decode($1::text, 'base64') where ${isOwn}`;
-        await tx.query(text, [base64Of(codec.encode(value))]);
+        await tx.query(text, [encoded]);
       }
       await commit();
-      return value;
+      // As with a step, the first run gets what a repeat would.
+      return hasSteps(item) ? decodeValue(bytesOf(encoded ?? null)) : value;
     });
     await sweep();
     return result as Result;

@@ -226,6 +226,19 @@ describe.skipIf(lacksPostgres())("once", () => {
     },
   );
 
+  it("gives the first run and a repeat the same JSON in a queue with steps", async () => {
+    const pool = await connect();
+    await using broker = await createTestBroker();
+    const queue = broker.client().queue(defineQueue("agents", { steps: true }));
+    const handler = once(pool, "agents", () => new Date(0));
+    const values = [];
+    void queue.work(async (job, context) => {
+      values.push(await handler(job, context), await handler(job, context));
+    });
+    await queue.add(1);
+    await expect.poll(() => values).toEqual(Array(2).fill("1970-01-01T00:00:00.000Z"));
+  });
+
   it("refuses steps in its transaction, and works within a step", async () => {
     const pool = await connect();
     await using broker = await createTestBroker();
