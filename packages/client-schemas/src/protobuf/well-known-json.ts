@@ -122,7 +122,12 @@ const anyValue: WellKnownJson = {
   kinds: ["array", "object", "symbol"],
   takesNull: true,
   fromJson(value) {
-    if (typeof value === "bigint" && BigInt(Number(value)) !== value) {
+    // A large double is printed with its shortest digits, which must be accepted again.
+    if (
+      typeof value === "bigint" &&
+      BigInt(Number(value)) !== value &&
+      String(Number(value)) !== String(value)
+    ) {
       throw new DataError(`a Value is a double, which would round ${value}; write it as a string`);
     }
     return { [valueFieldOf(value)]: value };
