@@ -37,11 +37,15 @@ export function tlsDefaults(sources: TlsSources): Pick<CommandDefaults, "current
     cert: readPem(files.cert, "CERTIFICATE", "the certificate to log in with"),
     key: readPem(files.key, "PRIVATE KEY", "that certificate's key"),
   });
-  const tls = read();
+  let latest = read();
   // A pipe can be read only once, and a script may remove its temporary files.
   const isFile = (path: string): boolean =>
     statSync(path, { throwIfNoEntry: false })?.isFile() === true;
-  return { tls, currentTls: () => (isFile(files.cert) && isFile(files.key) ? read() : tls) };
+  const currentTls = (): TlsTrust => {
+    latest = isFile(files.cert) && isFile(files.key) ? read() : latest;
+    return latest;
+  };
+  return { tls: latest, currentTls };
 }
 
 function trustIn({ env, option, profile }: TlsSources): TlsTrust | undefined {
