@@ -57,7 +57,10 @@ it("the architecture's picture of the features has exactly their imports, all do
 });
 
 it("the reference has a row for each code of a problem", () => {
-  const rows = read("docs/reference/problems.md").matchAll(/^\| `([a-z-]+)` \|/gm);
+  const [, table = ""] = read("docs/reference/cluster.md").split(
+    "## Codes of a cluster's problems",
+  );
+  const rows = table.slice(0, table.indexOf("\n## ")).matchAll(/^\| `([a-z-]+)` \|/gm);
   expect(Array.from(rows, ([, code]) => code)).toEqual(problemCodes);
 });
 

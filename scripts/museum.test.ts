@@ -1,10 +1,14 @@
-// docs/internals/museum.md says that each failure has a test of its name. The linked files have to hold the names.
+// The museum in docs/internals/verification.md says that each failure has a test of its name.
+// The linked files have to hold the names.
 
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 
-const museum = new URL("../docs/internals/museum.md", import.meta.url);
+const museum = new URL("../docs/internals/verification.md", import.meta.url);
 const rows = readFileSync(museum, "utf8")
+  .split(/^## /m)
+  .filter((section) => section.startsWith("The museum of bugs"))
+  .join()
   .split("\n")
   .filter((line) => line.startsWith("| **"))
   .map((line) => {

@@ -46,13 +46,20 @@ const readers = [
     "docs/guides/designing-topics.md",
     "docs/operate/erasing-records.md",
     "docs/operate/security.md#Change the cluster secret",
-    "docs/operate/switch-over.md",
+    "docs/operate/mirrors.md",
   ],
-  ["docs/install.md#On a machine", "docs/operate/backups.md", "docs/operate/tiered-storage.md"],
+  ["docs/install.md#On a machine", "docs/operate/backups.md"],
   ["docs/operate/deployment.md"],
   ["docs/tutorial.md"],
-  ["docs/install.md#From a git URL", "docs/guides/development.md"],
+  ["docs/install.md#From a git URL", "docs/guides/testing.md#On your machine"],
 ];
+
+/** The previous release had these subjects on further pages. */
+const previousPages = {
+  "docs/operate/mirrors.md": ["docs/operate/switch-over.md"],
+  "docs/operate/backups.md": ["docs/operate/backups.md", "docs/operate/tiered-storage.md"],
+  "docs/guides/testing.md#On your machine": ["docs/guides/development.md"],
+};
 
 const { positionals: wanted, values: flags } = parseArgs({
   allowPositionals: true,
@@ -62,9 +69,9 @@ const unknown = wanted.find((page) => !readers.flat().includes(page));
 if (unknown !== undefined) {
   throw new Error(`no reader follows ${unknown}; they follow ${readers.flat().join(", ")}`);
 }
-const chosen = readers.filter(
-  (pages) => wanted.length === 0 || pages.some((page) => wanted.includes(page)),
-);
+const chosen = readers
+  .filter((pages) => wanted.length === 0 || pages.some((page) => wanted.includes(page)))
+  .map((pages) => (flags.previous ? pages.flatMap((page) => previousPages[page] ?? page) : pages));
 const packages = flags.tarballs ? '"$CLONE"/tarballs/*.tgz' : '"$CLONE/deploy/millrace.tgz"';
 
 /** Sections for a clone, for several machines or for a damaged disk, and those that take minutes. */

@@ -1,6 +1,6 @@
 // npm run verify -- NAME [options]
 //
-// Runs one of the long harnesses of docs/internals/verification.md and fault-runs.md. Without a
+// Runs one of the long harnesses of docs/internals/verification.md. Without a
 // name it lists them.
 
 import { fileURLToPath } from "node:url";

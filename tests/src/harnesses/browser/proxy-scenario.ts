@@ -57,7 +57,7 @@ async function runBehind(
   let server = await start(0);
   await using _broker = { [Symbol.asyncDispose]: () => server.stop() };
   const address = `127.0.0.1:${await freePort()}`;
-  const configuration = (await codeIn("reference/http.md", proxy.language))
+  const configuration = (await codeIn("reference/keys-and-http.md", proxy.language))
     .replace("listen 80", `listen ${address}`)
     .replace("log.example.com", `http://${address}`)
     .replace("localhost:9092", `127.0.0.1:${server.port}`);

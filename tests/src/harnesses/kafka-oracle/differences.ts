@@ -1,5 +1,5 @@
 // The one table of differences from Apache Kafka that the comparison allows. A row that no response
-// needs fails the comparison. docs/reference/kafka-protocol.md shows the table:
+// needs fails the comparison. docs/reference/kafka.md shows the table:
 // run `npm run verify -- kafka --docs`.
 
 import type { ApiName } from "@millrace/kafka-protocol";
@@ -202,7 +202,7 @@ export const allowedDifferences: readonly AllowedDifference[] = [
   {
     topic: "keys of brokers and groups",
     behaviour:
-      "Only [cluster settings](../operate/cluster-settings.md#kafkas-tools) and the `share.*` keys of [queues](../guides/kafka.md#share-groups) can change. Deleting another key of a broker succeeds.",
+      "Only [cluster settings](../operate/cluster.md#kafkas-tools) and the `share.*` keys of [queues](../guides/kafka.md#share-groups) can change. Deleting another key of a broker succeeds.",
     reason: "A broker reads the other keys at its start.",
     covers: at(/^describeConfigs: some keys: \/results\/group\/.*\/readOnly$/, millraceHas(true)),
   },

@@ -1,20 +1,15 @@
-// Writes the table of allowed differences into docs/reference/kafka-protocol.md.
+// Writes the table of allowed differences into docs/reference/kafka.md.
 
 import { allowedDifferences } from "./differences.js";
 
-export const documentationFile = new URL(
-  "../../../../docs/reference/kafka-protocol.md",
-  import.meta.url,
-);
+export const documentationFile = new URL("../../../../docs/reference/kafka.md", import.meta.url);
 
 const section = /(?<=<!-- npm run verify -- kafka --docs -->\n).*?(?=<!-- end -->)/s;
 
 /** Returns the page with the current table between its two markers. */
 export function withDifferences(page: string): string {
   if (!section.test(page)) {
-    throw new Error(
-      "docs/reference/kafka-protocol.md lacks the markers around the table of differences",
-    );
+    throw new Error("docs/reference/kafka.md lacks the markers around the table of differences");
   }
   const rows = allowedDifferences.map(
     ({ behaviour, reason, topic }) => `| ${topic} | ${behaviour} | ${reason} |\n`,

@@ -12,7 +12,7 @@ import { readRecording, recordingFile, transcribe, writeRecording } from "./tran
 const usage = `usage: npm run verify -- kafka [--record | --recorded | --docs]
   --record    also stores Kafka's responses, for the test that runs without Java
   --recorded  compares with the stored responses, and starts no Kafka
-  --docs      only writes the allowed differences into docs/reference/kafka-protocol.md`;
+  --docs      only writes the allowed differences into docs/reference/kafka.md`;
 
 async function askKafka(): Promise<string> {
   const kafka = await startKafka(sharedConfig);

@@ -25,7 +25,7 @@ it("reports an advertised version that no scenario compares", () => {
   );
 });
 
-it("has the allowed differences in docs/reference/kafka-protocol.md", () => {
+it("has the allowed differences in docs/reference/kafka.md", () => {
   const page = readFileSync(documentationFile, "utf8");
   expect(page).toBe(withDifferences(page));
 });

@@ -1,4 +1,4 @@
-// Compares the results of a case record by record. docs/guides/streams-differences.md has the reason for
+// Compares the results of a case record by record. docs/reference/kafka.md has the reason for
 // each allowance.
 
 import { type Case, lineOf } from "./cases.js";

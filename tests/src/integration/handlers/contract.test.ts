@@ -1,4 +1,4 @@
-// The rules of docs/guides/handlers.md, for every way in which the SDK runs users' code.
+// The rules of docs/guides/consuming.md, for every way in which the SDK runs users' code.
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import { beforeAll, describe, expect, it } from "vitest";

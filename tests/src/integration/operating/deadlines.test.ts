@@ -1,5 +1,5 @@
 // A user comes back just after a deadline. The result is harmless, or it was announced.
-// docs/reference/deadlines.md lists these states.
+// docs/reference/limits.md lists these states.
 
 import { silentLogger } from "@millrace/runtime";
 import { Simulation } from "@millrace/runtime/sim";

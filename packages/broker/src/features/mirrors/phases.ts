@@ -1,5 +1,5 @@
 // The states of a mirror and the phases of its topics, with their transitions. An operator changes
-// the state, and the planner then moves each topic through its phases. docs/internals/terms.md
+// the state, and the planner then moves each topic through its phases. docs/internals/architecture.md
 // defines the words.
 
 import type { MetadataImage } from "@millrace/controller";

@@ -225,7 +225,7 @@ class World {
 
   #compacted(admin: Admin, runtime: ServerRuntime): Promise<string | undefined> {
     this.#phase = "waiting for the compacted topic";
-    // A broker keeps its tombstones for as long as its clock is behind (docs/reference/clocks.md).
+    // A broker keeps its tombstones for as long as its clock is behind (docs/reference/limits.md).
     this.correctedClocks = this.host.correctSlowClocks();
     const clients = { surroundings: this.#simulation, runtime, bootstrap: this.host.urls, admin };
     return new CompactedTopic(clients).check();
