@@ -41,6 +41,11 @@ export const aTransaction: Rule<OutboxTransaction> = (value, name) => {
       `${name}: a pool would commit the row by itself; pass the client that has begun the transaction`,
     );
   }
+  if (Object(value).getTransactionStatus?.() === "I") {
+    throw refusal(
+      `${name}: the client has no open transaction, so the row would commit by itself; await its "begin" first`,
+    );
+  }
   return rule<OutboxTransaction>(
     "a client of pg, or a function (text, values) that runs a statement in the transaction",
     (tx) => typeof tx === "function" || typeof Object(tx).query === "function",
@@ -65,16 +70,14 @@ export function throwExplained(error: unknown): never {
     : error;
 }
 
-/** Runs statements without parameters in one round trip, and returns the result of the last. */
-export async function lastResultOf(tx: PgClient, statements: readonly string[]): Promise<PgResult> {
-  const results = await tx.query(statements.join(";\n")).catch(throwExplained);
-  return [results].flat().at(-1) as PgResult;
-}
+/** Runs statements without parameters in one round trip. */
+export const resultsOf = async (tx: PgClient, statements: readonly string[]): Promise<PgResult[]> =>
+  [await tx.query(statements.join(";\n")).catch(throwExplained)].flat();
 
-/** Calls `work` with a connection. A transaction that it leaves open is rolled back. */
+/** Calls `work` with a connection. A transaction that `work` has not committed is rolled back. */
 export async function withConnection<T, Tx extends PgClient>(
   pool: PgPool<Tx>,
-  work: (tx: Tx, commit: () => Promise<void>) => Promise<T>,
+  work: (tx: Tx, commit: (...before: string[]) => Promise<void>) => Promise<T>,
 ): Promise<T> {
   const tx = await pool.connect();
   let isCommitted = false;
@@ -82,14 +85,9 @@ export async function withConnection<T, Tx extends PgClient>(
   const ignore = (): void => undefined;
   tx.on("error", ignore);
   try {
-    return await work(tx, async () => {
-      const { command } = await tx.query("commit");
+    return await work(tx, async (...before) => {
+      await resultsOf(tx, [...before, "commit"]);
       isCommitted = true;
-      if (command !== "COMMIT") {
-        throw new Error(
-          "PostgreSQL has rolled the transaction back, because a statement in it failed; let that error reach the handler's caller, or use a savepoint",
-        );
-      }
     });
   } finally {
     const isClean =

@@ -7,8 +7,8 @@ import {
   base64Of,
   bytesOf,
   keepTime,
-  lastResultOf,
   refuseUnknown,
+  resultsOf,
   SWEEP_INTERVAL_MS,
   SWEPT_ROWS_MAX,
   withConnection,
@@ -43,6 +43,18 @@ const SWEEP = `delete from millrace_once where name = $1 and hash = any(array(
   select hash from millrace_once where name = $1 and done_at < now() - interval '1ms' * $2::float8
   limit ${SWEPT_ROWS_MAX} for update skip locked))`;
 
+const CANCEL = "select pg_cancel_backend(pid) from pg_stat_activity where backend_xid::text = $1";
+
+const ENDED =
+  "the handler has ended the transaction of once; return to commit it, or throw to roll it back";
+/** The codes with which PostgreSQL refuses to release the savepoint. */
+const COMMIT_FAILURES: Readonly<Record<string, string>> = {
+  "25P01": ENDED,
+  "3B001": ENDED,
+  "25P02":
+    "PostgreSQL has rolled the transaction back, because a statement in it failed; let that error reach the handler's caller, or use a savepoint",
+};
+
 function hashOf(item: Handled, id: ((record: Handled) => unknown) | undefined): string {
   if (typeof item?.offset !== "number") {
     throw refusal(
@@ -64,18 +76,25 @@ function hashOf(item: Handled, id: ((record: Handled) => unknown) | undefined): 
 interface ResultCodec {
   encode(value: unknown): string | Uint8Array | null;
   decode(bytes: Uint8Array | null): unknown;
+  /** Returns what the run gets that has stored the value. */
+  first(value: unknown, encoded: string | null): unknown;
 }
 
 /** In a queue with steps, the handler's value is that of a step. */
 function codecOf(item: Handled): ResultCodec | undefined {
   if (hasSteps(item)) {
-    return { encode: (value) => encodeValue(value, "the handler's value"), decode: decodeValue };
+    return {
+      encode: (value) => encodeValue(value, "the handler's value"),
+      decode: decodeValue,
+      first: (_, encoded) => decodeValue(bytesOf(encoded)),
+    };
   }
   const serde = resultSerdeOf(item);
   return (
     serde && {
       encode: (value) => serde.serialize(value),
       decode: (bytes) => new EncodedResult(bytes),
+      first: (value) => value,
     }
   );
 }
@@ -108,6 +127,30 @@ async function watchingJob<T>(
   } finally {
     Object.assign(job, { accept, postpone, reject, release });
   }
+}
+
+/** Calls `work`. An abort meanwhile closes the connection and cancels its statement, which may wait for ever. */
+async function untilAborted<T>(
+  signal: RecordContext["signal"] | undefined,
+  end: () => Promise<unknown>,
+  work: () => Promise<T>,
+): Promise<T> {
+  signal?.throwIfAborted();
+  // The transaction cannot commit any more, so a failed cancellation only delays its end.
+  const onAbort = (): void => void end().catch(() => undefined);
+  signal?.addEventListener("abort", onAbort);
+  try {
+    return await work();
+  } finally {
+    signal?.removeEventListener("abort", onAbort);
+    // A handler whose signal has aborted may have returned after half of its work.
+    signal?.throwIfAborted();
+  }
+}
+
+function throwAtCommit(error: unknown): never {
+  const reason = COMMIT_FAILURES[Object(error).code];
+  throw reason === undefined ? error : new Error(reason, { cause: error });
 }
 
 /** Returns a function that deletes old identities when that is due. It never rejects. */
@@ -154,35 +197,41 @@ export function once<Item extends Handled, Result, Tx extends PgClient>(
     const isOwn = `name = '${name}' and hash = ${hash}`;
     const codec = codecOf(item);
     const result = await withConnection(pool, async (tx, commit): Promise<unknown> => {
+      let transactionId: string | undefined;
+      const inTime = <T>(work: () => Promise<T>): Promise<T> =>
+        untilAborted(
+          context?.signal,
+          () => tx.end().then(() => pool.query(CANCEL, [transactionId])),
+          work,
+        );
       // A delivery that runs at the same time waits here for the other's end.
-      const { rowCount } = await lastResultOf(tx, [
-        "begin",
-        `insert into millrace_once (name, hash) values ('${name}', ${hash}) on conflict do nothing`,
-      ]);
-      if (rowCount === 0) {
+      const [, inserted] = await inTime(() =>
+        resultsOf(tx, [
+          "begin",
+          `insert into millrace_once (name, hash) values ('${name}', ${hash}) on conflict do nothing returning xmin::text`,
+          // Its release shows that the handler has left this transaction open.
+          "savepoint millrace_once",
+        ]),
+      );
+      transactionId = inserted?.rows[0]?.xmin;
+      if (transactionId === undefined) {
         const stored =
           codec &&
           (await tx.query(`select encode(result, 'base64') from millrace_once where ${isOwn}`));
         return stored && codec.decode(bytesOf(stored.rows[0]?.encode ?? null));
       }
-      const { isDone, value } = await watchingJob(item, () =>
-        withoutSteps(item, () => handler(item, tx, context)),
+      const { isDone, value } = await inTime(() =>
+        watchingJob(item, () => withoutSteps(item, () => handler(item, tx, context))),
       );
       if (!isDone) {
         return value;
       }
-      // A handler whose signal has aborted may have returned after half of its work.
-      if (context?.signal?.aborted) {
-        throw context.signal.reason;
-      }
-      const encoded = codec && base64Of(codec.encode(value));
-      if (encoded !== undefined) {
-        const text = `update millrace_once set result = decode($1::text, 'base64') where ${isOwn}`;
-        await tx.query(text, [encoded]);
-      }
-      await commit();
-      // As with a step, the first run gets what a repeat would.
-      return hasSteps(item) ? decodeValue(bytesOf(encoded ?? null)) : value;
+      const encoded = codec ? base64Of(codec.encode(value)) : null;
+      const store = `update millrace_once set result = decode('${encoded}', 'base64') where ${isOwn}`;
+      await commit("release millrace_once", ...(encoded === null ? [] : [store])).catch(
+        throwAtCommit,
+      );
+      return codec ? codec.first(value, encoded) : value;
     });
     await sweep();
     return result as Result;

@@ -5,9 +5,9 @@ import { Client, Queue } from "millrace/internal";
 import {
   aPool,
   aTransaction,
-  lastResultOf,
   type OutboxTransaction,
   refuseUnknown,
+  resultsOf,
   throwExplained,
   withConnection,
 } from "./database.js";
@@ -113,7 +113,7 @@ export class Outbox {
   async resend(options: ResendOptions): Promise<number> {
     const { since } = readOptions(options, resendOptions, {}, refuseUnknown);
     return await withConnection(this.#pool, async (tx, commit) => {
-      await lastResultOf(tx, [
+      await resultsOf(tx, [
         "begin isolation level read committed",
         `select pg_advisory_xact_lock(${RELAY_LOCK})`,
       ]);

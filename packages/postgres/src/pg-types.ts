@@ -11,6 +11,7 @@ export interface PgResult {
 /** A connection of a pool. With `@types/pg`, a handler gets the whole type `PoolClient`. */
 export interface PgClient {
   query(text: string, values?: unknown[]): Promise<PgResult>;
+  end(): Promise<void>;
   release(destroy?: boolean): void;
   on(event: "error", listener: () => void): unknown;
   off(event: "error", listener: () => void): unknown;

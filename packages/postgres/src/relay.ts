@@ -16,8 +16,8 @@ import type { Duration, Millrace } from "millrace";
 import { Client } from "millrace/internal";
 import {
   keepTime,
-  lastResultOf,
   refuseUnknown,
+  resultsOf,
   SWEEP_INTERVAL_MS,
   SWEPT_ROWS_MAX,
   throwExplained,
@@ -127,7 +127,7 @@ class Relay {
   /** Resolves to false if another relay has the lock, or no row is due. */
   #round(): Promise<boolean> {
     return withConnection(this.#pool, async (tx, commit) => {
-      if ((await lastResultOf(tx, BEGIN)).rowCount === 0) {
+      if ((await resultsOf(tx, BEGIN)).at(-1)?.rowCount === 0) {
         return false;
       }
       const { rows } = await tx.query(SELECT);

@@ -15,7 +15,7 @@ import {
 import { argumentError } from "../batches/delivery-errors.js";
 import type { ProducerRecord } from "../producer-record.js";
 import { warnOfChangedReplay } from "./changed-replay.js";
-import { withoutInheritedSendId } from "./inherited-send-id.js";
+import { withoutInheritedIdentity } from "./inherited-identity.js";
 import { Misfit } from "./misfit.js";
 import { checkFields } from "./record-fields.js";
 import { chosenIdOf, markIn, withInheritedId, withRecordId } from "./record-id.js";
@@ -128,7 +128,7 @@ function take(
   const taken =
     given === undefined || IMPORTED in input
       ? given
-      : withoutInheritedSendId(withCopiedAppendId(given), topic);
+      : withoutInheritedIdentity(withCopiedAppendId(given), topic);
   const recordId = chosenIdOf(input);
   const all =
     recordId === undefined

@@ -15,7 +15,7 @@ import {
   REPLAY_SEAL_HEADER,
   REPLAY_TARGET_HEADER,
 } from "./control-headers.js";
-import { firstRecordText, parseFirstRecord } from "./first-record.js";
+import { firstRecordHeader, parseFirstRecord } from "./first-record.js";
 import { parseIdMark } from "./id-mark.js";
 import { asJobToken, type JobRecord, jobIdAt, parseJobRecord } from "./job-id.js";
 import { headersOfCopy, withoutRecordId } from "./record-id.js";
@@ -148,7 +148,7 @@ export class Letter {
     }
     const headers = [...own];
     if (first?.topic === topic) {
-      headers.push({ key: REPLAY_FIRST_HEADER, value: firstRecordText(first) });
+      headers.push(firstRecordHeader(first));
     }
     if (jobId !== undefined && origin?.topic === topic) {
       headers.push({ key: REPLAY_ORIGIN_HEADER, value: replayOriginText(origin) });

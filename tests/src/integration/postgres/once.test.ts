@@ -2,7 +2,7 @@
 
 import { once } from "@millrace/postgres";
 import { createTestBroker } from "@millrace/testing";
-import { defineQueue } from "millrace";
+import { defineQueue, originalOf } from "millrace";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { lacksPostgres } from "../../harnesses/outbox/postgres.js";
@@ -193,6 +193,28 @@ describe.skipIf(lacksPostgres())("once", () => {
     expect(await applied(records)).toEqual(["delayed", "plain"]);
   });
 
+  it("applies a replay that is sent to its own topic again, and skips one from originalOf", async () => {
+    await using broker = await createTestBroker();
+    await broker.createTopic("orders", { partitions: 1 });
+    const client = broker.client();
+    await client.producer().send([order("plain"), order("delayed", { delayMs: 1 })]);
+    const failing = client.consumer({ group: "mailer", topics: "orders" });
+    void failing.run(() => Promise.reject(new Error("refused")), {
+      retry: { attempts: 1 },
+      deadLetter: "orders-dead",
+    });
+    const letters = () => client.deadLetters("orders-dead").then(({ open }) => open);
+    await expect.poll(() => letters().catch(() => [])).toHaveLength(2);
+    await failing.close();
+    const replays = (await letters()).map((it) => originalOf(it, "orders", { allGroups: true }));
+    await client.producer().send(replays);
+    const again = (await broker.records("orders")).slice(2);
+    await client.producer().send(again.map((it) => order(it.value, { headers: it.headers })));
+    const records = await broker.records("orders");
+    expect(records).toHaveLength(6);
+    expect(await applied(records)).toEqual(["delayed", "delayed", "plain", "plain"]);
+  });
+
   it.each(routes)(
     "rolls back a handler that fails, swallows an error or is aborted, through %s",
     async (route) => {
@@ -210,6 +232,15 @@ describe.skipIf(lacksPostgres())("once", () => {
       await expect(
         run(() => undefined, { signal: AbortSignal.abort(new Error("late")) }),
       ).rejects.toThrow("late");
+      for (const ending of ["rollback", "rollback; begin"]) {
+        await expect(run((tx) => tx.query(ending))).rejects.toThrow("has ended the transaction");
+      }
+      const timeout = new AbortController();
+      const hang = (tx) => {
+        setTimeout(() => timeout.abort(new Error("too slow")), 100);
+        return tx.query("select pg_sleep(3600)");
+      };
+      await expect(run(hang, { signal: timeout.signal })).rejects.toThrow("too slow");
       await expect(
         run((tx) => tx.query("select pg_terminate_backend(pg_backend_pid())")),
       ).rejects.toThrow(/terminat/);

@@ -192,6 +192,9 @@ describe.skipIf(lacksPostgres())("an outbox", () => {
     const { box } = await open(pool);
     const emails = defineQueue("emails", { data: z.object({ to: z.string() }) });
     await expect(box.send(pool, order("a"))).rejects.toThrow("a pool would commit");
+    const idle = await pool.connect();
+    await expect(box.send(idle, order("a"))).rejects.toThrow("has no open transaction");
+    idle.release();
     await transaction(pool, async (tx) => {
       await expect(box.send(tx, order({}))).rejects.toThrow("value: expected a string");
       await expect(box.send(tx, { ...order("a"), topic: "new orders" })).rejects.toThrow(
