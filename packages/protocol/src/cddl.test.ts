@@ -58,7 +58,7 @@ import { cddlMismatch } from "./test-support/cddl-match.js";
 import { parseCddl } from "./test-support/cddl-parser.js";
 import { CddlPrinter, kebab, type MessageModule } from "./test-support/cddl-printer.js";
 import { diagnostic } from "./test-support/diagnostic.js";
-import { DocTables, errorTable, errorVectors } from "./test-support/doc-tables.js";
+import { errorTable, errorVectors } from "./test-support/doc-tables.js";
 import { fromHex, readVectors, toHex } from "./test-support/fixtures.js";
 import { withBytes, withoutBytes } from "./test-support/json-bytes.js";
 
@@ -147,21 +147,13 @@ function modules(): MessageModule[] {
 
 const generate = (): string => new CddlPrinter(modules()).print(apis as never);
 
-/** The page with its tables made again: of fields (`<!-- fields: NAME request -->`) and of errors, up to `<!-- end -->`. */
-function withTables(page: string): string {
-  const tables = new DocTables(modules());
-  return page
-    .replaceAll(
-      /(<!-- fields: (\w+) (request|response) -->\n)[\s\S]*?(<!-- end -->)/g,
-      (_, open: string, api: ApiName, kind: "request" | "response", close: string) =>
-        `${open}\n${tables.table(apis[api][kind] as Schema<unknown>)}\n\n${close}`,
-    )
-    .replace(/(<!-- errors -->\n)[\s\S]*?(<!-- end -->)/, `$1\n${errorTable()}\n\n$2`);
-}
+/** Returns the page with the current table of errors. */
+const withErrors = (page: string): string =>
+  page.replace(/(<!-- errors -->\n)[\s\S]*?(<!-- end -->)/, `$1\n${errorTable()}\n\n$2`);
 
 const docFile = new URL("../../../docs/internals/protocol.md", import.meta.url);
 if (isRewriting) {
-  writeFileSync(docFile, withTables(readFileSync(docFile, "utf8")));
+  writeFileSync(docFile, withErrors(readFileSync(docFile, "utf8")));
 }
 if (isRewriting) {
   writeFileSync(cddlFile, generate());
@@ -267,6 +259,11 @@ describe("millrace.cddl", () => {
     expect(record([-1, 0, {}])).toMatch(/type/);
   });
 
+  it("has the bounds of fields, and the values of absent ones", () => {
+    expect(cddl).toMatch(/^ {2}groupId: .*; at most 249 characters$/m);
+    expect(cddl).toMatch(/^ {2}\? validateOnly: bool, ; absent: false$/m);
+  });
+
   it("explains fields in the words of the code", () => {
     expect(cddl).toMatch(/; At least one whole batch comes, however large\.\n {2}maxBytes: count/);
   });
@@ -275,15 +272,13 @@ describe("millrace.cddl", () => {
 describe("docs/internals/protocol.md", () => {
   const page = readFileSync(docFile, "utf8");
 
-  it("has the field tables of every API, as the schemas have them", () => {
-    expect(page).toBe(withTables(page));
-    for (const name of names) {
-      expect(page).toContain(`<!-- fields: ${name} request -->`);
-      expect(page).toContain(`<!-- fields: ${name} response -->`);
-    }
+  it("has a section for every API", () => {
+    const headings = names.map((name) => `### ${name} (${apis[name].key})\n`);
+    expect(headings.filter((heading) => !page.includes(heading))).toEqual([]);
   });
 
   it("has every error with what to do, as vectors/errors.json has", () => {
+    expect(page).toBe(withErrors(page));
     for (const name of Object.keys(wireErrors).filter((each) => each !== "NONE")) {
       expect(page).toContain(`| \`${name}\` | `);
     }

@@ -3,7 +3,7 @@
 // in the prelude.
 
 import type { ApiDefinition } from "../apis.js";
-import type { Schema, SchemaNode } from "../schema.js";
+import { type Schema, type SchemaNode, usualLengths } from "../schema.js";
 
 type AnySchema = Schema<unknown>;
 
@@ -14,6 +14,10 @@ const prelude = `; Millrace's wire protocol in CDDL (RFC 8610).
 ; true and null, text keys without duplicates. Unknown keys of maps and trailing elements of arrays are ignored,
 ; fields marked "?" may be absent, and a changed meaning takes a new API version. A receiver takes a missing field that
 ; may be null for null, and wants a byte string or nothing right behind a message's body: later elements follow that.
+;
+; The comment behind a field has the value that its absence stands for, and the most that a receiver takes: characters
+; of a text (UTF-16 units), bytes of a byte string, or entries of a list. Without such a comment, the bounds are
+; ${usualLengths.text} characters, ${usualLengths.bytes} bytes and ${usualLengths.array} entries.
 
 message = request / response / push
 
@@ -134,7 +138,7 @@ export class CddlPrinter {
         lines.push(`  ; ${line}`);
       }
       const type = this.#reference(schema.node, key, `${rule}-${singular(kebab(name))}`);
-      lines.push(`  ${schema.isOptional ? "? " : ""}${name}: ${type},`);
+      lines.push(`  ${schema.isOptional ? "? " : ""}${name}: ${type},${remarkOn(schema)}`);
     }
     const [open, close, rest] =
       node.kind === "map" ? "{|}|* tstr => any".split("|") : "[|]|* any".split("|");
@@ -183,6 +187,30 @@ export class CddlPrinter {
   }
 }
 
-export function isSchema(value: unknown): value is AnySchema {
+const units = { text: "characters", bytes: "bytes", array: "entries" };
+
+/** Returns the unusual bounds of a value, and those of a list's elements. */
+function boundsOf(node: SchemaNode): string[] {
+  if (node.kind === "nullable") {
+    return boundsOf(node.inner.node);
+  }
+  if (node.kind !== "text" && node.kind !== "bytes" && node.kind !== "array") {
+    return [];
+  }
+  const isUsual = node.maxLength === usualLengths[node.kind];
+  return [
+    ...(isUsual ? [] : [`at most ${node.maxLength} ${units[node.kind]}`]),
+    ...(node.kind === "array" ? boundsOf(node.element.node).map((bound) => `${bound} each`) : []),
+  ];
+}
+
+/** Returns the comment behind a field, or nothing. */
+function remarkOn({ absent, isOptional, node }: AnySchema): string {
+  const fallback = isOptional && absent !== undefined ? [`absent: ${JSON.stringify(absent)}`] : [];
+  const remarks = [...fallback, ...boundsOf(node)];
+  return remarks.length === 0 ? "" : ` ; ${remarks.join(", ")}`;
+}
+
+function isSchema(value: unknown): value is AnySchema {
   return typeof value === "object" && value !== null && "write" in value && "node" in value;
 }
