@@ -69,6 +69,12 @@ export interface GroupHolds {
   forget(groupId: string): Promise<void>;
 }
 
+/** Tells which job keeps the old steps of other jobs in a led partition. */
+export interface StepHolds {
+  holdOf(partition: Partition): PartitionHold | undefined;
+  all(): (readonly [Partition, PartitionHold])[];
+}
+
 export interface Extensions extends PartitionExtensions {
   /** Returns the admission of an internal topic that clients may write; undefined for other topics. */
   readonly admissionOf?: (topicId: TopicId) => BatchAdmission | undefined;
@@ -82,8 +88,7 @@ export interface Extensions extends PartitionExtensions {
     endOffset: Offset,
   ) => Position;
   readonly holds?: Holds;
-  /** Tells which job keeps the old steps of other jobs. */
-  readonly stepHolds?: { holdOf(partition: Partition): PartitionHold | undefined };
+  readonly stepHolds?: StepHolds;
   /** Tells whether a led partition has dead letters; undefined if that is unknown. Only `has` reads the log. */
   readonly letters?: {
     known(partition: Partition): boolean | undefined;

@@ -36,8 +36,8 @@ const refusalSchema = map({
   /** The held partition, whose leader ends the refusal. */
   topicId: text(),
   partition: integer(0),
-  kind: oneOf("jobs", "letters"),
-  /** The oldest unfinished job or open letter. */
+  kind: oneOf("jobs", "letters", "steps"),
+  /** The oldest unfinished job or open letter, or the first step of such a job. */
   offset: integer(0),
   /** The broker whose disk is nearly full. */
   nodeId: integer(0),
@@ -62,16 +62,21 @@ export function holdRefusalOf(image: MetadataImage, topicId: TopicId): string | 
   }
   const { kind, nodeId, offset, partition } = row;
   const { name } = held;
-  const [holder, remedy] =
-    kind === "jobs"
-      ? [
-          "unfinished job",
-          `Let it finish or remove it, or delete it with ${pasteable`millrace topics trim ${name} --partition ${partition} --before ${offset + 1}`}`,
-        ]
-      : [
-          "open dead letter",
-          `Retry the letters with ${pasteable`millrace dead replay ${name}`}, or remove them with ${pasteable`millrace dead drop ${name}`}`,
-        ];
+  const texts = {
+    jobs: [
+      "unfinished job",
+      `Let it finish or remove it, or delete it with ${pasteable`millrace topics trim ${name} --partition ${partition} --before ${offset + 1}`}`,
+    ],
+    letters: [
+      "open dead letter",
+      `Retry the letters with ${pasteable`millrace dead replay ${name}`}, or remove them with ${pasteable`millrace dead drop ${name}`}`,
+    ],
+    steps: [
+      "unfinished or failed job with the step",
+      `Let it finish or remove it; ${pasteable`millrace topics describe ${name}`} names it`,
+    ],
+  };
+  const [holder, remedy] = texts[kind];
   return `Topic ${refused.name} takes no new records, because the disk of broker ${nodeId} is nearly full, and the ${holder} at offset ${offset} of ${name}-${partition} keeps expired records on it. ${remedy}`;
 }
 

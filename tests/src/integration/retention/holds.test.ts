@@ -2,7 +2,7 @@
 
 import { loadMirrors } from "@millrace/broker";
 import { planRemoval } from "@millrace/client-admin";
-import { defineQueue, Millrace } from "millrace";
+import { defineQueue, json, Millrace } from "millrace";
 import { Streams } from "millrace/streams";
 import { describe, expect, it } from "vitest";
 import { DAY_MS, fillDisks, passDays } from "../../harnesses/sim/holds/calendar.js";
@@ -552,6 +552,50 @@ describe("on three tight disks", () => {
       );
       await expectRemedy(scene, /millrace (dead drop \S+)/);
       await queue.add(1);
+    }, three));
+
+  it("a waiting job's hold of old steps refuses adds, and its run can still end", () =>
+    scenario(async (scene) => {
+      const { client, sleep } = scene;
+      const options = { steps: true, result: json(), retentionMs: "1000d" };
+      const queue = client.queue(defineQueue("agents", options));
+      const worker = queue.worker();
+      const handler = async (job) => {
+        await job.step("load", () => LARGE);
+        return job.data === "waits"
+          ? await job.waitFor("go").then(() => job.children("parts", queue, ["child"]))
+          : job.data;
+      };
+      void worker.run(handler);
+      await queue.add("waits", { id: "stuck" });
+      await Promise.all(many.map(() => queue.add("other")));
+      await sleep(10_000);
+      await worker.close();
+      await scene.days(2);
+      await fillDisks(scene.prod, 87);
+      await sleep(30_000);
+      await expect(queue.add("late")).rejects.toThrow(
+        "with the step at offset 0 of agents-steps-0",
+      );
+      expect((await scene.cli("topics describe agents-steps")).text).toContain('job "stuck"');
+      expect(await queue.notify("stuck", "go")).toBe(true);
+      void queue.work(handler);
+      expect(await queue.result("stuck")).toEqual(["child"]);
+      await sleep(30_000);
+      await queue.add("late");
+    }, three));
+
+  it("held wake jobs refuse their queue's adds, and no notification", () =>
+    scenario(async (scene) => {
+      const queue = scene.client.queue(defineQueue("agents", { steps: true }));
+      await queue.ready();
+      const { jobId } = await queue.add(1);
+      await scene.prod.write("agents-wakes", many);
+      await scene.days(8);
+      await fillDisks(scene.prod, 87);
+      await scene.sleep(10_000);
+      await expect(queue.add(1)).rejects.toThrow("offset 0 of agents-wakes-0");
+      expect(await queue.notify(jobId, "go")).toBe(true);
     }, three));
 
   it("a group waits while its open letters are at their bound", () =>

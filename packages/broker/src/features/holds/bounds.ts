@@ -4,11 +4,18 @@
 import {
   diskMaxPercent,
   type HoldEnd,
+  type HoldRefusal,
   holdRefusals,
   queueObjects,
   type RefusalChange,
 } from "@millrace/controller";
-import { deadLetterTopicOf, type NodeId, type TopicId } from "@millrace/protocol";
+import {
+  deadLetterTopicOf,
+  type NodeId,
+  stepsTopicOf,
+  type TopicId,
+  wakesQueueOf,
+} from "@millrace/protocol";
 import { askDisks } from "../../nodes/ask-disks.js";
 import type { Partition } from "../../partitions/partition.js";
 import type { Steps } from "../../requests/caller.js";
@@ -29,7 +36,16 @@ export interface Release extends Pick<HoldEnd, "cause" | "offset"> {
   readonly partition: Partition;
 }
 
-type Measured = HeldBytes & { readonly held: HeldLog };
+interface Measured extends HeldBytes {
+  readonly partition: Partition;
+  /** The lowest holder that never gives way. */
+  readonly firm: Pick<HoldRefusal, "kind" | "offset"> | undefined;
+  /** Absent for steps, which retention never deletes. */
+  readonly held?: HeldLog;
+}
+
+/** By the kind of a hold: the topic beside a queue's own that can have it. */
+const sideTopics = { jobs: wakesQueueOf, letters: deadLetterTopicOf, steps: stepsTopicOf };
 
 export class HoldBounds {
   readonly #broker: HoldsBroker;
@@ -81,13 +97,23 @@ export class HoldBounds {
     const { controller, logs: storage, nodes, runtime } = this.#broker;
     const { image } = controller;
     const measured: Measured[] = [];
+    const replicasOf = ({ partition, topicId }: Partition): readonly NodeId[] =>
+      image.topicsById.get(topicId)?.partitions[partition]?.replicas ?? [];
     for (const held of logs) {
-      const { partition, topicId } = held.partition;
-      const replicas = image.topicsById.get(topicId)?.partitions[partition]?.replicas ?? [];
       if (held.heldBytes > 0) {
-        measured.push({ ...held.bytesOn(replicas), held });
+        const { partition } = held;
+        const holder = held.holders.find(isFirm);
+        const kind = holder?.kind === "jobs" ? "jobs" : "letters";
+        const firm = holder && ({ kind, offset: holder.offset } as const);
+        measured.push({ ...held.bytesOn(replicasOf(partition)), partition, firm, held });
       }
       await nextSlice();
+    }
+    for (const [partition, { heldBytes, offset }] of this.#broker.extensions.stepHolds?.all() ??
+      []) {
+      const bytes = { freedBy: { idle: 0, all: 0 }, firmBytes: heldBytes };
+      const firm = { kind: "steps", offset } as const;
+      measured.push({ ...bytes, replicas: replicasOf(partition), partition, firm });
     }
     const disks = measured.length === 0 ? [] : await askDisks(nodes, image);
     const { givingWay, refusing } = judgeDisks(measured, disks, diskMaxPercent(image));
@@ -97,20 +123,16 @@ export class HoldBounds {
       return [];
     }
     this.#freeingUntilMs = nowMs + FREEING_MS;
-    return Array.from(givingWay, ([{ held }, step]) => ({
-      partition: held.partition,
-      offset: held.without(step).keptOffset,
-      cause: "disk",
-    }));
+    return [...givingWay].flatMap(([{ held, partition }, step]) =>
+      held ? { partition, offset: held.without(step).keptOffset, cause: "disk" } : [],
+    );
   }
 
   async #refuse(refusing: DiskVerdicts<Measured>["refusing"]): Promise<void> {
     const { controller, runtime } = this.#broker;
     const stored = holdRefusals.all(controller.image);
     const own = this.#ownRefusals();
-    const wanted = new Map(
-      [...refusing].flatMap(([{ held }, nodeId]) => this.#refusalFor(held, nodeId)),
-    );
+    const wanted = new Map([...refusing].flatMap(([log, nodeId]) => this.#refusalFor(log, nodeId)));
     const isSame = (topicId: TopicId): boolean =>
       JSON.stringify(wanted.get(topicId)) === JSON.stringify(stored.get(topicId));
     // Another leader's refusal of the same topic stays.
@@ -124,21 +146,24 @@ export class HoldBounds {
     }
   }
 
-  /** A queue's letters stop its adds, so that its workers can go on. Other letters stop their writers. */
-  #refusalFor(held: HeldLog, nodeId: NodeId): [TopicId, RefusalChange["refusal"]][] {
-    const { partition, topic, topicId } = held.partition;
-    const { kind, offset } = held.holders.find(isFirm) ?? {};
-    if (offset === undefined) {
+  /** A queue's letters, steps and wake jobs stop its adds, so that its workers can go on. Other letters stop their writers. */
+  #refusalFor(
+    { firm, partition: { partition, topic, topicId } }: Measured,
+    nodeId: NodeId,
+  ): [TopicId, RefusalChange["refusal"]][] {
+    if (firm === undefined) {
       return [];
     }
     const { image } = this.#broker.controller;
-    const queue = topic.slice(0, -deadLetterTopicOf("").length);
+    const { kind, offset } = firm;
+    const sideTopicOf = sideTopics[kind];
+    const queue = topic.slice(0, -sideTopicOf("").length);
     const isOfQueue =
-      kind === "letters" && topic === deadLetterTopicOf(queue) && queueObjects.has(image, queue);
+      topic === sideTopicOf(queue) &&
+      queueObjects.has(image, queue) &&
+      (kind !== "jobs" || image.topicsByName.has(stepsTopicOf(queue)));
     const refused = (isOfQueue ? image.topicsByName.get(queue)?.topicId : undefined) ?? topicId;
-    return [
-      [refused, { topicId, partition, kind: kind === "jobs" ? kind : "letters", offset, nodeId }],
-    ];
+    return [[refused, { topicId, partition, kind, offset, nodeId }]];
   }
 
   #ownRefusals(): TopicId[] {

@@ -89,7 +89,9 @@ export class RecordHolds implements Holds {
       kept.set(partition, Math.max(offset, kept.get(partition) ?? 0));
     }
     if (where === "disk") {
-      const isHolding = logs.some(({ heldBytes }) => heldBytes > 0);
+      const isHolding =
+        logs.some(({ heldBytes }) => heldBytes > 0) ||
+        (this.#broker.extensions.stepHolds?.all().length ?? 0) > 0;
       this.#checkAtMs = isHolding ? clock.monotonicMs() + DISK_CHECK_MS : Number.POSITIVE_INFINITY;
     }
     return kept;

@@ -4,5 +4,13 @@ import type { FeatureContext } from "../feature.js";
 
 export type HoldsBroker = Pick<
   FeatureContext,
-  "config" | "controller" | "groups" | "logs" | "nodeId" | "nodes" | "partitions" | "runtime"
+  | "config"
+  | "controller"
+  | "extensions"
+  | "groups"
+  | "logs"
+  | "nodeId"
+  | "nodes"
+  | "partitions"
+  | "runtime"
 >;

@@ -3,6 +3,7 @@
 
 import { textBytes } from "@millrace/client-core";
 import {
+  JOB_PARENT_HEADER,
   MillraceError,
   RECORD_BATCH_HEADER_BYTES,
   REPLAY_FIRST_HEADER,
@@ -16,9 +17,13 @@ import { isCompacted, type LogConfig } from "@millrace/storage";
 import { sameBytes } from "../../util/same-bytes.js";
 import { checksSchemas, SchemaCheck, type SubjectLookup } from "./schema-check.js";
 
-const replayHeaders = [REPLAY_TARGET_HEADER, REPLAY_ORIGIN_HEADER, REPLAY_FIRST_HEADER].map(
-  (name) => textBytes(name),
-);
+/** The replays of dead letters and the children of jobs finish work. */
+const finishingHeaders = [
+  REPLAY_TARGET_HEADER,
+  REPLAY_ORIGIN_HEADER,
+  REPLAY_FIRST_HEADER,
+  JOB_PARENT_HEADER,
+].map((name) => textBytes(name));
 
 export interface AdmittedRecord {
   readonly key: Uint8Array | null;
@@ -33,7 +38,7 @@ export class Admission {
   readonly #schemas: SchemaCheck | undefined;
   readonly #refusal: string | undefined;
 
-  /** @param refusal why the topic takes only replays of dead letters, which finish work */
+  /** @param refusal why the topic takes only records that finish work */
   constructor(topic: string, config: LogConfig, refusal?: string) {
     this.#refusal = refusal;
     this.#topic = topic;
@@ -71,7 +76,9 @@ export class Admission {
       ? this.#schemas?.visit
       : (record) => {
           if (
-            ![...record.headers].some(({ key }) => replayHeaders.some((it) => sameBytes(it, key)))
+            ![...record.headers].some(({ key }) =>
+              finishingHeaders.some((it) => sameBytes(it, key)),
+            )
           ) {
             throw new MillraceError("POLICY_VIOLATION", refusal);
           }

@@ -49,8 +49,10 @@ function factsOf({
   }
 }
 
-export const isYoung = ({ keepMs = KEEP_MS_DEFAULT, newestMs }: Run, nowMs: number): boolean =>
-  !(keepMs >= 0 && newestMs + keepMs <= nowMs);
+export const keepMsOf = ({ keepMs = KEEP_MS_DEFAULT }: Run): number => keepMs;
+
+export const isYoung = (run: Run, nowMs: number): boolean =>
+  !(keepMsOf(run) >= 0 && run.newestMs + keepMsOf(run) <= nowMs);
 
 const sizeOf = ({ headers, key, value }: DecodedRecord): number =>
   headers.reduce(

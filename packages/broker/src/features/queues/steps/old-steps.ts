@@ -5,7 +5,7 @@
 // and a retry writes the job before it finishes the letter. So one pass sees every such run if it takes the
 // queue's position first, and the queue's end last.
 
-import { readOnlyReason, type TopicImage } from "@millrace/controller";
+import { holdRefusals, readOnlyReason, type TopicImage } from "@millrace/controller";
 import {
   type DecodedRecord,
   deadLetterMarksGroup,
@@ -23,22 +23,46 @@ import {
   stepsTopicOf,
 } from "@millrace/protocol";
 import { deletionTime, SharedRun } from "@millrace/runtime";
+import type { StepHolds } from "../../../extensions.js";
 import type { Partition } from "../../../partitions/partition.js";
 import { ClusterRequests, demandSuccess } from "../../cluster-requests.js";
 import { askNode } from "../answers/job/peer-requests.js";
 import { PeerLog } from "../letters/peer-log.js";
 import type { QueueBroker } from "../services.js";
-import { isYoung, type OldRuns, oldRunsIn, RUNS_MAX, recordsFrom } from "./old-runs.js";
+import {
+  isYoung,
+  keepMsOf,
+  type OldRuns,
+  oldRunsIn,
+  RUNS_MAX,
+  type Run,
+  recordsFrom,
+} from "./old-runs.js";
 
 const TRIM_TIMEOUT_MS = 4_000;
 /** The time for which a pass waits for the transactions that were open at a log's end. */
 const TRANSACTIONS_MS = 10_000;
 const SUFFIX = stepsTopicOf("");
 
-export class OldSteps {
+/** Returns the bytes of the segments from a run's first record on that are older than its `keepMs`. */
+function oldSegmentBytes(partition: Partition, run: Run, nowMs: number): number {
+  const { lastStableOffset: highWatermark, log, logStartOffset } = partition;
+  const rules = {
+    retentionMs: keepMsOf(run),
+    retentionBytes: -1,
+    highWatermark,
+    logStartOffset,
+    nowMs,
+  };
+  const kept = log.forecastRetention({ ...rules, keptOffset: run.firstOffset });
+  return log.forecastRetention(rules).freedBytes - kept.freedBytes;
+}
+
+export class OldSteps implements StepHolds {
   readonly #broker: QueueBroker;
   readonly #requests: ClusterRequests;
   readonly #holds = new WeakMap<Partition, PartitionHold>();
+  readonly #passedEpochs = new WeakMap<Partition, number>();
   readonly #pass = new SharedRun(() => this.#trimAll());
 
   constructor(broker: QueueBroker) {
@@ -50,27 +74,48 @@ export class OldSteps {
     return this.#pass.run();
   }
 
+  /** Whether a pass should run before its time: to end a refusal, or because a new leader knows no hold yet. */
+  get isPassDue(): boolean {
+    const refusals = [...holdRefusals.all(this.#broker.controller.image).values()];
+    return this.#led().some(
+      ([{ topicId }, partition]) =>
+        refusals.some((it) => it.topicId === topicId) ||
+        this.#passedEpochs.get(partition) !== partition.leaderEpoch,
+    );
+  }
+
   /** Returns the job that kept the old steps of other jobs at the last pass. */
   holdOf(partition: Partition): PartitionHold | undefined {
     const hold = this.#holds.get(partition);
     return hold && hold.offset >= partition.logStartOffset ? hold : undefined;
   }
 
+  all(): (readonly [Partition, PartitionHold])[] {
+    return this.#led().flatMap(([, partition]) => {
+      const hold = this.holdOf(partition);
+      return hold ? [[partition, hold] as const] : [];
+    });
+  }
+
+  #led(): (readonly [TopicImage, Partition])[] {
+    const { controller, partitions } = this.#broker;
+    return [...controller.image.topicsById.values()]
+      .filter(({ name }) => name.endsWith(SUFFIX))
+      .flatMap((topic) => partitions.ledOf(topic).map((partition) => [topic, partition] as const))
+      .filter(([, { log }]) => log.config.hasKeyIndex);
+  }
+
   async #trimAll(): Promise<void> {
-    const { controller, partitions, runtime } = this.#broker;
-    const topics = [...controller.image.topicsById.values()].filter(({ name }) =>
-      name.endsWith(SUFFIX),
-    );
-    for (const topic of topics) {
-      for (const partition of partitions.ledOf(topic).filter(({ log }) => log.config.hasKeyIndex)) {
-        try {
-          while (await this.#trim(topic, partition)) {
-            // The partition had more old runs than one pass takes.
-          }
-        } catch (error) {
-          const fields = { topic: topic.name, partition: partition.partition, error };
-          runtime.logger.warn(fields, "old steps could not be deleted; the next pass tries again");
+    for (const [topic, partition] of this.#led()) {
+      this.#passedEpochs.set(partition, partition.leaderEpoch);
+      try {
+        while (await this.#trim(topic, partition)) {
+          // The partition had more old runs than one pass takes.
         }
+      } catch (error) {
+        const { logger } = this.#broker.runtime;
+        const fields = { topic: topic.name, partition: partition.partition, error };
+        logger.warn(fields, "old steps could not be deleted; the next pass tries again");
       }
     }
   }
@@ -99,7 +144,8 @@ export class OldSteps {
       const held = {
         offset: first.firstOffset,
         jobId: first.jobId,
-        heldBytes: bytes - first.bytesBefore,
+        // A pass may have read only some of the old runs.
+        heldBytes: Math.max(bytes - first.bytesBefore, oldSegmentBytes(partition, first, nowMs)),
       };
       this.#holds.set(partition, {
         ...held,
