@@ -29,7 +29,8 @@ async function deleteQueue(
   const shown = escapeControls(name);
   await withAdmin(context, options, async (admin, client) => {
     // An interrupted run may have deleted the topic already.
-    const hasTopic = (await admin.listTopics({ signal })).some((topic) => topic.name === name);
+    const existing = new Set((await admin.listTopics({ signal })).map((topic) => topic.name));
+    const hasTopic = existing.has(name);
     const partitions = await admin.describeQueue(name, { signal });
     if ((hasTopic && partitions.length === 0) || partitions.some(({ topic }) => topic !== name)) {
       throw new CliError(`The queue ${shown} does not read just the topic of its own name.`, {
@@ -52,21 +53,28 @@ async function deleteQueue(
       keepsDeadLetters,
       signal,
     });
-    const readers = `${describeSideTopics(own)}${describeReaders(dependents)}`;
+    const wakes = [wakesQueueOf(name)].filter(
+      (it) => existing.has(it) && own.includes(stepsTopicOf(name)),
+    );
+    const readers = `${describeSideTopics([...own, ...wakes])}${describeReaders(dependents)}`;
     const topics = hasTopic ? [name, ...own] : own;
-    await showRemoval(context, client, { kind: "deleteTopics", topics });
+    await showRemoval(context, client, { kind: "deleteTopics", topics: [...topics, ...wakes] });
     const question = `Permanently delete the queue ${shown} and its topic?${readers}`;
     if (!(await isConfirmed(context, options, question, "deleted"))) {
       return;
     }
     if (own.includes(stepsTopicOf(name))) {
-      const wakes = wakesQueueOf(name);
-      await deleteDefinedQueue(client, { queue: wakes, topics: [wakes] }, { signal });
+      await deleteDefinedQueue(client, { queue: wakesQueueOf(name), topics: wakes }, { signal });
     }
     await deleteDefinedQueue(client, { queue: name, topics }, { signal });
     terminal.out(
       options.json
-        ? jsonText({ queue: name, ...dependents, deletedTopics: own, keptTopics: foreign })
+        ? jsonText({
+            queue: name,
+            ...dependents,
+            deletedTopics: [...own, ...wakes],
+            keptTopics: foreign,
+          })
         : `Deleted queue ${shown}, with ${losses}.${readers}`,
     );
     for (const topic of foreign) {

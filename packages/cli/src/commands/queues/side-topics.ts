@@ -131,4 +131,4 @@ export async function sideTopicsOf(
 export const describeSideTopics = (topics: readonly string[]): string =>
   topics.length === 0
     ? ""
-    : ` That includes the ${topics.length === 1 ? "topic" : "topics"} ${topics.join(" and ")}.`;
+    : ` That includes the ${topics.length === 1 ? "topic" : "topics"} ${[topics.slice(0, -1).join(", "), topics.at(-1)].filter(Boolean).join(" and ")}.`;
