@@ -46,7 +46,14 @@ export { type ClusterTraffic, ClusterWatch, type TopicTraffic } from "./cluster-
 export { BackupAdmin, type BackupStatus, type CreateBackupOptions } from "./features/backups.js";
 export { chosenKey, keyOption } from "./features/jobs/chosen-key.js";
 export { countDone } from "./features/jobs/done-count.js";
-export { countJobs, countStates, endOf, findJob, resultOf } from "./features/jobs/job-answers.js";
+export {
+  countJobs,
+  countStates,
+  endOf,
+  findJob,
+  removedBefore,
+  resultOf,
+} from "./features/jobs/job-answers.js";
 export {
   type JobList,
   type ListedJob,

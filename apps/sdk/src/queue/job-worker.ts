@@ -34,9 +34,9 @@ import { checkedJobId } from "./job-id.js";
 import type { LocalWorkers } from "./local-workers.js";
 import { passed, type QueueDefinition, refuseUnknown } from "./queue-definition.js";
 import type { ResultWriter } from "./result-writer.js";
-import { noSteps, runWithSteps, type StepOptions } from "./steps/job-steps.js";
+import type { WorkerSteps } from "./steps/defined-steps.js";
+import { noSteps, runWithSteps } from "./steps/job-steps.js";
 import type { JobSteps } from "./steps/step-types.js";
-import type { WakeJobs } from "./steps/wakes.js";
 
 declare const isSettled: unique symbol;
 
@@ -123,9 +123,7 @@ export interface WorkerParts<Data, Result> {
   readonly workers: LocalWorkers;
   readonly query: JobQuery;
   /** Undefined for a queue without steps. */
-  readonly steps:
-    | (StepOptions & { readonly wakes: WakeJobs; readonly wakeConsumer: QueueConsumer })
-    | undefined;
+  readonly steps: WorkerSteps | undefined;
   prepare(): Promise<void>;
 }
 

@@ -109,11 +109,15 @@ export class ResultWriter<Result> implements ResultKeeper {
     return accepted;
   }
 
-  /** The note only wakes the callers that wait, so it may be lost. */
+  /** The notes may be lost: callers that wait and the job's parent also find the failure by themselves. */
   noteFailure(job: HeldJob): void {
+    const told = tellParent(() => this.#parts.runs, job.record, { error: job.errorText ?? "" });
     this.#parts.lookUps.add(
-      Promise.resolve(
-        tellParent(() => this.#parts.runs, job.record, { error: job.errorText ?? "" }),
+      Promise.resolve(told).catch((error: unknown) =>
+        this.#parts.runs.warn(
+          "a job could not tell its parent that it has failed, so the parent learns that later",
+          error,
+        ),
       ),
     );
     const record = this.#recordOf(job, null);
@@ -144,18 +148,26 @@ export class ResultWriter<Result> implements ResultKeeper {
       cluster.brokerClock?.isStale === true && (await cluster.brokerClock.renew())
         ? { ...encoded, timestamp: this.#recordOf(job, null).timestamp }
         : encoded;
-    const told = tellParent(() => this.#parts.runs, job.record, { value: record.value ?? null });
-    if (told !== undefined) {
-      await told;
-    }
+    const tell = (): Promise<void> | undefined =>
+      tellParent(() => this.#parts.runs, job.record, { value: record.value ?? null });
     const startMs = clock.monotonicMs();
     let giveUpAtMs = Number.POSITIVE_INFINITY;
+    let isTold = false;
     do {
       try {
+        // A result expires, so a child is done only once its parent has a copy.
+        const told = isTold ? undefined : tell();
+        if (told !== undefined) {
+          await told;
+        }
+        isTold = true;
         await resultProducer.send(record);
         return true;
       } catch (error) {
-        await this.#recover(error, clock.monotonicMs() - startMs);
+        const forMs = clock.monotonicMs() - startMs;
+        await (isTold
+          ? this.#recover(error, forMs)
+          : this.#pause("giving a job's result to its parent", error, forMs));
       }
       if (job.runEnd?.aborted === true) {
         giveUpAtMs = Math.min(giveUpAtMs, clock.monotonicMs() + AFTER_END_MS);
@@ -170,7 +182,6 @@ export class ResultWriter<Result> implements ResultKeeper {
 
   /** An operator can mend every other cause, so the job waits under its lock and uses no attempt. */
   async #recover(error: unknown, forMs: number): Promise<void> {
-    const { runtime } = this.#parts.cluster;
     const { topic } = this.#target;
     if (hasCode(error, "RECORD_TOO_LARGE", "MESSAGE_TOO_LARGE", "RECORD_LIST_TOO_LARGE")) {
       const message = `the job's result is too large for topic ${topic} (${reasonOf(error)}); store it elsewhere and return its address, or raise the topic's max.message.bytes`;
@@ -183,8 +194,13 @@ export class ResultWriter<Result> implements ResultKeeper {
     const problem = isMissing(error)
       ? await this.#target.createTopic().catch((cause: unknown) => cause)
       : error;
+    await this.#pause("storing a job's result", problem, forMs);
+  }
+
+  async #pause(operation: string, problem: unknown, forMs: number): Promise<void> {
+    const { runtime } = this.#parts.cluster;
     if (problem !== undefined) {
-      retryLog(runtime, { operation: "storing a job's result", topic }).retrying(problem, forMs);
+      retryLog(runtime, { operation, topic: this.#target.topic }).retrying(problem, forMs);
     }
     await runtime.clock.sleep(PAUSE_MS);
   }

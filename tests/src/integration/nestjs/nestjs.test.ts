@@ -142,6 +142,19 @@ describe("MillraceModule", () => {
     expect(await queue.result((await queue.add(21)).jobId)).toBe(42);
   });
 
+  it("lets a method take steps, and wait for a notification", async () => {
+    const orders = defineQueue("approvals", { steps: true, result: json() });
+    const charge = vi.fn(() => "receipt");
+    const handle = async (job) => [await job.step("charge", charge), await job.waitFor("go")];
+    await start([classWith([QueueHandler(orders)], handle)]);
+    const queue = app.get(Millrace).queue(orders);
+    const { jobId } = await queue.add({});
+    await broker.drain(orders);
+    await queue.notify(jobId, "go", true);
+    expect(await queue.result(jobId)).toEqual(["receipt", true]);
+    expect(charge).toHaveBeenCalledOnce();
+  });
+
   it("hands a queue's worker to @OnWorker before its first job", async () => {
     const doubles = defineQueue("doubles");
     const queue = broker.client().queue(doubles);

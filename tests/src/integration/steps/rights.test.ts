@@ -78,6 +78,14 @@ it("runs a job with children and a notification", () =>
 
     await as(allow("topic", "books", "write"), (it) => it.queue(books).add({}, { id: "one" }));
     await as(ofParents, parent);
+    // A child is not done before its parent has the result.
+    await as(
+      toWork("pages"),
+      work(pages, ({ data }) => data * 2),
+    );
+    expect(
+      await as(toSee("pages"), (it) => it.queue(pages).counts({ states: ["done", "failed"] })),
+    ).toEqual({ done: 0, failed: 0 });
     await as(
       [...toWork("pages"), ...onSteps("write")],
       work(pages, ({ data }) => data * 2),

@@ -391,21 +391,27 @@ describe("children", () => {
     expect(runs.sort()).toEqual([0, 1, 1, 2]);
   });
 
-  it("that end without a note after days are noticed before their result expires", async () => {
-    const { state } = await start(fanOut(1));
-    await drain();
-    await broker.advance("5d");
-    await drain();
-    // This stand-in does not name its parent, so its worker sends no note.
-    const id = `${(await state()).steps[0].children.idPrefix}0`;
-    await client.queue(pages).remove(id);
-    await client.queue(pages).add(7, { id, replace: true, delayMs: 0 });
-    void client.queue(pages).work(({ data }) => data);
-    await client.queue(pages).result(id, patient);
-    await broker.advance("13h");
-    await drain();
-    expect(await state()).toMatchObject({ state: "done", result: [7] });
-  });
+  it.each([
+    ["1d", "13h"],
+    ["1h", "31m"],
+  ])(
+    "that end without a note after days are noticed within a keepMs of %s",
+    async (keepMs, time) => {
+      const { state } = await start(fanOut(1, defineQueue("pages", { result: json(), keepMs })));
+      await drain();
+      await broker.advance("5d");
+      await drain();
+      // This stand-in does not name its parent, so its worker sends no note.
+      const id = `${(await state()).steps[0].children.idPrefix}0`;
+      await client.queue(pages).remove(id);
+      await client.queue(pages).add(7, { id, replace: true, delayMs: 0 });
+      void client.queue(pages).work(({ data }) => data);
+      await client.queue(pages).result(id, patient);
+      await broker.advance(time);
+      await drain();
+      expect(await state()).toMatchObject({ state: "done", result: [7] });
+    },
+  );
 
   it.each(["the SDK", "the command line"])(
     "end with a parent that %s removes, and so do theirs",
@@ -424,17 +430,16 @@ describe("children", () => {
     },
   );
 
-  it("of a replaced run end when the first of them has", async () => {
-    const { queue } = await start(fanOut(3), { id: "report" });
+  it.each([1, 3])("of a run end when %i jobs have replaced it", async (count) => {
+    const { queue, worker } = await start(fanOut(3), { id: "report" });
     await drain();
-    await queue.add({}, { id: "report", replace: true, delayMs: 0 });
-    await expect.poll(async () => (await client.queue(pages).counts()).waiting).toBe(6);
-    const worker = client.queue(pages).worker();
-    void worker.run(() => {
-      worker.pause();
-      return 1;
-    });
-    await expect.poll(async () => (await client.queue(pages).counts()).waiting).toBe(3);
+    await worker.close();
+    for (const _ of range(count)) {
+      await queue.add({}, { id: "report", replace: true, delayMs: 0 });
+      await expect.poll(async () => (await queue.counts()).delayed).toBe(0);
+    }
+    void queue.work(fanOut(1));
+    await expect.poll(async () => (await client.queue(pages).counts()).waiting).toBe(1);
   });
 });
 
@@ -494,7 +499,8 @@ describe("old steps", () => {
     const { result, worker } = await start((_, step) => step("only"));
     await result();
     await worker.close();
-    await cli("queues", "delete", "agents", "--yes");
+    const { stdout } = await cli("queues", "delete", "agents", "--yes");
+    expect(stdout).toMatch(/includes the topics .*agents-steps, agents-dead and agents-wakes/);
     expect([await client.admin().listTopics(), await client.admin().listGroups()]).toEqual([
       [],
       [],

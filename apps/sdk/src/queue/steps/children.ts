@@ -1,5 +1,5 @@
-// A call of `children`. The children's workers send notes. A removed or crashing child sends none, so the
-// parent also looks for them, at intervals that double up to a bound.
+// A call of `children`. The children's workers send notes. A removed or crashing child sends none, nor
+// does a worker of an earlier release. So the parent also looks for them, at intervals that double up to a bound.
 
 import { mapBounded } from "@millrace/client-admin";
 import type { Transaction } from "@millrace/client-producer";
@@ -10,13 +10,14 @@ import type { StepRecord, WithValue } from "./run-log.js";
 
 export const CHILDREN_MAX = 1_000;
 const FIRST_LOOK_MS = 60_000;
-/** A child's result lasts a day by default, and a look must come before it expires. */
 const LOOK_MS_MAX = 12 * 3_600_000;
 
 /** The queue of the children, as a parent's worker uses it. */
 export interface ChildJobs {
   readonly name: string;
   readonly hasSteps: boolean;
+  /** The time for which a result lasts. */
+  readonly keepMs: number;
   /** Without a transaction, the job is added although its id has been used. */
   add(data: unknown, id: string, transaction?: Transaction): Promise<unknown>;
   /** Resolves to the child's result or error; to undefined while it is unfinished. */
@@ -96,7 +97,9 @@ export class Children implements Call {
     } else {
       await this.#look(stored);
       const waitedMs = nowMs() - stored.added.atMs;
-      this.#lookAtMs = nowMs() + Math.min(Math.max(FIRST_LOOK_MS, waitedMs), LOOK_MS_MAX);
+      // A look must come before a result expires.
+      const intervalMs = Math.min(waitedMs, this.#queue.keepMs / 2, LOOK_MS_MAX);
+      this.#lookAtMs = nowMs() + Math.max(FIRST_LOOK_MS, intervalMs);
     }
   }
 

@@ -24,6 +24,8 @@ export interface DeliveryHost extends Pick<CallHost, "job" | "log" | "nowMs" | "
   readonly clock: Clock;
   /** Aborts the signals of the steps that still run. */
   abortSteps(): void;
+  /** Has the children of the runs removed that this job has replaced. */
+  endReplaced(): Promise<void> | undefined;
   wake(): Promise<unknown>;
   warn(message: string, error?: unknown): void;
 }
@@ -80,11 +82,15 @@ export class Delivery {
       this.#finish = resolve;
     });
     this.#do(async () => {
-      if ((await this.#host.log.read()).history.hasGap) {
+      const { history } = await this.#host.log.read();
+      if (history.hasGap) {
         throw failure(
           "STEPS_LOST",
           "some of the job's stored steps have been deleted or lost, so it could repeat them; add the job again to start afresh",
         );
+      }
+      if (history.last === undefined) {
+        await this.#host.endReplaced();
       }
       if (!this.#mustStop()) {
         new Promise((resolve) => resolve(handler())).then(

@@ -99,6 +99,10 @@ export class RunHistory {
     return this.last?.type === "late" || this.waits.some((wait) => this.isAnswered(wait));
   }
 
+  get hasOpenChildren(): boolean {
+    return [...this.calls.values()].some(({ children, done }) => children && !done);
+  }
+
   add(record: Stored): void {
     this.recordCount += 1;
     this.bytes += record.value?.length ?? 0;

@@ -1,5 +1,6 @@
 // Gives a handler's job its steps, and runs the handler as a delivery.
 
+import type { JobQuery } from "@millrace/client-admin";
 import type { HeldJob, RecordContext } from "@millrace/client-consumer";
 import {
   duration,
@@ -16,6 +17,8 @@ import {
   firstRecordIn,
   JOB_TOKEN_HEADER,
   jobIdAt,
+  parseIdMark,
+  RECORD_MARK_HEADER,
   reasonOf,
   runIdOf,
 } from "@millrace/protocol";
@@ -91,11 +94,12 @@ type Host = ChildHost & DeliveryHost & { isHurried: boolean; isInStep: boolean }
 export interface StepOptions {
   readonly runs: QueueRuns;
   readonly keepMs: number | undefined;
+  readonly query: JobQuery;
   childJobs(queue: unknown, options: ChildOptions): ChildJobs;
 }
 
 export function runWithSteps(
-  { childJobs, keepMs, runs }: StepOptions,
+  { childJobs, keepMs, query, runs }: StepOptions,
   {
     context,
     held,
@@ -154,6 +158,10 @@ export function runWithSteps(
       }),
     commit: (...append) => runs.commit(...append),
     note: (note) => runs.note(runId, { jobId }, note),
+    endReplaced: () =>
+      parseIdMark(jobId, record.header(RECORD_MARK_HEADER) ?? "")?.rule === "replace"
+        ? runs.endReplaced(query, jobId, record)
+        : undefined,
     wake: () => runs.wake(runId),
     warn: (message, error) => runs.warn(message, error),
   };

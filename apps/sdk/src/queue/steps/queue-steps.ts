@@ -4,6 +4,7 @@ import { type JobStatus, runOfJob } from "@millrace/client-admin";
 import { type ConsumerRecord, jobIdOf } from "@millrace/client-consumer";
 import { JOB_PARENT_HEADER } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
+import { hasCode, isMissing } from "../error-codes.js";
 import { parseChildId } from "./children.js";
 import type { QueueRuns } from "./queue-runs.js";
 import { VALUE_BYTES_MAX } from "./run-log.js";
@@ -61,10 +62,7 @@ export async function notify(
   return true;
 }
 
-/**
- * Tells a child's parent how the child has ended; undefined for any other job. It never rejects, because the
- * parent also looks for its children.
- */
+/** Tells a child's parent how the child has ended; undefined for any other job. It can be repeated. */
 export function tellParent(
   runs: () => QueueRuns,
   record: ConsumerRecord,
@@ -86,11 +84,11 @@ export function tellParent(
     );
     await parent.wake(runId);
   };
+  // The parent's queue has been deleted, or the header names no queue.
   return tell().catch((error: unknown) =>
-    runs().warn(
-      "a job could not tell its parent that it has ended, so the parent learns that later",
-      error,
-    ),
+    isMissing(error) || hasCode(error, "INVALID_ARGUMENT", "INVALID_TOPIC_EXCEPTION")
+      ? undefined
+      : Promise.reject(error),
   );
 }
 

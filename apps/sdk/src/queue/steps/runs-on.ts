@@ -1,12 +1,12 @@
 // A queue's runs for the command line, the dashboard and the test broker, which have no definition of it.
 
-import { type JobStatus, runOfJob } from "@millrace/client-admin";
+import type { CallOptions, JobStatus } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
 import { MillraceError, stepsTopicOf, wakesQueueOf } from "@millrace/protocol";
 import { keyOn } from "../../keys/key-on.js";
 import { hasCode } from "../error-codes.js";
-import { QueueRuns } from "./queue-runs.js";
+import { type JobAdmin, type JobToRemove, QueueRuns } from "./queue-runs.js";
 import { notify, type StepsOfJob, stepsOfJob } from "./queue-steps.js";
 import { noteOf } from "./values.js";
 
@@ -14,16 +14,13 @@ import { noteOf } from "./values.js";
 export interface Runs {
   stepsOf(job: JobStatus): Promise<StepsOfJob>;
   notify(job: JobStatus, name: string, value: unknown): Promise<boolean>;
-  /** Has a worker remove the children of a job that was removed. */
-  endChildren(job: JobStatus): Promise<void>;
 }
 
 const onlyInWorkers = (): never => {
   throw new MillraceError("INVALID_ARGUMENT", "only a worker starts children");
 };
 
-/** Resolves to undefined for a queue without steps, and if the caller may not know of them. */
-export async function runsOn(cluster: ClusterClient, queue: string): Promise<Runs | undefined> {
+async function queueRunsOn(cluster: ClusterClient, queue: string): Promise<QueueRuns | undefined> {
   try {
     await Promise.all(
       [stepsTopicOf(queue), wakesQueueOf(queue)].map((topic) => cluster.metadata.topic(topic)),
@@ -47,7 +44,7 @@ export async function runsOn(cluster: ClusterClient, queue: string): Promise<Run
       .send({ topic: wakesQueueOf(queue), value: JSON.stringify(job) })
       .finally(() => producer.close());
   };
-  const runs = new QueueRuns(
+  return new QueueRuns(
     {
       cluster,
       key: (topic, key) => keyOn(cluster, topic, key),
@@ -57,14 +54,26 @@ export async function runsOn(cluster: ClusterClient, queue: string): Promise<Run
     },
     queue,
   );
-  return {
-    stepsOf: (job) => stepsOfJob(runs, job, true),
-    notify: (job, name, value) => notify(runs, job, noteOf(name, value)),
-    async endChildren(job) {
-      const runId = runOfJob(job);
-      if (runId !== undefined) {
-        await runs.wake(runId);
-      }
-    },
-  };
+}
+
+/** Resolves to undefined for a queue without steps, and if the caller may not know of them. */
+export async function runsOn(cluster: ClusterClient, queue: string): Promise<Runs | undefined> {
+  const runs = await queueRunsOn(cluster, queue);
+  return (
+    runs && {
+      stepsOf: (job) => stepsOfJob(runs, job, true),
+      notify: (job, name, value) => notify(runs, job, noteOf(name, value)),
+    }
+  );
+}
+
+/** Removes a job of any queue. If it has children, a worker then removes those. */
+export async function removeWithChildren(
+  { admin, cluster }: { readonly admin: JobAdmin; readonly cluster: ClusterClient },
+  queue: string,
+  job: JobToRemove,
+  options: CallOptions = {},
+): Promise<boolean> {
+  const runs = await queueRunsOn(cluster, queue);
+  return await (runs?.remove(admin, job, options) ?? admin.queues.remove(queue, job, options));
 }

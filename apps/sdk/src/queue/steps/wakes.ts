@@ -66,9 +66,8 @@ export class WakeJobs {
   async #wake(runId: string): Promise<boolean> {
     const history = await this.#read(runId);
     const record = history.last && parseJobRecord(this.#runs.queue, history.last.place);
-    const { needsWaking } = history;
-    const hasChildren = [...history.calls.values()].some((it) => it.children && !it.done);
-    if (!record || !(needsWaking || hasChildren)) {
+    const { hasOpenChildren, needsWaking } = history;
+    if (!record || !(needsWaking || hasOpenChildren)) {
       this.#forget(runId);
       return true;
     }
@@ -91,12 +90,11 @@ export class WakeJobs {
         continue;
       }
       const { hasSteps, queue } = children.added;
-      const query = { ...this.#query, groupId: queue };
       await mapBounded(unfinishedOf(children), (index) => {
-        const jobId = childIdPrefix(runId, name) + index;
-        const remove = (): Promise<boolean> =>
-          this.#admin.queues.remove(queue, { topic: queue, jobId });
-        return hasSteps ? this.#runs.of(queue).remove(query, jobId, remove) : remove();
+        const job = { topic: queue, jobId: childIdPrefix(runId, name) + index };
+        return hasSteps
+          ? this.#runs.of(queue).remove(this.#admin, job, {})
+          : this.#admin.queues.remove(queue, job);
       }).catch((error: unknown) => (isMissing(error) ? [] : Promise.reject(error)));
     }
   }

@@ -1,6 +1,6 @@
 // The steps of a job in `millrace queues job`, and `millrace queues notify`.
 
-import type { Admin, JobIdentifier, JobStatus } from "@millrace/client-admin";
+import type { JobStatus } from "@millrace/client-admin";
 import { type ClusterClient, parseJson, stringifyJson } from "@millrace/client-core";
 import { isMillraceError, reasonOf, stepsTopicOf } from "@millrace/protocol";
 import type { JobStep, JobWait } from "millrace";
@@ -17,7 +17,7 @@ import { withAdmin } from "../../with-admin.js";
 
 type Steps = Awaited<ReturnType<Runs["stepsOf"]>>;
 
-export const runsOf = async (client: ClusterClient, queue: string): Promise<Runs | undefined> =>
+const runsOf = async (client: ClusterClient, queue: string): Promise<Runs | undefined> =>
   (await import("millrace/internal")).runsOn(client, queue);
 
 /** A user who may not read the steps still sees the job's state. */
@@ -92,21 +92,6 @@ export function printSteps(
     terminal.out("");
     printTable(terminal, steps, columns, { indent: 2 });
   }
-}
-
-/** Removes a job. If it has children, a worker then removes those. */
-export async function removeWithChildren(
-  { admin, runs }: { readonly admin: Admin; readonly runs: Runs | undefined },
-  queue: string,
-  job: JobIdentifier,
-  options: { readonly signal: AbortSignal },
-): Promise<boolean> {
-  const found = runs && (await admin.queues.job(queue, job, options));
-  const isRemoved = await admin.queues.remove(queue, job, options);
-  if (found && (isRemoved || found.state === "removed")) {
-    await runs.endChildren(found);
-  }
-  return isRemoved;
 }
 
 function parseValue(text: string): unknown {

@@ -16,7 +16,6 @@ import { showRemoval } from "../../terminal/removal.js";
 import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";
 import { onlyTopicOf } from "./only-topic.js";
-import { removeWithChildren, runsOf } from "./queue-steps.js";
 import { retryFailed } from "./retry-failed.js";
 
 interface Options extends ClientOptions {
@@ -88,14 +87,9 @@ async function remove(
   jobIds: readonly string[],
   options: Options,
 ): Promise<void> {
-  const unchanged = await changeByIds(
-    context,
-    { queue, jobIds },
-    options,
-    async (job, admin, client) =>
-      removeWithChildren({ admin, runs: await runsOf(client, queue) }, queue, job, {
-        signal: context.signal,
-      }),
+  const { removeWithChildren } = await import("millrace/internal");
+  const unchanged = await changeByIds(context, { queue, jobIds }, options, (job, admin, cluster) =>
+    removeWithChildren({ admin, cluster }, queue, job, { signal: context.signal }),
   );
   reportRemoved(context, options, new Set(jobIds).size - unchanged.length);
   refuseUnchanged(unchanged, "unfinished job");

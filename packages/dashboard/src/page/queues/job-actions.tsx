@@ -1,7 +1,7 @@
 // Runs or removes one job that is in its topic. A removal cannot be undone, so it asks first.
 
 import type { QueueJob } from "millrace";
-import { runsOn } from "millrace/internal";
+import { removeWithChildren } from "millrace/internal";
 import type { JSX } from "preact";
 import { admin, cluster } from "../data/cluster.js";
 import { attempt, Button, notify } from "../ui/bits.js";
@@ -47,13 +47,7 @@ export function RemoveDialog(props: {
   const { groupId, job, onClose } = props;
   const name = shownId(job.jobId);
   const submit = async (): Promise<void> => {
-    const runs = await runsOn(cluster(), groupId);
-    const { offset, partition, topic } = job;
-    const found = runs && (await admin.queues.job(groupId, { topic, partition, offset }));
-    const isRemoved = await admin.queues.remove(groupId, job);
-    if (found && (isRemoved || found.state === "removed")) {
-      await runs.endChildren(found);
-    }
+    const isRemoved = await removeWithChildren({ admin, cluster: cluster() }, groupId, job);
     notify(`${name} ${isRemoved ? "is removed" : "had ended already"}.`);
     onClose();
   };

@@ -47,7 +47,7 @@ export const jobRun = tuple({
   finishedAt: safeInteger,
 });
 
-export const findJobRequest = withOptional<"withValue" | "withContent">()(
+export const findJobRequest = withOptional<"withValue" | "withContent" | "isBefore">()(
   map({
     groupId,
     topic: topicName,
@@ -65,6 +65,8 @@ export const findJobRequest = withOptional<"withValue" | "withContent">()(
     withValue: sparse<boolean | undefined>(boolean, undefined),
     /** Asks for `content`. Without `place`, it comes only if `job` lacks a part of the value. */
     withContent: sparse<boolean | undefined>(boolean, undefined),
+    /** Asks for the newest job of `jobId` that precedes `place` in its partition. The response has no error or result. */
+    isBefore: sparse<boolean | undefined>(boolean, undefined),
   }),
 );
 

@@ -119,6 +119,18 @@ export async function answerForPlace(
       );
 }
 
+export async function answerBefore(
+  reader: QueueReader,
+  jobId: string,
+  place: JobPlace,
+): Promise<FindJobResponse> {
+  const { jobs } = await jobsOfId(reader, { jobId, isRecordId: true, isThorough: true });
+  const found = jobs.find(
+    ({ job, partition }) => partition === place.partition && job.offset < place.offset,
+  );
+  return { ...unknown, jobId, ...(found && { record: placeOf(found), job: found.job }) };
+}
+
 /** Resolves to whether a result that has just been stored counts. */
 export async function countsAsResult(reader: QueueReader, record: RecordPlace): Promise<boolean> {
   return (await reader.jobAt(record, { hasResult: mayAdopt(reader) }))?.job.state !== FAILED;
