@@ -1,5 +1,8 @@
 // Jobs with steps, on the test broker, whose time can jump.
 
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { defineQueue, json, type Millrace } from "millrace";
 import { createTestBroker, type TestBroker } from "millrace/testing";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -106,6 +109,41 @@ describe("a step", () => {
     expect(await result()).toBe(2);
     expect(calls.join(" ")).toBe(`one one one${" two".repeat(7)}`);
     expect(ids.size).toBe(1);
+  });
+
+  it("stays stored when a delayed job is retried twice", async () => {
+    let failures = 2;
+    const { calls, jobId, queue, result } = await start(
+      (job, step) => step("charge").then((it) => (failures-- > 0 ? job.reject() : it)),
+      { delayMs: "1h" },
+    );
+    await broker.advance("1h");
+    await expect.poll(() => calls).toHaveLength(1);
+    for (const _ of range(2)) {
+      await drain();
+      expect(await queue.retry(jobId)).toBe(true);
+    }
+    expect([await result(), calls]).toEqual(["charge", ["charge"]]);
+  });
+
+  it("leaves no handler in memory while its job waits", async () => {
+    setFlagsFromString("--expose-gc");
+    const collectGarbage = runInNewContext("gc");
+    const locals: WeakRef<object>[] = [];
+    const { queue } = await start(async (job, step) => {
+      const local = {};
+      locals.push(new WeakRef(local));
+      await step("watch", ({ signal }) => signal.addEventListener("abort", () => local));
+      return [await Promise.race([job.waitFor("go"), job.sleep("pause", "1d")]), local];
+    });
+    await Promise.all(range(49).map(() => queue.add({})));
+    await drain();
+    const countAlive = () => {
+      collectGarbage();
+      return locals.filter((it) => it.deref()).length;
+    };
+    expect(locals).toHaveLength(50);
+    await expect.poll(countAlive, { timeout: 5_000 }).toBe(0);
   });
 
   it("is not tried again once its compensation has run", async () => {
@@ -287,6 +325,23 @@ describe("a notification", () => {
     },
   );
 
+  it("reaches jobs that have looked for it, and have not begun to wait", async () => {
+    const queue = client.queue(agents);
+    let open = () => {};
+    const gate = new Promise<void>((resolve) => {
+      open = resolve;
+    });
+    const looked = new Set();
+    const look = (job) => job.step("look", () => looked.add(job.jobId) && gate);
+    void queue.work((job) => look(job).then(() => approval(job)), { concurrency: 10 });
+    const jobs = await Promise.all(range(10).map(() => queue.add({})));
+    await expect.poll(() => looked.size).toBe(10);
+    await Promise.all(jobs.map(({ jobId }, at) => queue.notify(jobId, "approval", at)));
+    open();
+    const results = jobs.map(({ jobId }) => queue.result(jobId, patient));
+    expect(await Promise.all(results)).toEqual(range(10));
+  });
+
   it("beats a deadline that has passed while no worker ran", async () => {
     const { jobId, queue, result, worker } = await start(approval);
     const late = await queue.add({});
@@ -365,6 +420,24 @@ describe("children", () => {
     void client.queue(pages).work(({ data }) => data * 2, { concurrency: 50 });
     expect(await result()).toEqual([range(500).map((at) => at * 2), []]);
     expect(starts).toBe(2);
+  });
+
+  it("cost their parent one look-up for a slow one among 500", async () => {
+    const { state } = await start(fanOut(500));
+    void client
+      .queue(pages)
+      .work((job) => (job.data === 0 ? job.postpone({ delayMs: "1d" }) : job.data), {
+        concurrency: 100,
+      });
+    await expect.poll(async () => (await state()).steps[0]?.children.done).toBe(499);
+    await drain();
+    const apis: string[] = [];
+    const note = ({ api }) => apis.push(api);
+    subscribe("millrace:request", note);
+    await broker.advance("2m");
+    await expect.poll(() => apis).toContain("appendKeys");
+    unsubscribe("millrace:request", note);
+    expect(apis.filter((api) => api === "findJob")).toHaveLength(1);
   });
 
   it("fail their parent, whose retry runs the failed and the removed ones again", async () => {
