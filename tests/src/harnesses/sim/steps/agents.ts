@@ -1,7 +1,7 @@
 // Jobs whose data is a drawn program of steps, and the ledger of all that their handlers have seen.
 
 import type { Simulation } from "@millrace/runtime/sim";
-import { defineQueue, type Job, json } from "millrace";
+import { defineQueue, type Job, json, type RecordContext } from "millrace";
 
 export type Part = "step" | "flaky" | "broken" | "all" | "race" | "sleep" | "approval" | "children";
 
@@ -23,12 +23,16 @@ export class Agents {
   /** Until then, the part `broken` makes its job a dead letter. */
   isMended = false;
   /** By job and name: the value that a handler has got first. */
-  readonly seen = new Map<string, string>();
+  seen = new Map<string, string>();
   readonly results = new Map<string, readonly unknown[]>();
+  /** By job: the version of its last handler. */
+  readonly #versions = new Map<string, number>();
   readonly #simulation: Simulation;
+  readonly #count: (fault: string) => void;
   #tries = 0;
 
-  constructor(simulation: Simulation) {
+  constructor(simulation: Simulation, count: (fault: string) => void) {
+    this.#count = count;
     this.#simulation = simulation;
   }
 
@@ -37,7 +41,12 @@ export class Agents {
    * @param sleep waits on the worker's own clock, which stops with its process
    */
   handler(version: number, sleep: (ms: number) => Promise<unknown>) {
-    return async (job: Job<typeof agents>): Promise<unknown[]> => {
+    return async (job: Job<typeof agents>, { signal }: RecordContext): Promise<unknown[]> => {
+      if ((this.#versions.get(job.jobId) ?? version) !== version) {
+        this.#count("a run meets other steps");
+      }
+      this.#versions.set(job.jobId, version);
+      signal.addEventListener("abort", () => this.#count("a lock is lost"));
       const see = <T>(name: string, value: T): T => {
         const [key, text] = [`${job.jobId} ${name}`, JSON.stringify(value)];
         if ((this.seen.get(key) ?? text) !== text) {

@@ -1,16 +1,24 @@
 // The steps suite: jobs with drawn programs run while workers and brokers crash or freeze, deploys change the
 // steps, and old steps are trimmed. No handler sees two values of one step, every accepted notification
 // arrives within minutes, and in the end no step is left.
+//
+// A restore or a forced promotion may undo what came after its cut, and nothing else.
 
+import { loadBackups, loadMirrors } from "@millrace/broker";
 import { silentLogger } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { SimObjectStore, Simulation } from "@millrace/runtime/sim";
 import { Millrace, type Queue } from "millrace";
-import { Site } from "../site.js";
+import { cutLink, Site } from "../site.js";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";
 import { Agents, agents, type Part, pages } from "./agents.js";
 import { bugs } from "./planted-bugs.js";
 
+const [backups] = await Promise.all([loadBackups(), loadMirrors()]);
+
+const broker = { "log.retention.check.interval.ms": "1000" };
 const ROUNDS = 30;
+/** The rounds between a cut and the loss of its cluster. */
+const LOST_ROUNDS = 4;
 const WORKERS = ["worker-1", "worker-2"];
 const parts: readonly Part[] = [
   "step",
@@ -28,27 +36,87 @@ const parts: readonly Part[] = [
 class Scene {
   readonly faults = new Map<string, number>();
   readonly ledger: Agents;
-  readonly programs = new Map<string, readonly Part[]>();
+  programs = new Map<string, readonly Part[]>();
   readonly #simulation: Simulation;
-  readonly #site: Site;
-  readonly #queue: Queue<readonly Part[], unknown, readonly unknown[], unknown>;
+  readonly #store: SimObjectStore;
+  #site: Site;
+  #queue: Queue<readonly Part[], unknown, readonly unknown[], unknown>;
   /** The approvals that have not been sent, as a job's id and a name. */
-  readonly #unsent: [string, string][] = [];
+  #unsent: [string, string][] = [];
   #version = 0;
 
-  constructor(simulation: Simulation, site: Site) {
+  constructor(simulation: Simulation, site: Site, store: SimObjectStore) {
+    this.#store = store;
     this.#simulation = simulation;
     this.#site = site;
-    this.ledger = new Agents(simulation);
+    this.ledger = new Agents(simulation, (fault) => this.#count(fault));
     this.#queue = this.#clientOn("app").queue(agents);
   }
 
   async play(): Promise<void> {
-    const simulation = this.#simulation;
     await this.#queue.ready();
-    for (const name of WORKERS) {
-      this.#startWorker(name);
+    this.#startWorkers();
+    const before = this.#simulation.random.below(ROUNDS);
+    await this.#rounds(before);
+    await this.#pick([undefined, () => this.#restore(), () => this.#promote()])?.();
+    await this.#rounds(ROUNDS - before);
+    this.ledger.isMended = true;
+    await this.#notify(this.#unsent.length);
+    await this.#finish();
+  }
+
+  #count(fault: string): void {
+    this.faults.set(fault, (this.faults.get(fault) ?? 0) + 1);
+  }
+
+  async #restore(): Promise<void> {
+    const simulation = this.#simulation;
+    const moveTo = this.#checkpoint();
+    await this.#site.admin.backups.create();
+    await this.#rounds(LOST_ROUNDS);
+    this.#retire("a restore");
+    const runtime = simulation.node("restored-1").runtime();
+    const backup = await backups.findBackup(this.#store, runtime, {});
+    await backups.restoreBackup(backup, { runtime, path: "/data", nodeId: 1 });
+    moveTo(await Site.start(simulation, "restored", { broker }));
+  }
+
+  async #promote(): Promise<void> {
+    const simulation = this.#simulation;
+    const standby = await Site.start(simulation, "standby", { broker });
+    await standby.admin.mirrors.create("*", { from: this.#site.address });
+    const moveTo = this.#checkpoint();
+    const nowMs = standby.client.runtime.clock.nowMs();
+    await standby.mirror(({ cutTimeMs = 0 }) => cutTimeMs > nowMs);
+    cutLink(simulation, this.#site, standby);
+    await this.#rounds(LOST_ROUNDS);
+    this.#retire("a forced promotion");
+    await standby.admin.mirrors.promote("*", { now: true, consistent: true });
+    moveTo(standby);
+  }
+
+  /** Returns the function that goes on in another cluster, which has all that is known now. */
+  #checkpoint(): (site: Site) => void {
+    const [seen, programs] = [new Map(this.ledger.seen), new Map(this.programs)];
+    const unsent = [...this.#unsent];
+    return (site) => {
+      [this.ledger.seen, this.programs, this.#unsent] = [seen, programs, unsent];
+      this.#site = site;
+      this.#queue = this.#clientOn("app").queue(agents);
+      this.#startWorkers();
+    };
+  }
+
+  #retire(fault: string): void {
+    this.#count(fault);
+    this.#site.retire();
+    for (const name of ["app", ...WORKERS]) {
+      this.#simulation.node(name).crash();
     }
+  }
+
+  async #rounds(count: number): Promise<void> {
+    const simulation = this.#simulation;
     const deeds: Record<string, () => unknown> = {
       jobs: () => Promise.all([1, 2, 3].map(() => this.#add())),
       "more jobs": () => this.#add(),
@@ -62,17 +130,14 @@ class Scene {
       "a broker crashes": () => this.#pick(this.#site.host.hosts).crash({ powerLoss: true }, 3_000),
       "a retry": () => this.#queue.retryFailed(),
     };
-    for (let round = 0; round < ROUNDS && this.ledger.problem === undefined; round++) {
+    for (let round = 0; round < count && this.ledger.problem === undefined; round++) {
       const [name, deed] = this.#pick(Object.entries(deeds));
-      this.faults.set(name, (this.faults.get(name) ?? 0) + 1);
+      this.#count(name);
       await deed();
       await simulation.sleep(
         simulation.random.below(3) === 0 ? 4_000 : simulation.random.below(600),
       );
     }
-    this.ledger.isMended = true;
-    await this.#notify(this.#unsent.length);
-    await this.#finish();
   }
 
   #pick<T>(choices: readonly T[]): T {
@@ -82,6 +147,12 @@ class Scene {
   #clientOn(name: string): Millrace {
     const runtime = { ...this.#simulation.node(name).runtime(), logger: silentLogger };
     return new Millrace({ runtime, bootstrap: this.#site.host.urls });
+  }
+
+  #startWorkers(): void {
+    for (const name of WORKERS) {
+      this.#startWorker(name);
+    }
   }
 
   #startWorker(name: string): void {
@@ -171,8 +242,14 @@ async function runSeed({ bug, log, seed }: SeedOptions): Promise<SeedResult> {
   let scene: Scene | undefined;
   const problem = await simulation
     .run(async () => {
-      const broker = { "log.retention.check.interval.ms": "1000" };
-      scene = new Scene(simulation, await Site.start(simulation, "prod", { nodes: 3, broker }));
+      const objectStore = new SimObjectStore(simulation.node("bucket").runtime());
+      const withStore = { ...broker, "remote.storage.url": "s3://bucket/prod" };
+      const site = await Site.start(simulation, "prod", {
+        nodes: 3,
+        broker: withStore,
+        objectStore,
+      });
+      scene = new Scene(simulation, site, objectStore);
       await scene.play();
     })
     .then(() => scene?.ledger.problem, String)
@@ -195,7 +272,15 @@ export const stepsSuite: Suite = {
   unit: "jobs",
   bugs: Object.keys(bugs),
   plantedSeedsMax: 40,
-  requiredFaults: ["a worker crashes", "a worker freezes", "a broker crashes", "a deploy"],
-  faultsSeenWithin: 10,
+  requiredFaults: [
+    "a worker crashes",
+    "a worker freezes",
+    "a broker crashes",
+    "a run meets other steps",
+    "a lock is lost",
+    "a restore",
+    "a forced promotion",
+  ],
+  faultsSeenWithin: 20,
   run: runSeed,
 };
