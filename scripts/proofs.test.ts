@@ -19,10 +19,11 @@ const proofs = rowsIn(read("verification.md"), "The proof of each guarantee");
 
 it("has a row for each guarantee", () => {
   const guarantees = read("../guarantees.md");
+  const recovery = read("../reference/recovery.md");
   const claims = [
-    ...rowsIn(guarantees, "Guarantees").map(([claim]) => claim),
-    ...rowsIn(guarantees, "Restores and switch-overs").map(([way]) => /`.*`/.exec(way)?.[0]),
-    ...Array.from(guarantees.matchAll(/^- \*\*(.*?)\*\*/gm), ([, rule]) => rule),
+    ...rowsIn(guarantees, "What a program can rely on").map(([claim]) => claim),
+    ...rowsIn(recovery, "What each way keeps").map(([way]) => way),
+    ...Array.from(recovery.matchAll(/^- \*\*(.*?)\*\*/gm), ([, rule]) => rule),
   ];
   expect(claims.length).toBeGreaterThan(30);
   expect(proofs.map(([claim]) => claim)).toEqual(expect.arrayContaining(claims));

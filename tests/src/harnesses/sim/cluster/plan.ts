@@ -52,7 +52,7 @@ export function drawPlan(simulation: Simulation): Plan {
 }
 
 /**
- * What no cluster survives does not happen (docs/guarantees.md): a disk gets lost while it is the only one in sync, or it is set
+ * What no cluster survives does not happen (docs/reference/cluster.md): a disk gets lost while it is the only one in sync, or it is set
  * back and forgets which metadata it had confirmed while the other voters that know them are away.
  */
 function withinPromises(schedule: readonly Fault[]): Fault[] {

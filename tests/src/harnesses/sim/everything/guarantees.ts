@@ -1,4 +1,4 @@
-// The lines of docs/guarantees.md. Every check of the suite names the line that it holds.
+// The claims of docs/guarantees.md and docs/reference/recovery.md. Every check of the suite names one.
 
 export type Guarantee =
   | "Every record is accounted for"
