@@ -3,7 +3,7 @@
 
 import { textBytes } from "@millrace/client-core";
 import type { RecordHeader } from "@millrace/protocol";
-import { schemaIdHeaders } from "@millrace/protocol";
+import { readInt32, schemaIdHeaders } from "@millrace/protocol";
 import { ByteReader } from "./encoding/byte-reader.js";
 import { ByteWriter } from "./encoding/byte-writer.js";
 import { DataError } from "./encoding/data-error.js";
@@ -34,9 +34,6 @@ export interface SchemaId {
   /** Decodes the data. `hasIndexes`: the schema is Protobuf's. */
   read<Out>(reader: PayloadReader<Out>, hasIndexes: boolean): Out;
 }
-
-const viewOf = (bytes: Uint8Array): DataView =>
-  new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 
 function guidText(bytes: Uint8Array): string {
   const hex = Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
@@ -73,18 +70,17 @@ export function readSchemaId(
     return undefined;
   }
   return {
-    id: length === ID_BYTES ? viewOf(bytes).getInt32(1) : guidText(bytes.subarray(1, length)),
+    id: length === ID_BYTES ? readInt32(bytes, 1) : guidText(bytes.subarray(1, length)),
     place: header === undefined ? "prefix" : "header",
     read(reader, hasIndexes) {
-      const behindId = bytes.subarray(length);
       try {
-        const rest = new ByteReader(behindId);
+        const rest = new ByteReader(bytes, length);
         const indexes = hasIndexes ? readIndexes(rest) : [];
         return reader(header === undefined ? rest.rest() : data, indexes);
       } catch (error) {
         // @kafkajs/confluent-schema-registry writes no path, so a field's tag follows the id.
-        if (hasIndexes && header === undefined && (behindId[0] ?? 0) >= SMALLEST_TAG) {
-          return reader(behindId, [0]);
+        if (hasIndexes && header === undefined && (bytes[length] ?? 0) >= SMALLEST_TAG) {
+          return reader(bytes.subarray(length), [0]);
         }
         throw error;
       }
@@ -145,18 +141,19 @@ export class SchemaStamp {
     },
   ) {
     const { part, place, indexes } = options;
-    const writer = new ByteWriter();
-    writer.raw(encodeId(version, place));
-    if (indexes !== undefined) {
-      // The path of the first message is written as an empty list.
-      const path = indexes.length === 1 && indexes[0] === 0 ? [] : indexes;
-      for (const number of [path.length, ...path]) {
-        writer.zigzag(number);
+    const id = ByteWriter.bytesOf((writer) => {
+      writer.raw(encodeId(version, place));
+      if (indexes !== undefined) {
+        // The path of the first message is written as an empty list.
+        const path = indexes.length === 1 && indexes[0] === 0 ? [] : indexes;
+        for (const number of [path.length, ...path]) {
+          writer.zigzag(number);
+        }
       }
-    }
+    });
     this.#part = part;
     this.#place = place;
-    this.#header = { key: idHeaderName(part), value: writer.finish() };
+    this.#header = { key: idHeaderName(part), value: id };
     this.#onlyHeader = [this.#header];
   }
 

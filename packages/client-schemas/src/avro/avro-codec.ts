@@ -3,9 +3,14 @@
 import { type AvroType, finish, type ParsedAvro, parseAvro } from "@millrace/schema-formats";
 import { parsing } from "../encoding/data-error.js";
 import type { Origin } from "../encoding/scalars.js";
-import { parseWithReferences, type SchemaCodec, type SchemaSource } from "../schema-serde.js";
-import { readAvro } from "./read-avro.js";
-import { writeAvro } from "./write-avro.js";
+import {
+  type PayloadReader,
+  parseWithReferences,
+  type SchemaCodec,
+  type SchemaSource,
+} from "../schema-serde.js";
+import { avroReader } from "./read-avro.js";
+import { avroWriter } from "./write-avro.js";
 
 export { avroShape } from "./avro-shape.js";
 
@@ -30,10 +35,8 @@ export function avroCodec<In, Out>(
   return {
     source,
     type,
-    write: (value) => writeAvro(type, value, origin),
-    readerOf(writer) {
-      const writerType = avroTypeOf(writer);
-      return (payload) => readAvro(payload, { writer: writerType, reader: type }, origin) as Out;
-    },
+    write: avroWriter(type, origin),
+    readerOf: (writer) =>
+      avroReader({ writer: avroTypeOf(writer), reader: type }, origin) as PayloadReader<Out>,
   };
 }

@@ -36,7 +36,7 @@ export function isWrapped(union: UnionType): boolean {
   return known;
 }
 
-export const wrap = (union: UnionType, branch: AvroType, value: unknown): unknown =>
+const wrap = (union: UnionType, branch: AvroType, value: unknown): unknown =>
   branch.kind !== "null" && isWrapped(union) ? { [typeName(branch)]: value } : value;
 
 function unfit(type: AvroType): never {

@@ -80,11 +80,11 @@ const bigDecimal: LogicalJson = {
   fromJson(value) {
     const { scale, unscaled } = givenDecimal(value);
     const digits = complementOf(unscaled);
-    const out = new ByteWriter();
-    out.zigzag(digits.length);
-    out.raw(digits);
-    out.zigzag(scale);
-    return out.finish();
+    return ByteWriter.bytesOf((out) => {
+      out.zigzag(digits.length);
+      out.raw(digits);
+      out.zigzag(scale);
+    });
   },
   toJson(bytes) {
     const input = new ByteReader(bytes);
@@ -120,11 +120,11 @@ const duration: LogicalJson = {
         value,
       );
     }
-    const out = new ByteWriter();
-    for (const count of counts) {
-      out.fixed(4, (view) => view.setUint32(0, count, true));
-    }
-    return out.finish();
+    return ByteWriter.bytesOf((out) => {
+      for (const count of counts) {
+        out.fixed32(count);
+      }
+    });
   },
   toJson(bytes) {
     const input = new ByteReader(bytes);

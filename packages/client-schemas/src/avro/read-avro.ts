@@ -1,5 +1,5 @@
 // Reads Avro's binary encoding, with the specification's schema resolution: data of the writer's
-// type becomes a value of the reader's type.
+// type becomes a value of the reader's type. Each pair of types is resolved once, into a closure.
 
 import {
   type AvroField,
@@ -8,17 +8,25 @@ import {
   promotions,
   type RecordType,
   typeName,
+  type UnionType,
 } from "@millrace/schema-formats";
 import { ByteReader } from "../encoding/byte-reader.js";
 import { at, DataError, deeper } from "../encoding/data-error.js";
 import { shortFloat } from "../encoding/exact-json.js";
-import type { Origin } from "../encoding/scalars.js";
-import { defaultOf, wrap } from "./avro-values.js";
+import { type Fields, type Origin, setField } from "../encoding/scalars.js";
+import { defaultOf, isWrapped } from "./avro-values.js";
 import { logicalJsonOf } from "./logical-types.js";
 
 /** A null takes no bytes, so the data's length does not limit the number of values. */
 const EXTRA_VALUES_MAX = 1_000_000;
 const VALUES_PER_BYTE_MAX = 16;
+
+interface Reading {
+  readonly input: ByteReader;
+  valuesLeft: number;
+}
+
+type Read = (reading: Reading, depth: number) => unknown;
 
 function isSameType(writer: AvroType, reader: AvroType): boolean {
   if (writer.kind !== reader.kind || !("name" in reader && "name" in writer)) {
@@ -30,8 +38,12 @@ function isSameType(writer: AvroType, reader: AvroType): boolean {
 const isPromotable = (writer: AvroType, reader: AvroType): boolean =>
   promotions[writer.kind]?.includes(reader.kind) === true;
 
-const unreadable = (writer: AvroType, reader: AvroType): DataError =>
-  new DataError(`the writer's ${typeName(writer)} cannot be read as ${typeName(reader)}`);
+/** Only data that has a value of this type fails. */
+const unreadable =
+  (writer: AvroType, reader: AvroType): Read =>
+  () => {
+    throw new DataError(`the writer's ${typeName(writer)} cannot be read as ${typeName(reader)}`);
+  };
 
 function fieldFor(name: string, writer: RecordType, { fields }: RecordType): AvroField | undefined {
   return (
@@ -42,170 +54,223 @@ function fieldFor(name: string, writer: RecordType, { fields }: RecordType): Avr
   );
 }
 
-class AvroReader {
-  readonly input: ByteReader;
-  readonly #isForJson: boolean;
-  #valuesLeft: number;
-
-  constructor(bytes: Uint8Array, target: Origin) {
-    this.#isForJson = target === "json";
-    this.input = new ByteReader(bytes);
-    this.#valuesLeft = EXTRA_VALUES_MAX + VALUES_PER_BYTE_MAX * bytes.length;
+function choose<T>(input: ByteReader, choices: readonly T[]): T {
+  const index = input.zigzag();
+  const choice = choices[index];
+  if (choice === undefined) {
+    throw new DataError(`the index ${index} is outside the writer's union or enum`);
   }
+  return choice;
+}
 
-  read(writer: AvroType, reader: AvroType, depth: number): unknown {
-    if (writer.kind === "union") {
-      return this.read(this.#choose(writer.branches), reader, depth);
+function readMember(read: Read, step: string | number, reading: Reading, depth: number): unknown {
+  try {
+    if (--reading.valuesLeft < 0) {
+      throw new DataError("the data claims more values than its size allows");
     }
-    if (reader.kind === "union") {
-      const { branches } = reader;
-      const branch =
-        branches.find((each) => each.kind === writer.kind && typeName(each) === typeName(writer)) ??
-        branches.find((each) => isSameType(writer, each)) ??
-        branches.find((each) => isPromotable(writer, each));
-      if (branch === undefined) {
-        throw unreadable(writer, reader);
-      }
-      return wrap(reader, branch, this.read(writer, branch, depth));
-    }
-    if (!isSameType(writer, reader) && !isPromotable(writer, reader)) {
-      throw unreadable(writer, reader);
-    }
-    const value = this.#value(writer, reader, depth);
-    if (!this.#isForJson) {
-      return value;
-    }
-    return reader.kind === "float"
-      ? shortFloat(value as number)
-      : (logicalJsonOf(reader)?.toJson?.(value as Uint8Array) ?? value);
-  }
-
-  /** The reader's type has the writer's kind, or one to which that is promoted. */
-  #value(writer: Exclude<AvroType, { kind: "union" }>, reader: AvroType, depth: number): unknown {
-    const { input } = this;
-    switch (writer.kind) {
-      case "null":
-        return null;
-      case "boolean":
-        return this.#boolean();
-      case "int":
-      case "long":
-        return reader.kind === "long" ? input.zigzag64() : Number(input.zigzag64());
-      case "float":
-        return input.fixed(4).getFloat32(0, true);
-      case "double":
-        return input.fixed(8).getFloat64(0, true);
-      case "string":
-      case "bytes":
-        return reader.kind === "string"
-          ? input.text(input.zigzag())
-          : new Uint8Array(input.take(input.zigzag()));
-      case "fixed":
-        if (writer.size !== (reader as typeof writer).size) {
-          throw unreadable(writer, reader);
-        }
-        return new Uint8Array(input.take(writer.size));
-      case "enum":
-        return this.#symbol(this.#choose(writer.symbols), reader as typeof writer);
-      case "array":
-      case "map":
-        return this.#items(writer, (reader as typeof writer).element, depth);
-      case "record":
-        return this.#record(writer, reader as RecordType, depth);
-    }
-  }
-
-  #boolean(): boolean {
-    const byte = this.input.byte();
-    if (byte > 1) {
-      throw new DataError(`the byte ${byte} is no boolean`);
-    }
-    return byte === 1;
-  }
-
-  #choose<T>(choices: readonly T[]): T {
-    const index = this.input.zigzag();
-    const choice = choices[index];
-    if (choice === undefined) {
-      throw new DataError(`the index ${index} is outside the writer's union or enum`);
-    }
-    return choice;
-  }
-
-  #symbol(symbol: string, reader: EnumType): unknown {
-    const known = reader.symbols.includes(symbol) ? symbol : reader.default;
-    if (known === undefined) {
-      throw new DataError(`the enum ${reader.name} has neither the symbol ${symbol} nor a default`);
-    }
-    return known;
-  }
-
-  #member(step: string | number, writer: AvroType, reader: AvroType, depth: number): unknown {
-    try {
-      if (--this.#valuesLeft < 0) {
-        throw new DataError("the data claims more values than its size allows");
-      }
-      return this.read(writer, reader, deeper(depth));
-    } catch (error) {
-      throw at(step, error);
-    }
-  }
-
-  #items(
-    writer: Extract<AvroType, { element: AvroType }>,
-    reader: AvroType,
-    depth: number,
-  ): unknown {
-    const { input } = this;
-    const isMap = writer.kind === "map";
-    const items: unknown[] = [];
-    for (let count = input.zigzag(); count !== 0; count = input.zigzag()) {
-      if (count < 0) {
-        // The block's size in bytes follows a negative count.
-        input.zigzag();
-      }
-      for (let left = Math.abs(count); left > 0; left--) {
-        const key = isMap ? input.text(input.zigzag()) : items.length;
-        const item = this.#member(key, writer.element, reader, depth);
-        items.push(isMap ? [key, item] : item);
-      }
-    }
-    return isMap ? Object.fromEntries(items as [string, unknown][]) : items;
-  }
-
-  #record(writer: RecordType, reader: RecordType, depth: number): unknown {
-    const values = new Map<string, unknown>();
-    for (const { name, type } of writer.fields.values()) {
-      const field = fieldFor(name, writer, reader);
-      const value = this.#member(name, type, field?.type ?? type, depth);
-      if (field !== undefined) {
-        values.set(field.name, value);
-      }
-    }
-    return Object.fromEntries(
-      Array.from(reader.fields.values(), ({ name, type, default: fallback }) => {
-        if (!values.has(name) && fallback === undefined) {
-          throw at(
-            name,
-            new DataError("the writer's schema lacks the field, and it has no default"),
-          );
-        }
-        return [name, values.has(name) ? values.get(name) : defaultOf(type, fallback)];
-      }),
-    );
+    return read(reading, deeper(depth));
+  } catch (error) {
+    throw at(step, error);
   }
 }
 
-/** @throws DataError */
-export function readAvro(
-  bytes: Uint8Array,
+const readBoolean: Read = ({ input }) => {
+  const byte = input.byte();
+  if (byte > 1) {
+    throw new DataError(`the byte ${byte} is no boolean`);
+  }
+  return byte === 1;
+};
+
+function enumReader(writer: EnumType, reader: EnumType): Read {
+  const known = new Set(reader.symbols);
+  const choices = writer.symbols.map((symbol) => ({
+    symbol,
+    value: known.has(symbol) ? symbol : reader.default,
+  }));
+  return ({ input }) => {
+    const { symbol, value } = choose(input, choices);
+    if (value === undefined) {
+      throw new DataError(`the enum ${reader.name} has neither the symbol ${symbol} nor a default`);
+    }
+    return value;
+  };
+}
+
+/** Returns the number of items in the next block; 0 at the end. */
+function blockLength(input: ByteReader): number {
+  const count = input.zigzag();
+  if (count < 0) {
+    // The block's size in bytes follows a negative count.
+    input.zigzag();
+  }
+  return Math.abs(count);
+}
+
+const arrayReader =
+  (read: Read): Read =>
+  (reading, depth) => {
+    const items: unknown[] = [];
+    for (
+      let left = blockLength(reading.input);
+      left > 0;
+      left = left - 1 || blockLength(reading.input)
+    ) {
+      items.push(readMember(read, items.length, reading, depth));
+    }
+    return items;
+  };
+
+const mapReader =
+  (read: Read): Read =>
+  (reading, depth) => {
+    const { input } = reading;
+    const entries: Fields = {};
+    for (let left = blockLength(input); left > 0; left = left - 1 || blockLength(input)) {
+      const key = input.text(input.zigzag());
+      setField(entries, key, readMember(read, key, reading, depth));
+    }
+    return entries;
+  };
+
+/** Compiles at the first value, because a type may contain itself or begin a very long chain. */
+function lazily(compile: () => Read): Read {
+  let read: Read | undefined;
+  return (reading, depth) => {
+    read ??= compile();
+    return read(reading, depth);
+  };
+}
+
+class Resolver {
+  readonly #isForJson: boolean;
+  readonly #records = new Map<RecordType, Map<RecordType, Read>>();
+
+  constructor(target: Origin) {
+    this.#isForJson = target === "json";
+  }
+
+  resolve(writer: AvroType, reader: AvroType): Read {
+    if (writer.kind === "union") {
+      const branches = writer.branches.map((branch) => lazily(() => this.resolve(branch, reader)));
+      return (reading, depth) => choose(reading.input, branches)(reading, depth);
+    }
+    if (reader.kind === "union") {
+      return this.#branch(writer, reader);
+    }
+    if (!isSameType(writer, reader) && !isPromotable(writer, reader)) {
+      return unreadable(writer, reader);
+    }
+    const read = this.#value(writer, reader);
+    const toJson = reader.kind === "float" ? shortFloat : logicalJsonOf(reader)?.toJson;
+    return this.#isForJson && toJson
+      ? (reading, depth) => toJson(read(reading, depth) as never)
+      : read;
+  }
+
+  #branch(writer: AvroType, reader: UnionType): Read {
+    const { branches } = reader;
+    const branch =
+      branches.find((each) => each.kind === writer.kind && typeName(each) === typeName(writer)) ??
+      branches.find((each) => isSameType(writer, each)) ??
+      branches.find((each) => isPromotable(writer, each));
+    if (branch === undefined) {
+      return unreadable(writer, reader);
+    }
+    const read = this.resolve(writer, branch);
+    const name = typeName(branch);
+    return branch.kind !== "null" && isWrapped(reader)
+      ? (reading, depth) => ({ [name]: read(reading, depth) })
+      : read;
+  }
+
+  /** The reader's type has the writer's kind, or one to which that is promoted. */
+  #value(writer: Exclude<AvroType, { kind: "union" }>, reader: AvroType): Read {
+    switch (writer.kind) {
+      case "null":
+        return () => null;
+      case "boolean":
+        return readBoolean;
+      case "int":
+      case "long":
+        if (reader.kind === "long") {
+          return ({ input }) => input.zigzag64();
+        }
+        return writer.kind === "int"
+          ? ({ input }) => input.zigzag()
+          : ({ input }) => Number(input.zigzag64());
+      case "float":
+        return ({ input }) => input.fixed(4).getFloat32(0, true);
+      case "double":
+        return ({ input }) => input.fixed(8).getFloat64(0, true);
+      case "string":
+      case "bytes":
+        return reader.kind === "string"
+          ? ({ input }) => input.text(input.zigzag())
+          : ({ input }) => new Uint8Array(input.take(input.zigzag()));
+      case "fixed":
+        return writer.size === (reader as typeof writer).size
+          ? ({ input }) => new Uint8Array(input.take(writer.size))
+          : unreadable(writer, reader);
+      case "enum":
+        return enumReader(writer, reader as EnumType);
+      case "array":
+      case "map": {
+        const read = this.resolve(writer.element, (reader as typeof writer).element);
+        return writer.kind === "map" ? mapReader(read) : arrayReader(read);
+      }
+      case "record": {
+        const known = this.#records.get(writer) ?? new Map<RecordType, Read>();
+        const target = reader as RecordType;
+        const read = known.get(target) ?? lazily(() => this.#record(writer, target));
+        this.#records.set(writer, known.set(target, read));
+        return read;
+      }
+    }
+  }
+
+  #record(writer: RecordType, reader: RecordType): Read {
+    const written = Array.from(writer.fields.values(), ({ name, type }) => {
+      const field = fieldFor(name, writer, reader);
+      return { name, target: field?.name, read: this.resolve(type, field?.type ?? type) };
+    });
+    const targets = new Set(written.map(({ target }) => target));
+    const lacking = [...reader.fields.values()].filter(({ name }) => !targets.has(name));
+    // Each value has the reader's order of fields.
+    const blank = Object.fromEntries(Array.from(reader.fields.keys(), (name) => [name, null]));
+    return (reading, depth) => {
+      const fields: Fields = { ...blank };
+      for (const { name, read, target } of written) {
+        const value = readMember(read, name, reading, depth);
+        if (target !== undefined) {
+          fields[target] = value;
+        }
+      }
+      for (const { default: fallback, name, type } of lacking) {
+        if (fallback === undefined) {
+          const message = "the writer's schema lacks the field, and it has no default";
+          throw at(name, new DataError(message));
+        }
+        fields[name] = defaultOf(type, fallback);
+      }
+      return fields;
+    };
+  }
+}
+
+/** The result throws `DataError`. */
+export function avroReader(
   { reader, writer }: { readonly writer: AvroType; readonly reader: AvroType },
   target: Origin,
-): unknown {
-  const avro = new AvroReader(bytes, target);
-  const value = avro.read(writer, reader, 0);
-  if (!avro.input.isAtEnd) {
-    throw new DataError("the data continues behind the value");
-  }
-  return value;
+): (bytes: Uint8Array) => unknown {
+  const read = new Resolver(target).resolve(writer, reader);
+  return (bytes) => {
+    const input = new ByteReader(bytes);
+    const valuesLeft = EXTRA_VALUES_MAX + VALUES_PER_BYTE_MAX * bytes.length;
+    const value = read({ input, valuesLeft }, 0);
+    if (!input.isAtEnd) {
+      throw new DataError("the data continues behind the value");
+    }
+    return value;
+  };
 }

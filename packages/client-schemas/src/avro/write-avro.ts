@@ -1,8 +1,14 @@
-// Checks a value and writes it in Avro's binary encoding.
+// Checks a value and writes it in Avro's binary encoding. Each type is compiled once, into a closure.
 
-import { type AvroType, type RecordType, typeName, type UnionType } from "@millrace/schema-formats";
-import { ByteWriter } from "../encoding/byte-writer.js";
-import { at, DataError, deeper, mismatch } from "../encoding/data-error.js";
+import {
+  type AvroField,
+  type AvroType,
+  type RecordType,
+  typeName,
+  type UnionType,
+} from "@millrace/schema-formats";
+import { ByteWriter, type Write, writeMember } from "../encoding/byte-writer.js";
+import { DataError, deeper, mismatch } from "../encoding/data-error.js";
 import * as scalars from "../encoding/scalars.js";
 import { appearanceOf, appearanceOfValue, defaultOf, isWrapped } from "./avro-values.js";
 import { logicalJsonOf } from "./logical-types.js";
@@ -10,156 +16,190 @@ import { logicalJsonOf } from "./logical-types.js";
 const INT = { bits: 32, isSigned: true } as const;
 const LONG = { bits: 64, isSigned: true } as const;
 
-class AvroWriter {
-  readonly out: ByteWriter;
-  readonly #origin: scalars.Origin;
-
-  constructor(origin: scalars.Origin, out = new ByteWriter()) {
-    this.out = out;
-    this.#origin = origin;
+const writeNull: Write = (_, value) => {
+  if (value !== null && value !== undefined) {
+    throw mismatch("null", value);
   }
+};
 
-  write(type: AvroType, given: unknown, depth: number): void {
-    const { out } = this;
-    const origin = this.#origin;
-    const logical = origin === "json" ? logicalJsonOf(type) : undefined;
-    const value = logical === undefined ? given : logical.fromJson(given);
-    switch (type.kind) {
-      case "null":
-        if (value !== null && value !== undefined) {
-          throw mismatch("null", value);
-        }
-        break;
-      case "boolean":
-        out.byte(Number(scalars.booleanOf(value)));
-        break;
-      case "int":
-      case "long":
-        out.zigzag64(scalars.integerOf(value, type.kind === "int" ? INT : LONG, origin));
-        break;
-      case "float":
-        out.fixed(4, (view) => view.setFloat32(0, scalars.float32Of(value, origin), true));
-        break;
-      case "double":
-        out.fixed(8, (view) => view.setFloat64(0, scalars.floatOf(value, origin), true));
-        break;
-      case "string":
-        this.#sized(scalars.utf8Of(value));
-        break;
-      case "bytes":
-        this.#sized(scalars.bytesOf(value, origin));
-        break;
-      case "fixed":
-        this.#fixed(type.size, scalars.bytesOf(value, origin));
-        break;
-      case "enum":
-        this.#symbol(type.symbols, value);
-        break;
-      case "array":
-        this.#items(type.element, [...scalars.listOf(value).entries()], depth);
-        break;
-      case "map":
-        this.#items(type.element, Object.entries(scalars.fieldsOf(value)), depth);
-        break;
-      case "record":
-        this.#record(type, scalars.fieldsOf(value), depth);
-        break;
-      case "union":
-        this.#union(type, value, depth);
-        break;
-    }
-  }
-
-  #sized(bytes: Uint8Array): void {
-    this.out.zigzag(bytes.length);
-    this.out.raw(bytes);
-  }
-
-  #fixed(size: number, bytes: Uint8Array): void {
-    if (bytes.length !== size) {
-      throw new DataError(`expected ${size} bytes, got ${bytes.length}`);
-    }
-    this.out.raw(bytes);
-  }
-
-  #symbol(symbols: readonly string[], value: unknown): void {
-    const index = symbols.indexOf(value as string);
-    if (index < 0) {
+function enumWriter(symbols: readonly string[]): Write {
+  const indexes = new Map<unknown, number>(symbols.map((symbol, index) => [symbol, index]));
+  return (out, value) => {
+    const index = indexes.get(value);
+    if (index === undefined) {
       throw mismatch(`one of ${symbols.join(", ")}`, value);
     }
-    this.out.zigzag(index);
-  }
+    out.zigzag(index);
+  };
+}
 
-  #member(step: string | number, type: AvroType, value: unknown, depth: number): void {
-    try {
-      this.write(type, value, deeper(depth));
-    } catch (error) {
-      throw at(step, error);
+/** Writes one block. */
+const arrayWriter =
+  (write: Write): Write =>
+  (out, value, depth) => {
+    const items = scalars.listOf(value);
+    const { length } = items;
+    if (length > 0) {
+      out.zigzag(length);
     }
-  }
+    for (let index = 0; index < length; index++) {
+      writeMember(write, index, out, items[index], deeper(depth));
+    }
+    out.byte(0);
+  };
 
-  /** Writes one block. The entries of a map have strings as keys. */
-  #items(type: AvroType, entries: readonly [string | number, unknown][], depth: number): void {
+const mapWriter =
+  (write: Write): Write =>
+  (out, value, depth) => {
+    const entries = Object.entries(scalars.fieldsOf(value));
     if (entries.length > 0) {
-      this.out.zigzag(entries.length);
+      out.zigzag(entries.length);
     }
     for (const [key, item] of entries) {
-      if (typeof key === "string") {
-        this.#sized(scalars.utf8Of(key));
-      }
-      this.#member(key, type, item, depth);
+      out.text(key, 2);
+      writeMember(write, key, out, item, deeper(depth));
     }
-    this.out.byte(0);
+    out.byte(0);
+  };
+
+class Compiler {
+  readonly #origin: scalars.Origin;
+  /** A default is a value of the underlying type, also for a logical type. */
+  readonly #ofDefaults: Compiler;
+  readonly #records = new Map<RecordType, Write>();
+
+  constructor(origin: scalars.Origin) {
+    this.#origin = origin;
+    this.#ofDefaults = origin === "json" ? new Compiler("program") : this;
   }
 
-  #record({ fields }: RecordType, value: scalars.Fields, depth: number): void {
-    scalars.refuseUnknown(value, fields);
-    for (const field of fields.values()) {
-      const given = scalars.fieldOf(value, field.name);
-      if (given === undefined && field.default !== undefined) {
-        // A default is a value of the underlying type, also for a logical type.
-        const plain = this.#origin === "json" ? new AvroWriter("program", this.out) : this;
-        plain.#member(field.name, field.type, defaultOf(field.type, field.default), depth);
-      } else {
-        this.#member(field.name, field.type, given, depth);
+  compile(type: AvroType): Write {
+    const write = this.#plain(type);
+    const logical = this.#origin === "json" ? logicalJsonOf(type) : undefined;
+    return logical ? (out, value, depth) => write(out, logical.fromJson(value), depth) : write;
+  }
+
+  #plain(type: AvroType): Write {
+    const origin = this.#origin;
+    switch (type.kind) {
+      case "null":
+        return writeNull;
+      case "boolean":
+        return (out, value) => out.byte(Number(scalars.booleanOf(value)));
+      case "int":
+      case "long": {
+        const range = type.kind === "int" ? INT : LONG;
+        return (out, value) => out.zigzag(scalars.integerOf(value, range, origin));
       }
+      case "float":
+        return (out, value) => out.float(scalars.float32Of(value, origin));
+      case "double":
+        return (out, value) => out.double(scalars.floatOf(value, origin));
+      case "string":
+        return (out, value) => out.text(scalars.stringOf(value), 2);
+      case "bytes":
+      case "fixed":
+        return (out, value) => {
+          const bytes = scalars.bytesOf(value, origin);
+          if (type.kind !== "fixed") {
+            out.zigzag(bytes.length);
+          } else if (bytes.length !== type.size) {
+            throw new DataError(`expected ${type.size} bytes, got ${bytes.length}`);
+          }
+          out.raw(bytes);
+        };
+      case "enum":
+        return enumWriter(type.symbols);
+      case "array":
+        return arrayWriter(this.compile(type.element));
+      case "map":
+        return mapWriter(this.compile(type.element));
+      case "record": {
+        const write = this.#records.get(type) ?? this.#record(type);
+        this.#records.set(type, write);
+        return write;
+      }
+      case "union":
+        return this.#union(type);
     }
+  }
+
+  #record({ fields }: RecordType): Write {
+    // A type may contain itself or begin a very long chain, so its fields wait for the first value.
+    let members: readonly (scalars.Member & { readonly write: Write })[] | undefined;
+    const refuseUnknown = scalars.unknownFieldCheck(fields);
+    return (out, value, depth) => {
+      members ??= Array.from(fields.values(), (field) => ({
+        ...scalars.memberNamed(field.name),
+        write: this.#field(field),
+      }));
+      const given = refuseUnknown(scalars.fieldsOf(value));
+      for (const member of members) {
+        writeMember(member.write, member.name, out, scalars.fieldOf(given, member), deeper(depth));
+      }
+    };
+  }
+
+  #field({ default: fallback, type }: AvroField): Write {
+    const write = this.compile(type);
+    if (fallback === undefined) {
+      return write;
+    }
+    const writeDefault = this.#ofDefaults.compile(type);
+    return (out, value, depth) =>
+      value === undefined
+        ? writeDefault(out, defaultOf(type, fallback), depth)
+        : write(out, value, depth);
   }
 
   /** JSON may give a decimal as a number, and a time as text. */
-  #isOtherSpelling(type: AvroType, appearance: string): boolean {
+  #otherSpellingOf(type: AvroType): string | undefined {
     const { isDecimal, time } = (this.#origin === "json" && logicalJsonOf(type)) || {};
-    return appearance === "number" ? isDecimal === true : appearance === "string" && !!time;
+    return isDecimal ? "number" : time && "string";
   }
 
-  #union(union: UnionType, value: unknown, depth: number): void {
-    const { branches } = union;
-    const appearance = appearanceOfValue(value);
-    const isTagged = isWrapped(union) && appearance !== "null";
-    const entries = isTagged && scalars.isFields(value) ? Object.entries(value) : [];
-    const [tag, content] = entries.length === 1 ? (entries[0] ?? []) : [];
-    const others = branches.filter(({ kind }) => kind !== "null");
-    const branch = isTagged
-      ? others.find((each) => typeName(each) === tag)
-      : (branches.find((each) => appearanceOf(each) === appearance) ??
-        others.find((each) => this.#isOtherSpelling(each, appearance)) ??
-        // The only candidate gives the better message, and accepts a number that JSON spells.
-        (others.length === 1 ? others[0] : undefined));
-    if (branch === undefined) {
-      const names = branches.map(typeName).join(", ");
-      throw mismatch(
-        isWrapped(union) ? `{ TYPE: value } with a TYPE of ${names}` : `one of ${names}`,
-        value,
-      );
-    }
-    this.out.zigzag(branches.indexOf(branch));
-    this.write(branch, isTagged ? content : value, depth);
+  #union(union: UnionType): Write {
+    const branches = union.branches.map((type, index) => ({
+      type,
+      index,
+      write: this.compile(type),
+    }));
+    const others = branches.filter(({ type }) => type.kind !== "null");
+    const byName = new Map<unknown, (typeof branches)[number]>(
+      others.map((branch) => [typeName(branch.type), branch]),
+    );
+    // Of two entries the later counts.
+    const byAppearance = new Map([
+      ...others.map((branch) => [this.#otherSpellingOf(branch.type), branch] as const).reverse(),
+      ...branches.map((branch) => [appearanceOf(branch.type), branch] as const),
+    ]);
+    // The only candidate gives the better message, and accepts a number that JSON spells.
+    const only = others.length === 1 ? others[0] : undefined;
+    const hasTags = isWrapped(union);
+    return (out, value, depth) => {
+      const appearance = appearanceOfValue(value);
+      let branch = byAppearance.get(appearance) ?? only;
+      let content = value;
+      if (hasTags && appearance !== "null") {
+        const entries = scalars.isFields(value) ? Object.entries(value) : [];
+        branch = entries.length === 1 ? byName.get(entries[0]?.[0]) : undefined;
+        content = entries[0]?.[1];
+      }
+      if (branch === undefined) {
+        const names = union.branches.map(typeName).join(", ");
+        throw mismatch(
+          hasTags ? `{ TYPE: value } with a TYPE of ${names}` : `one of ${names}`,
+          value,
+        );
+      }
+      out.zigzag(branch.index);
+      branch.write(out, content, depth);
+    };
   }
 }
 
-/** @throws DataError */
-export function writeAvro(type: AvroType, value: unknown, origin: scalars.Origin): Uint8Array {
-  const writer = new AvroWriter(origin);
-  writer.write(type, value, 0);
-  return writer.out.finish();
+/** The result throws `DataError`. */
+export function avroWriter(type: AvroType, origin: scalars.Origin): (value: unknown) => Uint8Array {
+  const write = new Compiler(origin).compile(type);
+  return (value) => ByteWriter.bytesOf((out) => write(out, value, 0));
 }

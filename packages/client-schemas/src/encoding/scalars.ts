@@ -1,6 +1,6 @@
 // Checks the JavaScript values of the scalar types that Avro and Protobuf share.
 
-import { fromBase64, isBytes, textBytes } from "@millrace/client-core";
+import { fromBase64, isBytes } from "@millrace/client-core";
 import { JsonNumber } from "@millrace/schema-formats";
 import { DataError, mismatch } from "./data-error.js";
 
@@ -13,11 +13,20 @@ export function integerOf(
   value: unknown,
   { bits, isSigned }: { readonly bits: 32 | 64; readonly isSigned: boolean },
   origin: Origin,
-): bigint {
+): number | bigint {
+  const isSmall = Number.isSafeInteger(value);
+  const number = value as number;
+  if (
+    isSmall &&
+    (isSigned || number >= 0) &&
+    (bits === 64 || (isSigned ? number | 0 : number >>> 0) === number)
+  ) {
+    return number;
+  }
   const isDigits =
     origin === "json" && bits === 64 && typeof value === "string" && /^-?\d{1,20}$/.test(value);
-  if (isDigits || typeof value === "bigint" || Number.isSafeInteger(value)) {
-    const integer = BigInt(value as bigint | number | string);
+  if (isDigits || typeof value === "bigint") {
+    const integer = BigInt(value as bigint | string);
     if (integer === (isSigned ? BigInt.asIntN(bits, integer) : BigInt.asUintN(bits, integer))) {
       return integer;
     }
@@ -58,14 +67,18 @@ export function booleanOf(value: unknown): boolean {
   return value;
 }
 
-export function utf8Of(value: unknown): Uint8Array {
+export function stringOf(value: unknown): string {
   if (typeof value !== "string") {
     throw mismatch("a string", value);
   }
-  if (/\p{Surrogate}/u.test(value)) {
+  return value;
+}
+
+export function wellFormed(text: string): string {
+  if (/\p{Surrogate}/u.test(text)) {
     throw new DataError("the string has a lone surrogate, which UTF-8 cannot hold");
   }
-  return textBytes(value);
+  return text;
 }
 
 export function bytesOf(value: unknown, origin: Origin): Uint8Array {
@@ -99,14 +112,51 @@ export function listOf(value: unknown): readonly unknown[] {
   return value;
 }
 
-/** Returns a field, but not what every object inherits, such as `constructor`. */
-export const fieldOf = (fields: Fields, name: string): unknown =>
-  name in Object.prototype && !Object.hasOwn(fields, name) ? undefined : fields[name];
+export interface Member {
+  readonly name: string;
+  /** Every object inherits a property of this name, such as `constructor`. */
+  readonly isInherited: boolean;
+}
 
-/** Refuses a field that the encoding would drop. */
-export function refuseUnknown(fields: Fields, known: ReadonlyMap<string, unknown>): void {
-  const unknown = Object.keys(fields).find((key) => !known.has(key) && fields[key] !== undefined);
-  if (unknown !== undefined) {
-    throw new DataError(`the schema has no field ${JSON.stringify(unknown)}`);
+export const memberNamed = (name: string): Member => ({
+  name,
+  isInherited: name in Object.prototype,
+});
+
+export const fieldOf = (fields: Fields, { isInherited, name }: Member): unknown =>
+  isInherited && !Object.hasOwn(fields, name) ? undefined : fields[name];
+
+/** An assignment to `__proto__` would replace the prototype. */
+export function setField(fields: Fields, name: string, value: unknown): void {
+  if (name === "__proto__") {
+    Object.defineProperty(fields, name, {
+      value,
+      configurable: true,
+      enumerable: true,
+      writable: true,
+    });
+  } else {
+    fields[name] = value;
   }
+}
+
+/** Returns a function that refuses a field that the encoding would drop. */
+export function unknownFieldCheck(known: ReadonlyMap<string, unknown>): (fields: Fields) => Fields {
+  // The values of one type mostly have their fields in one order.
+  const usual: string[] = [];
+  return (fields) => {
+    const keys = Object.keys(fields);
+    for (let index = 0; index < keys.length; index++) {
+      const key = keys[index] as string;
+      if (key === usual[index]) {
+        continue;
+      }
+      if (known.has(key)) {
+        usual[index] = key;
+      } else if (fields[key] !== undefined) {
+        throw new DataError(`the schema has no field ${JSON.stringify(key)}`);
+      }
+    }
+    return fields;
+  };
 }

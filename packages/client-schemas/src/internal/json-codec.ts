@@ -1,9 +1,10 @@
 // Converts between JSON text and a schema's encoding, for tools that know no schema in advance.
 // Each format's code is loaded on first use.
 
+import { textBytes } from "@millrace/client-core";
 import { ByteReader } from "../encoding/byte-reader.js";
 import { exactJson, parseExactJson } from "../encoding/exact-json.js";
-import { utf8Of } from "../encoding/scalars.js";
+import { wellFormed } from "../encoding/scalars.js";
 import type { PayloadReader, SchemaSource, Warn } from "../schema-serde.js";
 import type { ValueShape } from "../value-shape.js";
 
@@ -47,7 +48,7 @@ export async function loadJsonCodec(
     };
   }
   return {
-    fromJson: utf8Of,
+    fromJson: (text) => textBytes(wellFormed(text)),
     toJson(payload) {
       const text = new ByteReader(payload).text(payload.length);
       JSON.parse(text);

@@ -1,4 +1,4 @@
-// Turns linked messages into the descriptions that the codec interprets.
+// Turns linked messages into the descriptions from which the codec is compiled.
 
 import { asMap, type Definition, type LinkedField, type Option } from "@millrace/schema-formats";
 import { DataError } from "../encoding/data-error.js";

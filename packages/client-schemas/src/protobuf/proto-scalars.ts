@@ -10,7 +10,7 @@ import {
   floatOf,
   integerOf,
   type Origin,
-  utf8Of,
+  stringOf,
 } from "../encoding/scalars.js";
 import type { ValueKind } from "../value-shape.js";
 
@@ -27,39 +27,49 @@ export interface Scalar {
   write(out: ByteWriter, value: unknown, origin: Origin): void;
 }
 
-export function writeSized(out: ByteWriter, bytes: Uint8Array): void {
-  out.varint(bytes.length);
-  out.raw(bytes);
+type Form = "varint" | "zigzag" | "fixed";
+
+/** Each returns the number's bits, with a sign or without. */
+const readers32: Record<Form, (input: ByteReader) => number> = {
+  varint: (input) => input.varint32(),
+  zigzag(input) {
+    const value = input.varint32();
+    return (value >>> 1) ^ -(value & 1);
+  },
+  fixed: (input) => input.fixed(4).getInt32(0, true),
+};
+const readers64: Record<Form, (input: ByteReader) => bigint> = {
+  varint: (input) => input.varint64(),
+  zigzag: (input) => input.zigzag64(),
+  fixed: (input) => input.fixed(8).getBigUint64(0, true),
+};
+
+function integerReader(bits: 32 | 64, isSigned: boolean, form: Form): Scalar["read"] {
+  const [read32, read64] = [readers32[form], readers64[form]];
+  if (bits === 32) {
+    return isSigned ? read32 : (input) => read32(input) >>> 0;
+  }
+  return isSigned ? (input) => BigInt.asIntN(64, read64(input)) : read64;
 }
 
-function integer(bits: 32 | 64, isSigned: boolean, form: "varint" | "zigzag" | "fixed"): Scalar {
-  const size = bits === 32 ? 4 : 8;
+function integer(bits: 32 | 64, isSigned: boolean, form: Form): Scalar {
   const range = { bits, isSigned };
-  const readBits = (input: ByteReader): bigint => {
-    if (form !== "fixed") {
-      return form === "zigzag" ? input.zigzag64() : input.varint64();
-    }
-    const view = input.fixed(size);
-    return size === 4 ? BigInt(view.getUint32(0, true)) : view.getBigUint64(0, true);
-  };
-  const fixedType = size === 4 ? wireTypes.FIXED32 : wireTypes.FIXED64;
+  const fixedType = bits === 32 ? wireTypes.FIXED32 : wireTypes.FIXED64;
   return {
     wireType: form === "fixed" ? fixedType : wireTypes.VARINT,
     zero: bits === 32 ? 0 : 0n,
     kinds: ["integer"],
-    read(input) {
-      const raw = readBits(input);
-      const value = isSigned ? BigInt.asIntN(bits, raw) : BigInt.asUintN(bits, raw);
-      return bits === 32 ? Number(value) : value;
-    },
+    read: integerReader(bits, isSigned, form),
     write(out, value, origin) {
       const checked = integerOf(value, range, origin);
-      if (form === "fixed") {
-        out.fixed(size, (view) => view.setBigUint64(0, checked, true));
+      if (form === "varint") {
+        out.varint(checked);
       } else if (form === "zigzag") {
-        out.zigzag64(checked);
+        out.zigzag(checked);
+      } else if (bits === 32) {
+        out.fixed32(Number(checked));
       } else {
-        out.varint64(checked);
+        out.fixed64(BigInt(checked));
       }
     },
   };
@@ -84,16 +94,14 @@ export const scalarTypes: ReadonlyMap<string, Scalar> = new Map(
       zero: 0,
       kinds: ["number"],
       read: (input) => input.fixed(4).getFloat32(0, true),
-      write: (out, value, origin) =>
-        out.fixed(4, (view) => view.setFloat32(0, float32Of(value, origin), true)),
+      write: (out, value, origin) => out.float(float32Of(value, origin)),
     },
     double: {
       wireType: wireTypes.FIXED64,
       zero: 0,
       kinds: ["number"],
       read: (input) => input.fixed(8).getFloat64(0, true),
-      write: (out, value, origin) =>
-        out.fixed(8, (view) => view.setFloat64(0, floatOf(value, origin), true)),
+      write: (out, value, origin) => out.double(floatOf(value, origin)),
     },
     bool: {
       wireType: wireTypes.VARINT,
@@ -107,14 +115,18 @@ export const scalarTypes: ReadonlyMap<string, Scalar> = new Map(
       zero: "",
       kinds: ["string"],
       read: (input) => input.text(input.varint()),
-      write: (out, value) => writeSized(out, utf8Of(value)),
+      write: (out, value) => out.text(stringOf(value), 1),
     },
     bytes: {
       wireType: wireTypes.SIZED,
       zero: new Uint8Array(),
       kinds: ["string"],
       read: (input) => new Uint8Array(input.take(input.varint())),
-      write: (out, value, origin) => writeSized(out, bytesOf(value, origin)),
+      write(out, value, origin) {
+        const bytes = bytesOf(value, origin);
+        out.varint(bytes.length);
+        out.raw(bytes);
+      },
     },
   }),
 );

@@ -10,6 +10,9 @@ import { writeProtobuf } from "./write-protobuf.js";
 export { protoJson } from "./proto-json.js";
 export { protoShape } from "./proto-shape.js";
 
+const sameItems = (one: readonly number[], other: readonly number[]): boolean =>
+  one.length === other.length && one.every((item, index) => item === other[index]);
+
 /** `name` defaults to the file's first message. */
 export function protobufCodec<In, Out>(
   source: SchemaSource,
@@ -27,13 +30,17 @@ export function protobufCodec<In, Out>(
     readerOf(writer, warn) {
       const writerTypes = new ProtoTypes(writer);
       const checkPath = pathCheck(writerTypes, warn);
+      let checked: readonly number[] = [];
       return (payload, path) => {
-        // Field numbers alone would let one message pass for another.
-        const written = writerTypes.messageAt(path).declaration.name;
-        if (written !== message.name) {
-          throw new DataError(`the record holds the message ${written}, not ${message.name}`);
+        if (checked.length === 0 || !sameItems(path, checked)) {
+          // Field numbers alone would let one message pass for another.
+          const written = writerTypes.messageAt(path).declaration.name;
+          if (written !== message.name) {
+            throw new DataError(`the record holds the message ${written}, not ${message.name}`);
+          }
+          checkPath(path);
+          checked = path;
         }
-        checkPath(path);
         return readProtobuf(message, payload) as Out;
       };
     },

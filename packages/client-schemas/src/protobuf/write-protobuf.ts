@@ -1,53 +1,59 @@
-// Checks a value and writes it as a Protobuf message.
+// Checks a value and writes it as a Protobuf message. Each message is compiled once, into closures, when
+// its first value is written.
 
-import { ByteWriter } from "../encoding/byte-writer.js";
+import { ByteWriter, type Write, writeMember } from "../encoding/byte-writer.js";
 import { at, DataError, deeper } from "../encoding/data-error.js";
 import {
   type Fields,
   fieldOf,
   fieldsOf,
   listOf,
+  memberNamed,
   type Origin,
-  refuseUnknown,
+  unknownFieldCheck,
 } from "../encoding/scalars.js";
 import type { ProtoField, ProtoMessage } from "./proto-messages.js";
-import { type Scalar, wireTypes, writeSized } from "./proto-scalars.js";
+import { type Scalar, wireTypes } from "./proto-scalars.js";
 
-interface Context {
-  readonly origin: Origin;
-  readonly depth: number;
+function sizedWriter(number: number, write: Write): Write {
+  return (out, value, depth) => {
+    out.varint(number * 8 + wireTypes.SIZED);
+    const start = out.beginSized();
+    write(out, value, depth);
+    out.endSized(start);
+  };
 }
 
-const writeTag = (out: ByteWriter, number: number, wireType: number): void =>
-  out.varint(number * 8 + wireType);
-
-function writeTagged(
-  out: ByteWriter,
-  { number, type }: Pick<ProtoField, "number" | "type">,
-  value: unknown,
-  { origin, depth }: Context,
-): void {
+/** Writes one value behind its tag. Without `hasPresence`, a scalar's zero value is left out. */
+function taggedWriter(
+  { hasPresence, number, type }: Pick<ProtoField, "hasPresence" | "number" | "type">,
+  origin: Origin,
+): Write {
   if ("fields" in type) {
-    writeTag(out, number, wireTypes.SIZED);
-    writeSized(out, writeProtobuf(type, value, deeper(depth)));
-  } else {
-    writeTag(out, number, type.wireType);
-    type.write(out, value, origin);
+    const write = writerOf(type);
+    return sizedWriter(number, (out, value, depth) => write(out, value, deeper(depth)));
   }
+  const tag = number * 8 + type.wireType;
+  return (out, value) => {
+    const tagStart = out.length;
+    out.varint(tag);
+    const start = out.length;
+    type.write(out, value, origin);
+    // The zero value of every scalar type consists of zero bytes.
+    if (!hasPresence && out.isZeroFrom(start)) {
+      out.length = tagStart;
+    }
+  };
 }
 
-function forEach<Key extends string | number, Item>(
-  entries: Iterable<[Key, Item]>,
-  write: (item: Item, key: Key) => void,
-): void {
-  for (const [key, item] of entries) {
-    try {
-      write(item, key);
-    } catch (error) {
-      throw at(key, error);
+const itemsWriter =
+  (write: Write): Write =>
+  (out, value, depth) => {
+    const items = listOf(value);
+    for (let index = 0; index < items.length; index++) {
+      writeMember(write, index, out, items[index], depth);
     }
-  }
-}
+  };
 
 /**
  * Converts a property name to a map's key. A name of the wrong form stays, and is refused later.
@@ -59,38 +65,51 @@ function mapKey({ zero }: Scalar, name: string): unknown {
   return typeof zero !== "string" && /^-?\d{1,20}$/.test(name) ? BigInt(name) : name;
 }
 
-function writeField(out: ByteWriter, field: ProtoField, value: unknown, context: Context): void {
-  const { keyType, number, type } = field;
+function mapWriter({ number, type }: ProtoField, keyType: Scalar, origin: Origin): Write {
+  const writeKey = taggedWriter({ number: 1, type: keyType, hasPresence: true }, origin);
+  const writeValue = taggedWriter({ number: 2, type, hasPresence: true }, origin);
+  const writeEntry = sizedWriter(number, (out, entry, depth) => {
+    const [name, value] = entry as [string, unknown];
+    writeKey(out, mapKey(keyType, name), depth);
+    writeValue(out, value, depth);
+  });
+  return (out, value, depth) => {
+    for (const entry of Object.entries(fieldsOf(value))) {
+      writeMember(writeEntry, entry[0], out, entry, depth);
+    }
+  };
+}
+
+function formWriter(field: ProtoField, origin: Origin): Write {
+  const { isRepeated, keyType, number, type } = field;
   if (keyType !== undefined) {
-    forEach(Object.entries(fieldsOf(value)), (item, name) => {
-      const entry = new ByteWriter();
-      writeTagged(entry, { number: 1, type: keyType }, mapKey(keyType, name), context);
-      writeTagged(entry, { number: 2, type }, item, context);
-      writeTag(out, number, wireTypes.SIZED);
-      writeSized(out, entry.finish());
-    });
-  } else if (field.isRepeated) {
-    const items = listOf(value);
-    if ("fields" in type || type.wireType === wireTypes.SIZED) {
-      forEach(items.entries(), (item) => writeTagged(out, field, item, context));
-    } else if (items.length > 0) {
-      const packed = new ByteWriter();
-      forEach(items.entries(), (item) => type.write(packed, item, context.origin));
-      writeTag(out, number, wireTypes.SIZED);
-      writeSized(out, packed.finish());
-    }
-  } else if (field.hasPresence || "fields" in type) {
-    writeTagged(out, field, value, context);
-  } else {
-    const scalar = new ByteWriter();
-    type.write(scalar, value, context.origin);
-    const bytes = scalar.finish();
-    // The zero value of every scalar type consists of zero bytes.
-    if (bytes.some((byte) => byte !== 0)) {
-      writeTag(out, number, type.wireType);
-      out.raw(bytes);
-    }
+    return mapWriter(field, keyType, origin);
   }
+  if (!isRepeated) {
+    return taggedWriter(field, origin);
+  }
+  if ("fields" in type || type.wireType === wireTypes.SIZED) {
+    return itemsWriter(taggedWriter({ number, type, hasPresence: true }, origin));
+  }
+  const writePacked = sizedWriter(
+    number,
+    itemsWriter((out, item) => type.write(out, item, origin)),
+  );
+  return (out, value, depth) => {
+    if (listOf(value).length > 0) {
+      writePacked(out, value, depth);
+    }
+  };
+}
+
+function fieldWriter(field: ProtoField, origin: Origin): Write {
+  const { isRepeated, otherForm } = field;
+  const write = formWriter(field, origin);
+  const writeOther = otherForm && formWriter(otherForm, origin);
+  return writeOther
+    ? (out, value, depth) =>
+        (Array.isArray(value) === isRepeated ? write : writeOther)(out, value, depth)
+    : write;
 }
 
 /** Returns a JSON value's fields under their declared names. */
@@ -117,30 +136,60 @@ const takesNull = ({ isRepeated, keyType, type }: ProtoField): boolean =>
   keyType === undefined &&
   ("fields" in type ? type.wellKnown : type)?.takesNull === true;
 
-/** @throws DataError */
-export function writeProtobuf(message: ProtoMessage, value: unknown, depth = 0): Uint8Array {
-  const { origin } = message;
-  const context = { origin, depth };
-  const fields = origin === "json" ? declaredFieldsOf(message, value, depth) : fieldsOf(value);
-  refuseUnknown(fields, message.fields);
-  const out = new ByteWriter();
-  const chosen = new Set<string>();
-  forEach(message.fields, (field, name) => {
-    const member = fieldOf(fields, name);
-    if (member === undefined || (member === null && !takesNull(field))) {
-      if (field.isRequired) {
-        throw new DataError("the field is required");
-      }
-      return;
-    }
-    if (field.oneof !== undefined) {
-      if (chosen.has(field.oneof)) {
-        throw new DataError(`another field of the oneof ${field.oneof} is set`);
-      }
-      chosen.add(field.oneof);
-    }
-    const fitsForm = Array.isArray(member) === field.isRepeated;
-    writeField(out, fitsForm ? field : (field.otherForm ?? field), member, context);
-  });
-  return out.finish();
+function withChosen(chosen: Set<string> | undefined, oneof: string, name: string): Set<string> {
+  if (chosen?.has(oneof)) {
+    throw at(name, new DataError(`another field of the oneof ${oneof} is set`));
+  }
+  return (chosen ?? new Set<string>()).add(oneof);
 }
+
+function compile(message: ProtoMessage): Write {
+  const { origin } = message;
+  const refuseUnknown = unknownFieldCheck(message.fields);
+  const members = Array.from(message.fields, ([name, field]) => ({
+    ...memberNamed(name),
+    isRequired: field.isRequired,
+    oneof: field.oneof,
+    takesNull: takesNull(field),
+    write: fieldWriter(field, origin),
+  }));
+  return (out, value, depth) => {
+    const fields = refuseUnknown(
+      origin === "json" ? declaredFieldsOf(message, value, depth) : fieldsOf(value),
+    );
+    let chosen: Set<string> | undefined;
+    for (const member of members) {
+      const { name, oneof } = member;
+      const given = fieldOf(fields, member);
+      if (given === undefined || (given === null && !member.takesNull)) {
+        if (member.isRequired) {
+          throw at(name, new DataError("the field is required"));
+        }
+        continue;
+      }
+      if (oneof !== undefined) {
+        chosen = withChosen(chosen, oneof, name);
+      }
+      writeMember(member.write, name, out, given, depth);
+    }
+  };
+}
+
+const writers = new WeakMap<ProtoMessage, Write>();
+
+function writerOf(message: ProtoMessage): Write {
+  let writer = writers.get(message);
+  if (writer === undefined) {
+    let write: Write | undefined;
+    writer = (out, value, depth) => {
+      write ??= compile(message);
+      write(out, value, depth);
+    };
+    writers.set(message, writer);
+  }
+  return writer;
+}
+
+/** @throws DataError */
+export const writeProtobuf = (message: ProtoMessage, value: unknown, depth = 0): Uint8Array =>
+  ByteWriter.bytesOf((out) => writerOf(message)(out, value, depth));
