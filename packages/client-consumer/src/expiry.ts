@@ -5,11 +5,11 @@ import {
   EXPIRY_HEADER,
   mayHaveHeader,
   type Offset,
-  readRecordHeaders,
+  readRecordHeader,
   type TimestampMs,
   type TopicPartition,
 } from "@millrace/protocol";
-import { type AbortSignalLike, type Clock, createTextDecoder } from "@millrace/runtime";
+import type { AbortSignalLike, Clock } from "@millrace/runtime";
 import { ExpiryReports, type ReportingClient } from "./expiry-reports.js";
 
 /** A record that the consumer skipped, or sent to its dead-letter topic, because it had expired. */
@@ -18,8 +18,6 @@ export interface ExpiredRecord extends TopicPartition {
   /** Milliseconds since 1970. */
   readonly expiredAt: TimestampMs;
 }
-
-const decoder = createTextDecoder();
 
 /**
  * Returns the expiry among the encoded headers from `start` to `end`; undefined if they have none.
@@ -34,9 +32,7 @@ export function expiryIn(
   if (!mayHaveHeader(EXPIRY_HEADER, bytes, start, end)) {
     return undefined;
   }
-  const headers = readRecordHeaders({ bytes, start, end, offset });
-  const value = headers.findLast(({ key }) => key === EXPIRY_HEADER)?.value;
-  const text = value ? decoder.decode(value) : "";
+  const text = readRecordHeader({ bytes, start, end, offset }, EXPIRY_HEADER) ?? "";
   return /^\d{1,16}$/.test(text) ? Number(text) : undefined;
 }
 

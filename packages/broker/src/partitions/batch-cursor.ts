@@ -64,8 +64,9 @@ export class OpenBatch implements StoredBatch {
   }
 }
 
-/** The batch that any cursor of a broker opened last. Requests about neighbouring jobs need the same one. */
-const lastOpened = new WeakMap<Compute, { readonly name: string; readonly batch: OpenBatch }>();
+/** The batches that the cursors of a broker opened last, newest first. A job and its retry lie in two. */
+const lastOpened = new WeakMap<Compute, { readonly name: string; readonly batch: OpenBatch }[]>();
+const SHARED_BATCHES_MAX = 4;
 const SHARED_BYTES_MAX = 2 * 1024 * 1024;
 
 export class BatchCursor {
@@ -102,18 +103,19 @@ export class BatchCursor {
     if (stored === undefined) {
       return this.#load(this.#read(offset, isolation));
     }
-    const name = nameOf(this.#partition, stored.header);
-    const last = lastOpened.get(this.#compute);
-    if (last?.name === name) {
-      this.#open = last.batch;
-      return last.batch;
+    const shared = this.#shared(stored.header);
+    if (shared !== undefined) {
+      this.#open = shared;
+      return shared;
     }
     const options = { compute: this.#compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX };
     const batch = readBatch(stored.bytes, 0, options);
     const open = (unpacked: RecordBatch): OpenBatch => {
       this.#open = new OpenBatch(stored.bytes, unpacked);
       if (unpacked.payload.length <= SHARED_BYTES_MAX) {
-        lastOpened.set(this.#compute, { name, batch: this.#open });
+        const earlier = lastOpened.get(this.#compute)?.slice(0, SHARED_BATCHES_MAX - 1) ?? [];
+        const name = nameOf(this.#partition, stored.header);
+        lastOpened.set(this.#compute, [{ name, batch: this.#open }, ...earlier]);
       }
       return this.#open;
     };
@@ -187,12 +189,17 @@ export class BatchCursor {
     return this.#loading;
   }
 
-  /** Copies the chunk, because its buffer will be reused, unless it is the batch that was opened last. */
+  #shared(header: BatchHeader): OpenBatch | undefined {
+    const name = nameOf(this.#partition, header);
+    return lastOpened.get(this.#compute)?.find((each) => each.name === name)?.batch;
+  }
+
+  /** Copies the chunk, because its buffer will be reused, unless it is one batch that is open already. */
   #keep(chunk: Uint8Array): StoredBatch[] {
-    const last = lastOpened.get(this.#compute);
-    const [first] = chunk.length === last?.batch.bytes.length ? batchHeaders(chunk) : [];
-    if (first !== undefined && last?.name === nameOf(this.#partition, first.header)) {
-      return [last.batch];
+    const [first] = batchHeaders(chunk);
+    const shared = first?.header.sizeBytes === chunk.length && this.#shared(first.header);
+    if (shared) {
+      return [shared];
     }
     const copy = new Uint8Array(chunk);
     return Array.from(batchHeaders(copy), ({ header, position }) => ({

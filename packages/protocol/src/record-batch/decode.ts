@@ -43,6 +43,28 @@ export function readRecordHeaders({ bytes, start, end, offset }: HeadersPlace): 
   return headers;
 }
 
+/**
+ * The value of the record's last header of this name, as text; null if it has none, or that has no value.
+ * @throws ProtocolError `CORRUPT_MESSAGE`
+ */
+export function readRecordHeader(
+  { bytes, start, end, offset }: HeadersPlace,
+  name: string,
+): string | null {
+  const reader = new VarintReader(bytes, start, end);
+  let valueEnd = 0;
+  let length = -1;
+  for (let index = 0, count = readHeaderCount(reader, offset); index < count; index++) {
+    const isWanted = readHeaderName(reader, index, offset) === name;
+    const passed = passField(reader, offset);
+    if (isWanted) {
+      valueEnd = reader.position;
+      length = passed;
+    }
+  }
+  return length < 0 ? null : decodeUtf8(bytes, valueEnd - length, valueEnd);
+}
+
 /** The names of the last record's first headers. The next record mostly has the same ones. */
 const lastNames: string[] = [];
 const LAST_NAMES_MAX = 32;
@@ -105,17 +127,19 @@ function readHeaderKey(reader: VarintReader, offset: Offset): Uint8Array {
   return key;
 }
 
-function readField(reader: VarintReader, offset: Offset): Uint8Array | null {
+/** Moves behind a field, and returns its length; -1 for null. */
+function passField(reader: VarintReader, offset: Offset): number {
   const length = reader.readInt();
   if (reader.isMalformed || length < -1 || length > reader.end - reader.position) {
     throw corrupt(offset, "has a length that does not fit");
   }
-  if (length < 0) {
-    return null;
-  }
-  const start = reader.position;
-  reader.position += length;
-  return reader.bytes.subarray(start, start + length);
+  reader.position += Math.max(0, length);
+  return length;
+}
+
+function readField(reader: VarintReader, offset: Offset): Uint8Array | null {
+  const length = passField(reader, offset);
+  return length < 0 ? null : reader.bytes.subarray(reader.position - length, reader.position);
 }
 
 /** One record of a batch: where its parts lie. */

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { isMillraceError } from "../errors.js";
 import { compute, toHex, utf8 } from "../test-support/fixtures.js";
 import { RecordBatchBuilder } from "./builder.js";
-import { decodeRecords, type RecordBatch, readBatch } from "./decode.js";
+import { decodeRecords, type RecordBatch, readBatch, readRecordHeader } from "./decode.js";
 import { batchHeaders, readBatchHeader } from "./header.js";
 import {
   isBatchCrcValid,
@@ -13,6 +13,7 @@ import {
 } from "./patch.js";
 import type { DecodedRecord, RecordInput } from "./record.js";
 import { validateProducedBatch } from "./validate.js";
+import { visitRecords } from "./visit-records.js";
 
 const text = fc.string({ unit: "grapheme", maxLength: 200 });
 const field = fc.option(fc.oneof(fc.uint8Array({ maxLength: 200 }), text));
@@ -232,4 +233,38 @@ describe("batchHeaders", () => {
       expect(positions).toEqual(expected);
     }
   });
+});
+
+it("finds the last header of a name without the others", () => {
+  const names = fc.constantFrom("a", "ab", "é", "");
+  const named = fc.array(fc.record({ key: names, value: fc.option(text) }));
+  fc.assert(
+    fc.property(named, names, (headers, name) => {
+      const bytes = build([{ key: null, value: null, timestamp: 1, headers }]);
+      visitRecords(readBatch(bytes, 0, options) as RecordBatch, undefined, (at) => {
+        expect(readRecordHeader({ ...at, start: at.valueStart }, name)).toBe(
+          headers.findLast(({ key }) => key === name)?.value ?? null,
+        );
+      });
+    }),
+  );
+});
+
+it("visits the records at chosen offsets, and no others", () => {
+  fc.assert(
+    fc.property(records, fc.array(fc.integer({ min: -2, max: 25 })), (inputs, drawn) => {
+      const batch = readBatch(build(inputs), 0, options) as RecordBatch;
+      const offsets = drawn.sort((one, other) => one - other);
+      const visited = (wanted) => {
+        const found = [];
+        visitRecords(batch, wanted, ({ bytes, end, offset, start, timestamp }) => {
+          found.push({ offset, timestamp, bytes: toHex(bytes.subarray(start, end)) });
+        });
+        return found;
+      };
+      const all = visited(undefined);
+      expect(all).toHaveLength(inputs.length);
+      expect(visited(offsets)).toEqual(all.filter(({ offset }) => offsets.includes(offset)));
+    }),
+  );
 });

@@ -224,8 +224,7 @@ class KeyReading {
       return { from: offset, version: NO_VERSION };
     }
     if (offset < this.#firstEnd) {
-      const { batch, records } = await this.#search.at(offset);
-      const record = records.find((each) => each.offset === offset);
+      const { batch, record } = await this.#search.recordAt(offset);
       if (record === undefined && lacksRecords(batch.header)) {
         if (offset < this.#log.compactedTo) {
           return { from: offset, version: NO_VERSION };

@@ -121,7 +121,7 @@ async function namesReplay(
   if (offset <= lastEventOffset || offset < logStartOffset || offset >= highWatermark) {
     return false;
   }
-  const record = (await search.at(offset)).records.find((each) => each.offset === offset);
+  const { record } = await search.recordAt(offset);
   return (
     record !== undefined &&
     versionOfRecord(record, origin) === version &&

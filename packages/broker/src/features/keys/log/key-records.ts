@@ -14,6 +14,7 @@ import {
   readers,
   readRecordHeaders,
   type VersionedRecord,
+  visitRecords,
 } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
 import type { AbortedBatches } from "../../../partitions/whole-log.js";
@@ -92,15 +93,18 @@ export class KeySet {
     this.#only = keys.length === 1 ? keys[0] : undefined;
   }
 
-  /** Returns copies of the batch's records with one of the keys. */
-  pick({ header, payload }: RecordBatch): PlacedRecord[] {
+  /**
+   * Returns copies of the batch's records with one of the keys.
+   * @param offsets ascending; if given, records at other offsets may be left out
+   */
+  pick(batch: RecordBatch, offsets?: readonly Offset[]): PlacedRecord[] {
     const records: PlacedRecord[] = [];
-    for (const walker = new RecordWalker(header, payload); walker.next(); ) {
-      if (this.#has(walker)) {
-        const copy = new Uint8Array(payload.subarray(walker.start, walker.end));
-        records.push(placed(walker, copy, walker.start));
+    visitRecords(batch, offsets, (record) => {
+      if (this.#has(record)) {
+        const copy = new Uint8Array(record.bytes.subarray(record.start, record.end));
+        records.push(placed(record, copy, record.start));
       }
-    }
+    });
     return records;
   }
 

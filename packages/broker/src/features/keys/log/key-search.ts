@@ -52,6 +52,12 @@ export interface LastBatch extends Head {
   readonly events: PlacedRecord[];
 }
 
+/** All offsets below `end` whose records a reader needs, in ascending order. */
+interface WantedOffsets {
+  readonly offsets: readonly Offset[];
+  readonly end: Offset;
+}
+
 interface BackwardOptions {
   readonly isSkipped?: (batch: BatchFacts) => boolean;
   /** The number of records that the caller will ask for, in this call and the next ones. */
@@ -101,7 +107,7 @@ export class KeySearch {
       if (wanted > 1 && partition.wholeLog.isRemote(offset) && !this.#readAhead?.has(offset)) {
         await this.#readBackFrom(offset, hash, Math.min(wanted, DOWNLOADS_AT_ONCE));
       }
-      const found = this.#readAhead?.get(offset) ?? (await this.at(offset));
+      const found = this.#readAhead?.get(offset) ?? (await this.#at(offset));
       const { batch, records } = found.events(partition.topic);
       const events = records.filter(
         (each) => each.offset < end && each.offset >= partition.logStartOffset,
@@ -128,7 +134,7 @@ export class KeySearch {
       }
       from = offset;
       if (offset <= span.lastOffset) {
-        const { batch, records } = (await this.at(offset)).events(topic);
+        const { batch, records } = (await this.#at(offset)).events(topic);
         if (records.length > 0 && this.#log.isOpen(batch.header, open)) {
           return batch;
         }
@@ -146,8 +152,7 @@ export class KeySearch {
       if (offset === undefined) {
         return undefined;
       }
-      const { batch, records } = await this.at(offset);
-      const record = records.find((each) => each.offset === offset);
+      const { batch, record } = await this.recordAt(offset);
       const stored = record && appendIdOf(record, batch);
       if (record && stored && sameBytes(stored, appendId) && !this.#log.isAborted(batch)) {
         return { batch, record };
@@ -156,8 +161,17 @@ export class KeySearch {
     }
   }
 
+  /** Resolves to the key's record at the offset, if it has one, and to that batch. */
+  async recordAt(offset: Offset): Promise<{ batch: BatchFacts; record: PlacedRecord | undefined }> {
+    const { batch, records } = await this.#at(offset, {
+      offsets: [offset],
+      end: Number.POSITIVE_INFINITY,
+    });
+    return { batch, record: records.find((each) => each.offset === offset) };
+  }
+
   /** Resolves to the keys' records in the batch that has the offset. */
-  async at(offset: Offset): Promise<KeyRecords> {
+  async #at(offset: Offset, wanted?: WantedOffsets): Promise<KeyRecords> {
     let found: KeyRecords | undefined;
     const { partition } = this.#log;
     partition.reads.keySlots ??= new KeyedSemaphore(BATCHES_AT_ONCE.limit);
@@ -168,7 +182,9 @@ export class KeySearch {
           if (lacksRecords(facts.header)) {
             this.#lastGapOffset = Math.max(this.#lastGapOffset, facts.header.lastOffset);
           }
-          found = new KeyRecords(facts, batch === undefined ? [] : this.#keys.pick(batch));
+          const offsets =
+            wanted && facts.header.lastOffset < wanted.end ? wanted.offsets : undefined;
+          found = new KeyRecords(facts, batch === undefined ? [] : this.#keys.pick(batch, offsets));
         }),
     );
     return found as KeyRecords;
@@ -205,7 +221,7 @@ export class KeySearch {
       }
       offsets.push(offset);
     }
-    const reads = offsets.map(async (offset) => [offset, await this.at(offset)] as const);
+    const reads = offsets.map(async (offset) => [offset, await this.#at(offset)] as const);
     this.#readAhead = new Map(await Promise.all(reads));
   }
 
@@ -241,7 +257,9 @@ export class KeySearch {
       const together = isRemote
         ? oneOfEachBatch(offsets, this.#batchOffsets)
         : inSeparateBatches(offsets.slice(0, READS_AT_ONCE), this.#batchOffsets);
-      const batches = await Promise.all(together.map((offset) => this.at(offset)));
+      const batches = await Promise.all(
+        together.map((offset) => this.#at(offset, { offsets, end })),
+      );
       for (const [at, records] of batches.entries()) {
         const { baseOffset, lastOffset, sizeBytes } = records.batch.header;
         if (at > 0 && (offsets.find((offset) => offset >= readTo) ?? baseOffset) < baseOffset) {
