@@ -46,7 +46,7 @@ interface Side extends Record<Kind["queue"], Queue<Data, Data, string>> {
 
 const statesByCode: Record<string, string> = { JOB_FAILED: "failed", JOB_REMOVED: "removed" };
 
-async function connect(checkout: string, urls: readonly string[]): Promise<Side[]> {
+async function connect(checkout: string, urls: readonly string[]): Promise<Side> {
   const sdk = await load(checkout, "apps/sdk");
   const client = new sdk.Millrace({ bootstrap: [...urls], logger: silentLogger });
   const options = { data: sdk.json<Data>(), result: sdk.json<string>(), retry: { attempts: 1 } };
@@ -56,27 +56,24 @@ async function connect(checkout: string, urls: readonly string[]): Promise<Side[
     await queue.ready();
     return queue;
   };
-  return [{ checkout, client, busy: await open("busy"), parked: await open("parked") }];
+  return { checkout, client, busy: await open("busy"), parked: await open("parked") };
 }
 
 export class JobLoad {
-  readonly #sides: readonly Side[];
+  readonly #sides: Side[] = [];
   readonly #jobs: Job[] = [];
   readonly #started = new Set<string>();
   readonly #problems: string[] = [];
-  readonly #sending: Promise<void>[];
+  readonly #sending: Promise<void>[] = [];
   readonly #waits: Promise<void>[] = [];
   #isSending = true;
 
-  private constructor(sides: readonly Side[]) {
-    this.#sides = sides;
-    this.#work("busy");
-    this.#sending = sides.map((side) => this.#send(side));
-  }
-
-  /** Leaves out the checkouts whose SDK has no results. */
-  static async start(checkouts: readonly string[], urls: readonly string[]): Promise<JobLoad> {
-    return new JobLoad((await Promise.all(checkouts.map((it) => connect(it, urls)))).flat());
+  /** Lets the SDK of a checkout add and run jobs from now on. */
+  async join(checkout: string, urls: readonly string[]): Promise<void> {
+    const side = await connect(checkout, urls);
+    this.#sides.push(side);
+    this.#work("busy", [side]);
+    this.#sending.push(this.#send(side));
   }
 
   /** Prints the verdict, and resolves to whether every job has its outcome. */
@@ -84,7 +81,7 @@ export class JobLoad {
     this.#isSending = false;
     await Promise.all(this.#sending);
     await Promise.all(this.#waits);
-    this.#work("parked");
+    this.#work("parked", this.#sides);
     for (const job of this.#jobs) {
       await Promise.all(this.#sides.map((side) => this.#checkResult(side, job)));
     }
@@ -109,7 +106,7 @@ export class JobLoad {
     return this.#problems.length === 0 && !counts.includes(0);
   }
 
-  #work(queue: Kind["queue"]): void {
+  #work(queue: Kind["queue"], sides: readonly Side[]): void {
     const handle = async ({ data }: { readonly data: Data }): Promise<string> => {
       this.#started.add(data.name);
       await sleep(WORK_MS);
@@ -118,7 +115,7 @@ export class JobLoad {
       }
       return data.name;
     };
-    for (const side of this.#sides) {
+    for (const side of sides) {
       side[queue]
         .work(handle, { concurrency: 10 })
         .catch((error: unknown) => this.#problems.push(`a worker of ${side.checkout}: ${error}`));

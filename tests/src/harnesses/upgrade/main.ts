@@ -70,7 +70,10 @@ const users = [
   ...(await Promise.all(checkouts.map((checkout) => sdkUsers(checkout, cluster.urls)))).flat(),
   ...(await httpAndKafkaUsers(cluster.urls, client)),
 ];
-const jobs = await JobLoad.start(checkouts, cluster.urls);
+const jobs = new JobLoad();
+for (const checkout of new Set([resolve(options.from), ...checkouts.slice(0, -1)])) {
+  await jobs.join(checkout, cluster.urls);
+}
 let phase = "old";
 const acknowledged: Acknowledgement[] = [];
 const load = new Loops({ pauseMs: STEP_PAUSE_MS });
@@ -91,6 +94,8 @@ for (const release of [undefined, cli, undefined]) {
   }
 }
 phase = "new";
+// A defined queue needs brokers of its SDK's release.
+await jobs.join(ownCheckout, cluster.urls);
 await pause();
 await admin.quorum.upgrade();
 await pause();
