@@ -1,8 +1,11 @@
 // One request creates a queue, and one deletes it.
 
+import { deleteDefinedQueue } from "@millrace/client-admin";
 import { Simulation } from "@millrace/runtime/sim";
 import { defineQueue, json, Millrace } from "millrace";
+import { Client } from "millrace/internal";
 import { expect, it } from "vitest";
+import { OldRelease } from "../../harnesses/sim/everything/old-release.js";
 import { cluster } from "../operating/operated-cluster.js";
 import { simulated } from "../sdk/sdk-world.js";
 
@@ -55,6 +58,22 @@ it("leaves no setting behind a deleted queue", () =>
     expect(await admin.listGroups()).toEqual([]);
     expect(await admin.queues.settings("reports")).toEqual({ paused: false, rateLimit: null });
   }));
+
+it("deletes no queue while a broker of the previous release may be the controller", () =>
+  simulated(
+    async ({ client }) => {
+      await client.queue(defineQueue("mails")).ready();
+      const request = { queue: "mails", topics: ["mails"] };
+      await expect(deleteDefinedQueue(Client.clusterOf(client), request, {})).rejects.toMatchObject(
+        {
+          code: "UNSUPPORTED_VERSION",
+          message: expect.stringContaining("first upgrade broker"),
+        },
+      );
+      expect(await client.admin().listTopics()).toMatchObject([{ name: "mails" }]);
+    },
+    { planted: new OldRelease().plant({}) },
+  ));
 
 it("waits for the restore of its topic, and runs no finished job again", () =>
   simulated(async ({ client, connect, sleep, world: { store } }) => {
