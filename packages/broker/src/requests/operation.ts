@@ -23,6 +23,8 @@ export interface Call<C extends Caller = Caller> {
   heldSinceMs?: number;
   /** The bytes that a fetch has searched for its records. They count as read. */
   scannedBytes?: number;
+  /** The bytes that the broker has written for the caller, beyond those of the request. */
+  writtenBytes?: number;
   /** The record batches that came with the request. */
   readonly records: Uint8Array;
   /**

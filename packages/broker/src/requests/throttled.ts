@@ -23,6 +23,18 @@ interface Throttling<Reply> {
   readonly run: () => Reply | Promise<Reply>;
 }
 
+function charge(
+  meters: readonly Allowance["producer_byte_rate"][],
+  bytes: number | undefined,
+  nowMs: number,
+): void {
+  if (bytes !== undefined) {
+    for (const meter of meters) {
+      meter?.use(bytes, nowMs);
+    }
+  }
+}
+
 /** Runs the request, at once unless it reads records, and waits as the caller's quotas require. */
 export async function throttled<Reply>(
   { quotas, runtime }: Services,
@@ -72,10 +84,10 @@ export async function throttled<Reply>(
   const nowMs = runtime.clock.monotonicMs();
   if (isFetch) {
     const sent = Math.max(exchange.sizeOf(reply), call.scannedBytes ?? 0);
-    read?.use(sent, nowMs);
-    own?.use(sent, nowMs);
+    charge([read, own], sent, nowMs);
     return announce ? announce(reply, quotas.throttleMs([read, own, time])) : reply;
   }
+  charge([written, own], call.writtenBytes, nowMs);
   const meters = isProduce ? [time, written, own] : [time];
   const delay = quota === "exempt" ? undefined : quotas.wait(meters, isProduce ? {} : waitLimit);
   if (delay !== undefined && announce !== undefined) {

@@ -257,12 +257,16 @@ export class Quotas {
 
   /** The most that one answer with records should have for the client. */
   maxAnswerBytes(client: QuotaClient): number {
-    const { consumer_byte_rate: shared, each } = this.of(client) ?? {};
-    const perSecond = Math.min(
+    return Math.ceil((this.bytesPerSecond(client, "consumer_byte_rate") * ANSWER_MS) / 1_000);
+  }
+
+  /** Returns the rate at which one connection of the client may read or write; infinite without a quota. */
+  bytesPerSecond(client: QuotaClient, rate: Exclude<Rate, "request_percentage">): number {
+    const { [rate]: shared, each } = this.of(client) ?? {};
+    return Math.min(
       shared?.perSecond ?? Number.POSITIVE_INFINITY,
       each?.limit ?? Number.POSITIVE_INFINITY,
     );
-    return Math.ceil((perSecond * ANSWER_MS) / 1_000);
   }
 
   /** Returns the time for which a client should send nothing, at most that of one wait. */

@@ -71,7 +71,7 @@ export const REPLAY_TARGET_HEADER = "__dlq.replay.for";
 export const REPLAY_ORIGIN_HEADER = "__dlq.replay.of";
 /** Names the record that failed first, in every replay to its topic. The replay's dead letter and its result inherit it. */
 export const REPLAY_FIRST_HEADER = "__dlq.replay.first";
-/** Names the request that has retried one job, so that its repetition finds the record. */
+/** Names the request that has stored a replay, so that its repetition finds the record. */
 export const REPLAY_REQUEST_HEADER = "__dlq.replay.request";
 /** Ties the target to the replay's key and value. */
 export const REPLAY_SEAL_HEADER = "__dlq.replay.seal";

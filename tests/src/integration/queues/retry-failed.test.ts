@@ -193,20 +193,92 @@ it("counts a retry whose broker has died before its response", () =>
     const { add, doneWith, mend, queue } = working(scene);
     const jobId = await add(1);
     mend();
-    const cluster = Client.clusterOf(scene.client);
-    const request = cluster.request.bind(cluster);
-    cluster.request = async (target, api, body, options) => {
-      const response = await request(target, api, body, options);
-      if (api === "settleLetters" && body.repeatAgeMs === undefined) {
-        scene.world.prod.host.hosts[0].crash({}, 1_000);
-        throw new MillraceError("NETWORK_EXCEPTION");
-      }
-      return response;
-    };
+    loseFirstResponse(scene);
     expect([await queue.retry(jobId), await queue.retry(jobId)]).toEqual([true, false]);
     await scene.sleep(60_000);
     expect(new Set(await doneWith("offset"))).toEqual(new Set([1]));
   }));
+
+/** Lets the broker die after it has served the first attempt, and before the response. */
+function loseFirstResponse({ client, world }) {
+  const cluster = Client.clusterOf(client);
+  const request = cluster.request.bind(cluster);
+  cluster.request = async (target, api, body, options) => {
+    const response = await request(target, api, body, options);
+    if (api === "settleLetters" && body.repeatAgeMs === undefined) {
+      await world.simulation.sleep(3_000);
+      world.prod.host.hosts[0].crash({}, 1_000);
+      throw new MillraceError("NETWORK_EXCEPTION");
+    }
+    return response;
+  };
+}
+
+it.each([
+  ["succeed", false],
+  ["fail again", true],
+])("counts the retries of a broker that has died after its marks, and which %s", (_, fails) =>
+  simulated(async (scene) => {
+    const { add, queue, state } = working(scene);
+    await add(1);
+    await add(1, { id: "own" });
+    await add(1);
+    state.fails = () => fails;
+    loseFirstResponse(scene);
+    expect(await queue.retryFailed()).toBe(3);
+    expect(await scene.world.prod.endOffsets("charges")).toEqual([6]);
+  }),
+);
+
+it("counts the replays for a group, whose broker has died after its marks", () =>
+  simulated(async (scene) => {
+    const { client, sleep } = scene;
+    await client.admin().createTopic("pages", { partitions: 2 });
+    await client
+      .producer()
+      .send([0, 1].map((partition) => ({ topic: "pages", partition, value: "a" })));
+    let runs = 0;
+    void client
+      .consumer({ group: "crawler", topics: "pages" })
+      .run(() => ++runs > 2 || Promise.reject(new Error("down")), {
+        deadLetter: "pages-dead",
+        retry: { attempts: 1 },
+      });
+    await sleep(20_000);
+    loseFirstResponse(scene);
+    const source = { client: Client.clusterOf(client), topic: "pages-dead" };
+    const { outcomes } = await settleLetters(source, { action: "replay" });
+    expect(outcomes).toMatchObject([{ fate: "group", topic: "pages", group: "crawler", count: 2 }]);
+  }));
+
+it.each([
+  ["producer_byte_rate", (client) => client.queue(charges).retryFailed()],
+  [
+    "consumer_byte_rate",
+    async (client) => {
+      let count = 0;
+      for (let turn = 0; turn < 2; turn++) {
+        count = (await client.deadLetters(DEAD)).open.length;
+      }
+      return count;
+    },
+  ],
+])("counts the letters' bytes against the caller's %s", (rate, call) =>
+  simulated(async (scene) => {
+    const { client } = scene;
+    const { add, queue } = working(scene);
+    for (let count = 0; count < 20; count++) {
+      await add("x".repeat(10_000));
+    }
+    await queue.pause();
+    await client.admin().quotas.alter({ user: "ANONYMOUS" }, { [rate]: 2_000 });
+    const startMs = scene.world.simulation.nowMs;
+    expect(await call(client)).toBe(20);
+    expect(scene.world.simulation.nowMs - startMs).toBeGreaterThan(
+      rate.startsWith("producer") ? 90_000 : 9_000,
+    );
+  }),
+);
 
 it("repeats a request without losing a record that has forwarded a replay's headers", () =>
   simulated(async ({ client, sleep }) => {

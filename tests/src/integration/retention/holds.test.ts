@@ -598,6 +598,22 @@ describe("on three tight disks", () => {
       expect(await queue.notify(jobId, "go")).toBe(true);
     }, three));
 
+  it("a queue with a stuck job refuses the letters of another topic", () =>
+    scenario(async (scene) => {
+      const { client, prod, sleep } = scene;
+      const queue = await withFailed(scene, 1, 1);
+      await Promise.all(many.map((data) => queue.add(data)));
+      await scene.days(8);
+      const mails = client.queue(defineQueue("mails", { retry: { attempts: 1 } }));
+      void mails.work(() => Promise.reject(new Error("down")));
+      await mails.add(1);
+      await fillDisks(prod, 87);
+      await sleep(10_000);
+      const { isSuccess, text } = await scene.cli("dead replay mails-dead --to charges --yes");
+      expect([isSuccess, text]).toEqual([false, expect.stringContaining("takes no new records")]);
+      expect((await mails.counts()).failed).toBe(1);
+    }, three));
+
   it("a group waits while its open letters are at their bound", () =>
     scenario(async (scene) => {
       const { admin, client, prod, sleep } = scene;

@@ -25,6 +25,8 @@ interface PageQuery {
   readonly cursor: Cursor | null;
   /** The most letters that meet the filter. */
   readonly limit?: number;
+  /** The page ends once the letters that meet the filter have this size. */
+  readonly maxBytes?: number | undefined;
   /** Only the letters about this record. */
   readonly failed?:
     | { readonly partition: number; readonly offset: Offset; readonly timestamp: number }
@@ -128,7 +130,7 @@ export class LetterPage {
   static async read(topic: LetterTopic, query: PageQuery): Promise<LetterPage> {
     const page = new LetterPage(topic, query);
     const candidates = await candidatesOf(topic, query);
-    const matching = await page.#scan(candidates, query.limit ?? PAGE_LETTERS.limit);
+    const matching = await page.#scan(candidates, query);
     page.#isWhole = candidates === undefined && query.cursor === null && page.next === null;
     if (query.failed === undefined && !page.#isWhole) {
       await page.#addRelatives({
@@ -212,10 +214,13 @@ export class LetterPage {
   }
 
   /** Merges the partitions by the time of failure, and resolves to the letters that meet the filter. */
-  async #scan(candidates: LetterSpan[][] | undefined, limit: number): Promise<StoredLetter[]> {
+  async #scan(
+    candidates: LetterSpan[][] | undefined,
+    { limit = PAGE_LETTERS.limit, maxBytes = Number.POSITIVE_INFINITY }: PageQuery,
+  ): Promise<StoredLetter[]> {
     const { start } = this;
     const topic = this.#topic;
-    let [count, bytes] = [0, 0];
+    let [count, bytes, matchingBytes] = [0, 0, 0];
     const advance = (column: Column): Promise<void> | undefined => {
       const { done, value } = column.rest.next();
       column.head = done ? undefined : new StoredLetter(column.partition, value);
@@ -244,7 +249,10 @@ export class LetterPage {
     const matching: StoredLetter[] = [];
     for (
       bytes = 0;
-      count < PAGE_LETTERS.limit && bytes < PAGE_BYTES.limit && matching.length < limit;
+      count < PAGE_LETTERS.limit &&
+      bytes < PAGE_BYTES.limit &&
+      matching.length < limit &&
+      matchingBytes < maxBytes;
       count++
     ) {
       const oldest = columns.reduce((one, other) => (timeOf(other) < timeOf(one) ? other : one));
@@ -256,6 +264,7 @@ export class LetterPage {
       this.isForeign = (this.isForeign ?? !topic.hasLaterMarks) && letter.origin === undefined;
       if (this.#matches(letter)) {
         matching.push(letter);
+        matchingBytes += letter.sizeBytes;
       }
       const reading = advance(oldest);
       if (reading !== undefined) {

@@ -75,6 +75,14 @@ export class StoredLetter extends Letter implements Marked {
     return kindOfFailure(shown(this.cause));
   }
 
+  /** The approximate size of the record. */
+  get sizeBytes(): number {
+    return this.headers.reduce(
+      (sum, { key, value }) => sum + key.length + (value?.length ?? 0),
+      (this.key?.length ?? 0) + (this.value?.length ?? 0),
+    );
+  }
+
   get isBrief(): boolean {
     return this.#checksum !== undefined;
   }
@@ -103,6 +111,7 @@ export class LetterTopic {
   readonly broker: QueueBroker;
   readonly image: TopicImage;
   readonly logs: readonly PeerLog[];
+  readonly call: Call;
   /** Lets other requests run during long work. */
   readonly steps: Steps;
   /** When the request arrived. It may have waited for its turn since. */
@@ -120,6 +129,7 @@ export class LetterTopic {
     const { clock } = broker.runtime;
     this.broker = broker;
     this.image = image;
+    this.call = call;
     this.steps = call.caller.steps();
     this.askedAtMs = Math.floor(clock.nowMs() - (clock.monotonicMs() - call.startedAtMs));
     this.logs = logs;

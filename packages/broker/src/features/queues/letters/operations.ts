@@ -110,7 +110,10 @@ async function list(
   const { chosen, isForeign, next } = await LetterPage.read(topic, {
     cursor,
     filter,
-    ...(limit > 0 && { limit }),
+    ...(limit > 0 && {
+      limit,
+      maxBytes: topic.broker.quotas.bytesPerSecond(call.caller, "consumer_byte_rate"),
+    }),
   });
   if (limit === 0 || chosen.length === 0) {
     return { body: { letters: [], causes: await causesOf(chosen, call), isForeign, next } };
@@ -139,7 +142,7 @@ async function list(
 export const listLetters: NativeOperation<"listLetters", Services> = {
   authorize: { topic: "read", whole: ({ topicId }) => [{ topicId }] },
   audit: "none",
-  quota: "time",
+  quota: "fetch",
   async handle(broker, request, call) {
     const image = await ownedTopic(broker, request.topicId);
     return await broker.letterTurns.list(async () =>
@@ -157,13 +160,16 @@ async function settle(
   const failed = named?.failed;
   const topic = await LetterTopic.open(broker, image, call);
   const filter = failed === null ? { places: [] } : request.filter;
+  // The pipeline delays the response for the bytes of one page, while other callers have their turns.
+  const writes = request.action === "replay" && !request.isDryRun && named === undefined;
   const page = await LetterPage.read(topic, {
+    maxBytes: writes ? broker.quotas.bytesPerSecond(call.caller, "producer_byte_rate") : undefined,
     cursor: request.cursor,
     filter,
     failed: failed ?? undefined,
   });
   const { isForeign, next, start } = page;
-  const settlement = new Settlement(topic, page, request, call.access);
+  const settlement = new Settlement(topic, page, request);
   try {
     await (request.action === "replay" ? settlement.replay() : settlement.drop());
     const { outcomes } = settlement;
@@ -176,9 +182,11 @@ async function settle(
     if (!(error instanceof MillraceError)) {
       throw error;
     }
-    const outcomes = request.isDryRun
-      ? []
-      : settlement.outcomes.filter(({ fate }) => fate !== "open");
+    // Without outcomes the client keeps its request's id, so its next attempt counts those records again.
+    const outcomes =
+      request.isDryRun || (error.retriable && settlement.isRepeated)
+        ? []
+        : settlement.outcomes.filter(({ fate }) => fate !== "open");
     return { outcomes, isForeign, start, next: start, ...itemError(error) };
   }
 }
@@ -186,7 +194,7 @@ async function settle(
 export const settleLetters: NativeOperation<"settleLetters", Services> = {
   authorize: { topic: "read", group: "read", whole: ({ topicId }) => [{ topicId }] },
   audit: "none",
-  quota: "time",
+  quota: "produce",
   async handle(broker, given, call) {
     // A turn may outlast the request's buffer.
     const { key } = given.filter;

@@ -3,33 +3,29 @@
 import { textBytes } from "@millrace/client-core";
 import { partitionsAddedAtMs, type TopicImage } from "@millrace/controller";
 import {
-  contentChecksum,
   isMillraceError,
   type LetterSpan,
   murmur2,
   type Offset,
   partitionForKey,
-  REPLAY_FIRST_HEADER,
-  REPLAY_TARGET_HEADER,
   RecordBatchBuilder,
   type ReplayHeader,
   type RequestOf,
 } from "@millrace/protocol";
-import { decodeUtf8, groupBy } from "@millrace/runtime";
+import { groupBy } from "@millrace/runtime";
 import { inParallel } from "../../../partitions/in-parallel.js";
-import { askNode, leaderOf, offsetAt } from "../answers/job/peer-requests.js";
+import type { Call } from "../../../requests/operation.js";
+import { askNode, leaderOf } from "../answers/job/peer-requests.js";
 import type { QueueBroker } from "../services.js";
 import { hasKeyIndex } from "./audience.js";
-import type { StoredLetter } from "./letter-topic.js";
-import { PeerLog } from "./peer-log.js";
+import type { EarlierAttempt } from "./earlier-attempt.js";
+import type { LetterTopic, StoredLetter } from "./letter-topic.js";
 
 /** A producer notices added partitions within this time. */
 const METADATA_AGE_MS = 300_000;
 const BATCH_BYTES_MAX = 768 * 1024;
 /** The usual size of a replay's headers. */
 const HEADER_BYTES = 256;
-/** The clock of an earlier owner may have been this far behind. */
-const CLOCK_SLACK_MS = 5_000;
 
 export interface Replay {
   readonly letter: StoredLetter;
@@ -55,17 +51,6 @@ const bytesOf = (replays: readonly Replay[]): number =>
     0,
   );
 
-/** A handler can forward a replay's headers to other records, so their content counts too. */
-const identityOf = (
-  headers: readonly ReplayHeader[],
-  content: Pick<StoredLetter, "key" | "value">,
-): string =>
-  [REPLAY_FIRST_HEADER, REPLAY_TARGET_HEADER]
-    .map((name) => headers.findLast(({ key }) => key === name)?.value ?? "")
-    .map((value) => (typeof value === "string" ? value : decodeUtf8(value, 0, value.length)))
-    .concat(String(contentChecksum(content.key, content.value)))
-    .join(" ");
-
 function markOvertaken(replays: readonly Replay[], taken: readonly string[]): void {
   const jobIds = new Set(taken);
   for (const replay of replays.filter(({ guard }) => guard && jobIds.has(guard.jobId))) {
@@ -76,24 +61,30 @@ function markOvertaken(replays: readonly Replay[], taken: readonly string[]): vo
 export class ReplaySender {
   readonly #broker: QueueBroker;
   readonly #topic: TopicImage;
-  /** The time of the first attempt, if this request repeats one. */
-  readonly #repeatSinceMs: number | undefined;
+  readonly #call: Call;
+  readonly #earlier: EarlierAttempt | undefined;
   /** By partition, the batches that this request has written. */
   readonly #written = new Map<number, readonly Written[]>();
-  /** By partition and identity, the offset of each replay since that first attempt. */
-  readonly #earlier = new Map<number, Promise<Map<string, Offset>>>();
 
-  constructor(broker: QueueBroker, topic: TopicImage, repeatSinceMs: number | undefined) {
+  constructor(
+    { broker, call }: LetterTopic,
+    topic: TopicImage,
+    earlier: EarlierAttempt | undefined,
+  ) {
     this.#broker = broker;
+    this.#call = call;
     this.#topic = topic;
-    this.#repeatSinceMs = repeatSinceMs;
+    this.#earlier = earlier;
   }
 
   /** Sets each replay's `result`. @throws MillraceError the first error that concerns more than one record */
   async send(replays: readonly Replay[]): Promise<void> {
     await this.#checkOtherPartitions(replays);
     const sendTo = async ([partition, own]: [number, Replay[]]): Promise<void> => {
-      await this.#recognize(partition, own);
+      // The history of its id shows whether a job was sent.
+      for (const replay of own.filter((it) => !it.guard && this.#earlier?.hasSent(partition, it))) {
+        replay.result = "sent";
+      }
       await this.#sendAll(
         partition,
         own.filter(({ result }) => result === undefined),
@@ -164,45 +155,6 @@ export class ReplaySender {
       : own;
   }
 
-  /** Finds the records that an earlier attempt has stored. The history of its id shows that for a job. */
-  async #recognize(partition: number, replays: readonly Replay[]): Promise<void> {
-    const sinceMs = this.#repeatSinceMs;
-    const plain = replays.filter(
-      ({ guard, letter }) => !guard && letter.first?.topic === this.#topic.name,
-    );
-    if (sinceMs === undefined || plain.length === 0) {
-      return;
-    }
-    const reading = this.#earlier.get(partition) ?? this.#readSince(partition, sinceMs);
-    this.#earlier.set(partition, reading);
-    const earlier = await reading;
-    for (const replay of plain) {
-      const { place } = replay.letter;
-      // The letter's own record may be an earlier replay.
-      if (
-        (earlier.get(identityOf(replay.headers, replay.letter)) ?? -1) >
-        (place?.partition === partition ? place.offset : -1)
-      ) {
-        replay.result = "sent";
-      }
-    }
-  }
-
-  async #readSince(partition: number, sinceMs: number): Promise<Map<string, Offset>> {
-    const earlier = new Map<string, Offset>();
-    const from = await offsetAt(
-      this.#broker,
-      this.#topic,
-      partition,
-      Math.max(0, sinceMs - CLOCK_SLACK_MS),
-    );
-    const log = await PeerLog.open(this.#broker, this.#topic, partition);
-    for await (const record of log.records(from < 0 ? [] : [{ from, to: log.bounds.end }])) {
-      earlier.set(identityOf(record.headers, record), record.offset);
-    }
-    return earlier;
-  }
-
   /** Halves a list until it fits into a batch, or until the record that the topic refuses is alone. */
   async #sendAll(partition: number, replays: readonly Replay[]): Promise<void> {
     const [first] = replays;
@@ -250,6 +202,7 @@ export class ReplaySender {
     );
     markOvertaken(replays, taken);
     if (taken.length === 0) {
+      this.#call.writtenBytes = (this.#call.writtenBytes ?? 0) + batch.length;
       for (const replay of replays) {
         replay.result = "sent";
       }

@@ -8,7 +8,7 @@
 //   3. No job of an id comes between the judgement of a retry and its append in the same partition.
 //      The other partitions are checked just before it.
 
-import { readOnlyReason, type TopicImage, visibleTopic } from "@millrace/controller";
+import { holdRefusalOf, readOnlyReason, type TopicImage, visibleTopic } from "@millrace/controller";
 import { MillraceError, parseJobRecord, type RequestOf, recordIdProblem } from "@millrace/protocol";
 import { Budget, groupBy } from "@millrace/runtime";
 import type { Access } from "../../../security/access.js";
@@ -16,14 +16,17 @@ import { itemError } from "../../../util/wire-error.js";
 import { mayUseKey } from "../../scheduling/shared.js";
 import { QueueReader } from "../answers/job/queue-reader.js";
 import { type Audience, audienceOf, hasKeyIndex, type Outcome } from "./audience.js";
+import { EarlierAttempt } from "./earlier-attempt.js";
 import { GroupKinds } from "./group-kinds.js";
 import type { LetterPage } from "./letter-page.js";
+import { isNamedAfter } from "./letter-sources.js";
 import { type LetterTopic, type StoredLetter, shown } from "./letter-topic.js";
 import { requestHeader } from "./named-job.js";
 import { type Replay, ReplaySender } from "./replay-sender.js";
 import { type Failure, isSuperseded, judgeFailures, oldestJobFirst } from "./supersession.js";
 
 type Request = RequestOf<"settleLetters">;
+type Tally = Outcome & { count: number; examples: string[] };
 type Fate = Omit<Outcome, "count" | "examples" | "group" | "topic">;
 
 /** The letters between two marks. After a crash, at most this many are sent and still open. */
@@ -59,18 +62,24 @@ export class Settlement {
   readonly #jobs = new Map<StoredLetter, Judged>();
   /** By subject and checksum, the letters that one record for all readers finishes. */
   readonly #alike = new Map<string, ReadonlyMap<number, Alike>>();
-  readonly #outcomes = new Map<string, Outcome & { count: number; examples: string[] }>();
+  readonly #outcomes = new Map<string, Tally>();
 
-  constructor(topic: LetterTopic, page: LetterPage, request: Request, access: Access) {
+  constructor(topic: LetterTopic, page: LetterPage, request: Request) {
     this.#topic = topic;
     this.#page = page;
     this.#request = request;
-    this.#access = access;
+    this.#access = topic.call.access;
     this.#kinds = new GroupKinds(topic);
   }
 
   get outcomes(): Outcome[] {
     return [...this.#outcomes.values()];
+  }
+
+  /** Whether the outcomes may lack records that an earlier attempt has stored. */
+  get isRepeated(): boolean {
+    const { action, isDryRun, repeatAgeMs } = this.#request;
+    return action === "replay" && !isDryRun && repeatAgeMs !== undefined;
   }
 
   async drop(): Promise<void> {
@@ -104,10 +113,15 @@ export class Settlement {
 
   async replay(): Promise<void> {
     const { to } = this.#request;
-    for (const [name, letters] of groupBy(this.#page.chosen, ({ origin }) => to ?? origin?.topic)) {
+    const byTarget = groupBy(this.#page.chosen, ({ origin }) => to ?? origin?.topic);
+    // An earlier attempt may have finished all letters, so that none names its target.
+    for (const name of this.isRepeated ? this.#likelyTargets() : []) {
+      byTarget.set(name, byTarget.get(name) ?? []);
+    }
+    for (const [name, letters] of byTarget) {
       const target = name === undefined ? undefined : this.#writable(name);
       if (target !== undefined && !(target instanceof Error)) {
-        await this.#send(target, await this.#plan(target, letters));
+        await this.#replayTo(target, letters);
         continue;
       }
       for (const letter of letters) {
@@ -119,6 +133,34 @@ export class Settlement {
             : { fate: "open", doubt: "sourceless" },
         );
       }
+    }
+  }
+
+  #likelyTargets(): string[] {
+    const { broker, image } = this.#topic;
+    const named = this.#request.to ?? this.#request.filter.source;
+    return named === undefined
+      ? [...broker.controller.image.topicsByName.keys()].filter((it) =>
+          isNamedAfter(image.name, it),
+        )
+      : [named];
+  }
+
+  async #replayTo(target: TopicImage, letters: readonly StoredLetter[]): Promise<void> {
+    const request = this.#request;
+    // A request for one job has found its earlier retry by the id.
+    const earlier =
+      this.isRepeated && request.jobId === undefined
+        ? await EarlierAttempt.read(this.#topic, target, request)
+        : undefined;
+    const due = await this.#plan(target, letters);
+    await this.#send(
+      target,
+      due.filter(({ letter }) => !earlier?.hasCaused(letter)),
+      earlier,
+    );
+    for (const group of earlier?.uncounted ?? []) {
+      this.#outcomeOf(group, target.name, { fate: group === null ? "all" : "group" }).count += 1;
     }
   }
 
@@ -247,14 +289,8 @@ export class Settlement {
       const fate: Fate = this.#isHeld(letter)
         ? { fate: "open", hold: this.#holdOf(letter) }
         : { ...audience(letter), hold: this.#holdOf(letter) };
-      const refusal = mayUseKey(access, target.topicId, letter.key)
-        ? undefined
-        : itemError(
-            new MillraceError(
-              "TOPIC_AUTHORIZATION_FAILED",
-              "the letter's key lacks a prefix that this token allows",
-            ),
-          );
+      const problem = this.#problemOf(target, letter);
+      const refusal = problem && itemError(problem);
       if (fate.fate !== "open" && refusal === undefined) {
         // The readers of another topic are not the groups that have failed.
         return fate.fate === "all" && to === undefined
@@ -270,6 +306,22 @@ export class Settlement {
       }
       return [];
     });
+  }
+
+  #problemOf(
+    { name, topicId }: TopicImage,
+    { key, origin }: StoredLetter,
+  ): MillraceError | undefined {
+    if (!mayUseKey(this.#access, topicId, key)) {
+      const message = "the letter's key lacks a prefix that this token allows";
+      return new MillraceError("TOPIC_AUTHORIZATION_FAILED", message);
+    }
+    // A retry ends the hold of its letter, whereas a record from another topic only fills the disk.
+    const reason =
+      origin?.topic === name
+        ? undefined
+        : holdRefusalOf(this.#topic.broker.controller.image, topicId);
+    return reason === undefined ? undefined : new MillraceError("POLICY_VIOLATION", reason);
   }
 
   /** One record for all readers finishes the letters of all groups. */
@@ -303,9 +355,13 @@ export class Settlement {
     );
   }
 
-  async #send(target: TopicImage, all: readonly Due[]): Promise<void> {
+  async #send(
+    target: TopicImage,
+    all: readonly Due[],
+    earlier: EarlierAttempt | undefined,
+  ): Promise<void> {
     const topic = this.#topic;
-    const { isDryRun, repeatAgeMs } = this.#request;
+    const { isDryRun } = this.#request;
     const marked = all.flatMap(({ finishes }) => finishes);
     if (isDryRun) {
       topic.checkFinish(marked);
@@ -315,11 +371,7 @@ export class Settlement {
       return;
     }
     await topic.prepareFinish(marked);
-    const sinceMs =
-      repeatAgeMs === undefined
-        ? undefined
-        : Math.floor(topic.broker.runtime.clock.nowMs()) - repeatAgeMs;
-    const sender = new ReplaySender(topic.broker, target, sinceMs);
+    const sender = new ReplaySender(topic, target, earlier);
     for (let from = 0; from < all.length; from += STEP.limit) {
       const due = all.slice(from, from + STEP.limit);
       const replays = await this.#replaysOf(target, due);
@@ -327,6 +379,11 @@ export class Settlement {
         await sender.send(replays.flatMap((replay) => (replay && !replay.result ? replay : [])));
       } finally {
         await this.#finish(target, due, replays);
+      }
+      for (const replay of replays) {
+        if (replay?.result === "sent") {
+          earlier?.count(replay);
+        }
       }
     }
   }
@@ -347,7 +404,7 @@ export class Settlement {
     const whole = new Map(
       (await this.#topic.readAt(offsets, { isBrief: false })).map((it) => [it.name, it]),
     );
-    const added = this.#request.jobId === undefined ? [] : [requestHeader(this.#request)];
+    const added = requestHeader(this.#request);
     return due.map(({ fate, letter: known }) => {
       const letter = known.isBrief ? whole.get(known.name) : known;
       const judged = this.#jobs.get(known);
@@ -398,11 +455,16 @@ export class Settlement {
     }
   }
 
-  #tally(letter: StoredLetter, target: string, fate: Fate): void {
-    const [topic, group] = [shown(target), letter.group && shown(letter.group)];
+  #outcomeOf(groupId: string | null, target: string, fate: Fate): Tally {
+    const [topic, group] = [shown(target), groupId && shown(groupId)];
     const name = `${fate.fate} ${fate.hold} ${fate.doubt} ${fate.isShared} ${fate.error?.errorCode} ${topic} ${group}`;
     const outcome = this.#outcomes.get(name) ?? { ...fate, topic, group, count: 0, examples: [] };
     this.#outcomes.set(name, outcome);
+    return outcome;
+  }
+
+  #tally(letter: StoredLetter, target: string, fate: Fate): void {
+    const outcome = this.#outcomeOf(letter.group, target, fate);
     outcome.count += 1;
     if (outcome.examples.length < EXAMPLES_MAX) {
       const example = this.#jobs.get(letter)?.failure.jobId ?? letter.name;
