@@ -1,7 +1,14 @@
 // The inside of a consumer: connects fetching, delivery, the group and the run, reacts to the
 // errors of partitions, and closes the parts in order.
 
-import { GRACE_MS, type OptionTable, optional, readOptions, warnerOf } from "@millrace/client-core";
+import {
+  brokersNowMs,
+  GRACE_MS,
+  type OptionTable,
+  optional,
+  readOptions,
+  warnerOf,
+} from "@millrace/client-core";
 import type { BatchHeader, MillraceError, TopicPartition } from "@millrace/protocol";
 import { contextsOf } from "@millrace/runtime";
 import type { ReaderCloseOptions } from "./attempts/close-options.js";
@@ -116,6 +123,7 @@ export class ConsumerCore {
       groupId: config.group?.id,
       onOwnSkipped: (topic, offset) => this.#noteSkippedReplay(topic, offset),
       firstPassOf: (state) => this.group?.positions.firstPassOf(state),
+      brokersNowMs: () => brokersNowMs(client),
       expiry: this.expiry,
       tombstones: new TombstoneWatch({
         client,

@@ -19,7 +19,7 @@ const logOf = (minutes: number[]) => ({
 });
 
 /** The reader has seen the minutes 10, 20, 58, 59 and 60. */
-const seen = { offset: 4, earliest: 60 * MINUTE_MS, latest: 60 * MINUTE_MS };
+const seen = { offset: 4, timestamp: 60 * MINUTE_MS, latest: 60 * MINUTE_MS };
 
 it.each([
   ["the same records", [10, 20, 58, 59, 60, 61], 5, false, 5],

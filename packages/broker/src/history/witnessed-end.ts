@@ -9,6 +9,10 @@ export type Witness = NonNullable<NonNullable<RequestOf<"checkPositions">["witne
 /** A record that waited in its producer during the loss is this much older than the lost ones at most. */
 const IN_FLIGHT_MS = 300_000;
 
+/** Returns the newest timestamp of a log if the present time is no bound for its records. */
+export const futureTimestampOf = ({ log }: Partition, nowMs: number): number | undefined =>
+  log.newestTimestamp > nowMs ? log.newestTimestamp : undefined;
+
 async function batchAt(partition: Partition, offset: Offset): Promise<BatchHeader | undefined> {
   const slice = await partition.read({
     offset,
@@ -42,13 +46,15 @@ export async function witnessedEnd(
   ) {
     return end;
   }
+  const { latest, timestamp } = witness;
+  const isSameBatch = offset === witness.offset && timestamp >= 0;
+  const isLater = batch.maxTimestamp > (isSameBatch ? timestamp : latest);
   // Compaction can take a batch's newest record.
-  const isSameBatch = offset === witness.offset && !isCompacted;
-  const isLater = batch.maxTimestamp > witness.latest;
-  if (!isLater && !(isSameBatch && batch.maxTimestamp < witness.earliest)) {
+  if (!isLater && !(isSameBatch && !isCompacted && batch.maxTimestamp < timestamp)) {
     return end;
   }
-  const sinceMs = Math.max(0, Math.min(batch.maxTimestamp, witness.latest) - IN_FLIGHT_MS);
+  const seenMs = timestamp >= 0 ? timestamp : latest;
+  const sinceMs = Math.max(0, Math.min(batch.maxTimestamp, seenMs) - IN_FLIGHT_MS);
   const start = await partition.wholeLog.searchStart(sinceMs);
   return Math.max(partition.logStartOffset, Math.min(start, batch.baseOffset, offset));
 }

@@ -27,6 +27,8 @@ interface StartQuery extends OffsetQuery {
   readonly lookup: StartLookup;
 }
 
+type LogTime = Pick<OffsetResponse, "futureTimestamp">;
+
 export class StartFinder {
   readonly #options: StartFinderOptions;
 
@@ -101,7 +103,7 @@ export class StartFinder {
           state.restart({ offset, leaderEpoch: checked.leaderEpoch });
           state.batches.forgetFrom(0);
           if (witness === null) {
-            this.#confirm(state);
+            this.#confirm(state, checked);
           } else {
             state.batches.add(witness, offset);
           }
@@ -119,8 +121,8 @@ export class StartFinder {
     );
   }
 
-  #confirm({ batches, position }: PartitionState): void {
-    batches.addStart(position, brokersNowMs(this.#options.client));
+  #confirm({ batches, position }: PartitionState, { futureTimestamp = 0 }: LogTime): void {
+    batches.addStart(position, Math.max(brokersNowMs(this.#options.client), futureTimestamp));
   }
 
   #retryOrThrow(state: PartitionState, error: unknown): void {
@@ -144,15 +146,15 @@ export class StartFinder {
     }
     const { start } = lookup;
     if (isLost(start)) {
-      this.#resume(state, start, lookup.range);
+      this.#resume(state, start, lookup.range, answer);
     } else {
       state.arriveAt(lookup.offset);
       state.confirmedIn = state.leaderEpoch;
-      this.#confirm(state);
+      this.#confirm(state, answer);
     }
   }
 
-  #resume(state: PartitionState, lost: LostStart, range: LogRange): void {
+  #resume(state: PartitionState, lost: LostStart, range: LogRange, time: LogTime): void {
     const { topic, partition } = state;
     const { lostOffset: offset, isOfEarlierTopic, truncatedTo } = lost;
     const { config, onGap } = this.#options;
@@ -165,7 +167,7 @@ export class StartFinder {
       state.restart(
         next.offset === truncatedTo ? state.startAt(next.offset) : { offset: next.offset },
       );
-      this.#confirm(state);
+      this.#confirm(state, time);
       onGap(next.gap);
     }
   }

@@ -14,6 +14,7 @@ import {
 } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import type { LeaderVerdicts } from "../../fitness/leader-check.js";
+import { futureTimestampOf } from "../../history/witnessed-end.js";
 import { COMMITTED, type Isolation, type Partition } from "../../partitions/partition.js";
 import type { Call } from "../../requests/operation.js";
 import { wireErrorOf } from "../../util/wire-error.js";
@@ -111,6 +112,7 @@ async function list(
       timestamp === BY_OFFSET_TIMESTAMP && fromOffset !== undefined
         ? ((await firstRecordFrom(partition, fromOffset, broker.runtime.compute)) ?? none)
         : await find(partition, timestamp, question);
+    const futureTimestamp = futureTimestampOf(partition, broker.runtime.clock.nowMs());
     return found === "unknown"
       ? refuse(wanted, "INVALID_REQUEST", `timestamp ${wanted.timestamp} has no meaning`)
       : {
@@ -119,6 +121,7 @@ async function list(
           errorCode: 0,
           errorMessage: null,
           ...found,
+          ...(futureTimestamp !== undefined && { isUnconfirmed: false, futureTimestamp }),
           ...(verdict === "unconfirmed" && { isUnconfirmed: true }),
           leaderEpoch:
             wanted.timestamp === LATEST_TIMESTAMP

@@ -148,7 +148,7 @@ export const listOffsetsRequest = map({
 
 export const listOffsetsResponse = map({
   partitions: array(
-    withOptional<"isUnconfirmed">()(
+    withOptional<"isUnconfirmed" | "futureTimestamp">()(
       tuple({
         topicId,
         partition: count,
@@ -161,6 +161,8 @@ export const listOffsetsResponse = map({
         errorMessage,
         /** The broker cannot confirm that it still leads, so another one may have newer records. */
         isUnconfirmed: sparse<boolean | undefined>(boolean, undefined),
+        /** The log's newest timestamp, if that is ahead of the broker's clock. */
+        futureTimestamp: sparse<number | undefined>(safeInteger, undefined),
       }),
     ),
   ),

@@ -35,7 +35,7 @@ export const topicHistory = map({
   ),
 });
 
-const witness = tuple({ offset: safeInteger, earliest: safeInteger, latest: safeInteger });
+const witness = tuple({ offset: safeInteger, timestamp: safeInteger, latest: safeInteger });
 
 export const checkPositionsRequest = withOptional<"witnesses">()(
   map({
@@ -52,7 +52,7 @@ export const checkPositionsRequest = withOptional<"witnesses">()(
         stamp: nullable(stamp),
       }),
     ),
-    /** `[offset, earliest, latest]`, for each position: the batch that holds this offset had its largest timestamp in that range. It shows a loss in a copy of the log. */
+    /** `[offset, timestamp, latest]`, for each position: the largest timestamp of the batch that holds this offset, or -1, and a time that no batch before the position exceeds. It shows a loss in a copy of the log. */
     witnesses: sparse<readonly (Infer<typeof witness> | null)[] | undefined>(
       array(nullable(witness)),
       undefined,
@@ -65,14 +65,18 @@ export const checkPositionsResponse = map({
   formerTopicIds: array(topicId),
   /** The positions at which to continue, in the order of the request. */
   positions: array(
-    tuple({
-      partition: count,
-      /** The requested offset if it is in the log's history; otherwise the lower one at which the two part. */
-      offset: safeInteger,
-      /** The leader epoch of the record before `offset`; -1 if it is unknown. */
-      leaderEpoch: int32,
-      /** Names the log and its history. Keep it with every position that is read from now on. */
-      stamp,
-    }),
+    withOptional<"futureTimestamp">()(
+      tuple({
+        partition: count,
+        /** The requested offset if it is in the log's history; otherwise the lower one at which the two part. */
+        offset: safeInteger,
+        /** The leader epoch of the record before `offset`; -1 if it is unknown. */
+        leaderEpoch: int32,
+        /** Names the log and its history. Keep it with every position that is read from now on. */
+        stamp,
+        /** As in `listOffsets`. */
+        futureTimestamp: sparse<number | undefined>(safeInteger, undefined),
+      }),
+    ),
   ),
 });

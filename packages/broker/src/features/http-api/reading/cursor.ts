@@ -3,10 +3,8 @@
 //   cursor   := ("a" | "s") topic-id [history] *(["~" witness] "~" position)   a: all partitions, s: a selection
 //   history  := "-" log-id *("-" branch-id)
 //   position := partition "." offset ["." leader-epoch] *("_" start)  one start for each branch
-//   witness  := partition "." timestamp ["." distance]
 //
-// A witness has the largest timestamp of the last batch that was read, and its distance from the position, or
-// else the time of the reader's start. It looks like a position, which 0.10.0 replaces with the next one.
+// `cursor-witnesses.ts` has the form of a witness.
 // Numbers are in base 36. The history and a position's starts make up that position's stamp.
 // The positions stand in the order in which the next read visits them.
 
@@ -15,6 +13,14 @@ import type { TopicId } from "@millrace/protocol";
 import type { Stamp } from "../../../history/stamp.js";
 import type { Witness } from "../../../history/witnessed-end.js";
 import { invalid } from "../parameters.js";
+import {
+  movedWitness,
+  sharedTimeIn,
+  unseenBefore,
+  withSharedTime,
+  witnessIn,
+  witnessText,
+} from "./cursor-witnesses.js";
 
 /** The cursor must fit into a URL and into the header `Last-Event-ID`. */
 export const PARTITIONS_MAX = 256;
@@ -25,7 +31,7 @@ export interface Position {
   readonly offset: number;
   /** The leader epoch of the record before `offset`; -1 if it is unknown. */
   readonly epoch: number;
-  /** Shows a loss in a copy of the log. A position without one keeps the cursor's, if that lies before it. */
+  /** Shows a loss in a copy of the log. The cursor joins it with the one that it has. */
   readonly witness?: Witness | undefined;
 }
 
@@ -42,31 +48,6 @@ const numberOf = (digits: string): number => Number.parseInt(digits, 36);
 export function historyText(stamps: Stamps | undefined): string {
   const stamp = stamps?.(0);
   return stamp ? `-${[stamp.logId, ...stamp.branches.map(({ id }) => id)].join("-")}` : "";
-}
-
-function witnessText({ offset, partition }: Position, witness: Witness | undefined): string {
-  const distance = offset - (witness?.offset ?? offset);
-  if (witness === undefined || distance > INT32_MAX || witness.latest >= 36 ** 10) {
-    return "";
-  }
-  const isExact = witness.earliest === witness.latest;
-  const numbers = [partition, witness.latest, ...(isExact ? [distance] : [])];
-  return isExact || distance === 1 ? `~${numbers.map((it) => it.toString(36)).join(".")}` : "";
-}
-
-/** Reads the first of two entries for a partition as the witness of the second. */
-function withWitnesses(entries: readonly Position[]): Position[] {
-  return entries.flatMap((position, at) => {
-    const { epoch: distance = 0, offset: latest = 0, partition } = entries[at - 1] ?? {};
-    const witness = {
-      offset: position.offset - Math.abs(distance),
-      earliest: distance < 0 ? -1 : latest,
-      latest,
-    };
-    return entries[at + 1]?.partition === position.partition
-      ? []
-      : { ...position, witness: partition === position.partition ? witness : undefined };
-  });
 }
 
 function textOf({ epoch, offset, partition }: Position, stamp: Stamp | undefined): string {
@@ -108,21 +89,18 @@ export class Cursor {
   static parse(text: string): Cursor {
     const [, scope, id = "", history = "", list = ""] = CURSOR.exec(text) ?? [];
     const [, logId, ...branchIds] = history.split("-");
-    const starts = new Map<number, number[]>();
-    const positions = list
-      .split("~")
-      .slice(1)
-      .map((part) => {
-        const [place = "", ...rest] = part.split("_");
-        const [partition = 0, offset = 0, epoch = -1] = place.split(".").map(numberOf);
-        starts.set(partition, rest.map(numberOf));
-        return { partition, offset, epoch };
-      });
+    const texts = list.split("~").slice(1);
+    const entries = texts.map((text) => {
+      const [place = "", ...rest] = text.split("_");
+      const [partition = 0, offset = 0, epoch = -1] = place.split(".").map(numberOf);
+      return { partition, offset, epoch, starts: rest.map(numberOf) };
+    });
+    const starts = new Map(entries.map((entry) => [entry.partition, entry.starts]));
     const isValid = ({ epoch, offset, partition }: Position): boolean =>
       Number.isSafeInteger(offset) &&
       epoch <= INT32_MAX &&
       starts.get(partition)?.length === branchIds.length;
-    if (scope === undefined || positions.length > PARTITIONS_MAX || !positions.every(isValid)) {
+    if (scope === undefined || entries.length > PARTITIONS_MAX || !entries.every(isValid)) {
       throw invalid(
         `offset must be a position, or the unchanged cursor of an earlier response, got ${quoteInput(text)}`,
       );
@@ -132,8 +110,14 @@ export class Cursor {
       logId: logId ?? "",
       branches: branchIds.map((id, index) => ({ id, start: starts.get(partition)?.[index] ?? 0 })),
     });
-    const witnessed = withWitnesses(positions);
-    return new Cursor(topicId, scope === "a", witnessed, logId === undefined ? undefined : stamps);
+    const sharedTime = sharedTimeIn(texts);
+    const positions = entries.flatMap(({ epoch, offset, partition }, at) => {
+      const before = entries[at - 1];
+      const shared = sharedTime > 0 ? unseenBefore(offset, sharedTime) : undefined;
+      const witness = before?.partition === partition ? witnessIn(before, offset) : shared;
+      return entries[at + 1]?.partition === partition ? [] : { partition, offset, epoch, witness };
+    });
+    return new Cursor(topicId, scope === "a", positions, logId === undefined ? undefined : stamps);
   }
 
   get positions(): Position[] {
@@ -148,13 +132,14 @@ export class Cursor {
     return this.#positions.has(partition);
   }
 
-  move({ epoch, offset, partition, witness = this.#witnesses.get(partition) }: Position): void {
+  move({ epoch, offset, partition, witness: passed }: Position): void {
     const position = { partition, offset, epoch };
-    const isBefore = witness !== undefined && witness.offset >= 0 && witness.offset < offset;
+    const moved = movedWitness(this.#witnesses.get(partition), passed, offset);
+    const witness = moved && moved.offset >= 0 && moved.offset < offset ? moved : undefined;
     this.#positions.set(partition, position);
-    this.#witnesses.set(partition, isBefore ? witness : undefined);
+    this.#witnesses.set(partition, witness);
     this.#texts.set(partition, textOf(position, this.stamps?.(partition)));
-    this.#witnessTexts.set(partition, witnessText(position, isBefore ? witness : undefined));
+    this.#witnessTexts.set(partition, witnessText(partition, offset, witness));
   }
 
   /** Puts these partitions first, in their present order, and the others behind them by number. */
@@ -174,11 +159,24 @@ export class Cursor {
     return this.#positions.get(partition)?.offset;
   }
 
+  /** The time that no record before a position exceeds; infinite if it is unknown. */
+  get #latest(): number {
+    let latest = 0;
+    for (const { offset, partition } of this.#positions.values()) {
+      const unknown = offset > 0 ? Number.POSITIVE_INFINITY : 0;
+      latest = Math.max(latest, this.#witnesses.get(partition)?.latest ?? unknown);
+    }
+    return latest;
+  }
+
   toString(): string {
-    const hasRoom = 2 * this.#texts.size <= PARTITIONS_MAX;
     let positions = "";
-    for (const [partition, text] of this.#texts) {
-      positions += hasRoom ? `${this.#witnessTexts.get(partition)}${text}` : text;
+    if (2 * this.#texts.size > PARTITIONS_MAX) {
+      positions = withSharedTime([...this.#texts.values()], this.#latest);
+    } else {
+      for (const [partition, text] of this.#texts) {
+        positions += `${this.#witnessTexts.get(partition)}${text}`;
+      }
     }
     return `${this.isWholeTopic ? "a" : "s"}${this.topicId.replaceAll("-", "")}${this.history}${positions}`;
   }

@@ -15,6 +15,7 @@ import type { FetchedPartition } from "../../../fetching/fetch-session.js";
 import { COMMITTED } from "../../../partitions/partition.js";
 import type { HttpApiBroker } from "../services.js";
 import type { Position } from "./cursor.js";
+import { unseenBefore } from "./cursor-witnesses.js";
 
 export interface LeaderPositions {
   readonly leader: NodeId;
@@ -29,6 +30,8 @@ export interface Fetched {
 
 /** The time that another node may take beyond the wait that it was asked for. */
 export const TRAVEL_MS = 3_000;
+/** The clock of the leader may be this far ahead. */
+const CLOCK_SLACK_MS = 1_000;
 const AT_ONCE = { channel: "clients", timeoutMs: TRAVEL_MS } as const;
 
 /**
@@ -59,7 +62,7 @@ export async function fetchAt(
 }
 
 /**
- * Returns the positions at which to continue: a lower one for each that lies behind a fork.
+ * Returns the positions at which to continue: a lower one for each that lies behind a fork. A new position gets a witness.
  * @throws MillraceError as `NodeRequests.request`
  */
 export async function checkAt(
@@ -80,11 +83,11 @@ export async function checkAt(
       : undefined,
   };
   const { body } = await broker.nodes.request(leader, "checkPositions", request, AT_ONCE);
-  return body.positions.map(({ leaderEpoch: epoch, offset, partition }) => ({
-    partition,
-    offset,
-    epoch,
-  }));
+  const nowMs = Math.ceil(broker.runtime.clock.nowMs()) + CLOCK_SLACK_MS;
+  return body.positions.map(({ futureTimestamp = 0, leaderEpoch: epoch, offset, partition }) => {
+    const witness = unseenBefore(offset, Math.max(nowMs, futureTimestamp));
+    return { partition, offset, epoch, ...(stampOf(partition) === null && { witness }) };
+  });
 }
 
 type LedPartitions = Omit<LeaderPositions, "positions"> & {

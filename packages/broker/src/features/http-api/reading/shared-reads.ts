@@ -19,6 +19,7 @@ import type { HttpApiBroker } from "../services.js";
 import { inChunks } from "./chunks.js";
 import { ConfirmedEnds } from "./confirmed-ends.js";
 import type { Position } from "./cursor.js";
+import { movedWitness, unseenBefore } from "./cursor-witnesses.js";
 import { type Fetched, fetchAt, type LeaderPositions } from "./leader-reads.js";
 import { OpenedBatches } from "./opened-batches.js";
 
@@ -70,11 +71,18 @@ const keyOf = ({ leader, positions, topicId }: LeaderPositions): string =>
 const placeOf = (topicId: string, { offset, partition }: Position): string =>
   `${topicId} ${partition} ${offset}`;
 
-function witnessOf(header: BatchHeader): Position["witness"] {
-  const { baseOffset: offset, isControl, maxTimestamp: latest, recordCount } = header;
-  return isControl || recordCount === 0 || latest < 0
-    ? undefined
-    : { offset, earliest: latest, latest };
+/** Markers and aborted records come as batches without records, and exist by now. */
+function witnessOf(header: BatchHeader, nowMs: number): Position["witness"] {
+  const {
+    baseOffset: offset,
+    isControl,
+    lastOffset,
+    maxTimestamp: timestamp,
+    recordCount,
+  } = header;
+  return isControl || recordCount === 0 || timestamp < 0
+    ? unseenBefore(lastOffset + 1, Math.ceil(nowMs))
+    : { offset, timestamp, latest: timestamp };
 }
 
 export class SharedReads {
@@ -219,6 +227,7 @@ export class SharedReads {
     const topic = this.#broker.controller.image.topicsById.get(topicId)?.name ?? "";
     const records: EncodedRecord[] = [];
     const isFull = (): boolean => room.bytes <= 0 || room.records <= 0;
+    const nowMs = this.#broker.runtime.clock.nowMs();
     let next = from;
     try {
       for (const at of batchHeaders(batches)) {
@@ -226,7 +235,7 @@ export class SharedReads {
           break;
         }
         const { lastOffset, leaderEpoch: epoch } = at.header;
-        const witness = witnessOf(at.header) ?? next.witness;
+        const witness = movedWitness(next.witness, witnessOf(at.header, nowMs), lastOffset + 1);
         const { payload } = await this.#batches.open(`${topicId} ${partition}`, batches, at);
         for (const record = new RecordWalker(at.header, payload); record.next(); ) {
           if (isFull()) {
