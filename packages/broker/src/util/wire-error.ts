@@ -26,5 +26,9 @@ export function itemError(error: unknown): { errorCode: number; errorMessage: st
 export const noError = { errorCode: 0, errorMessage: null };
 
 function wireName(code: ErrorName): WireErrorName {
+  // This node could not reach another, and the client should try again.
+  if (code === "CONNECTION_FAILED") {
+    return "NETWORK_EXCEPTION";
+  }
   return code in wireErrors ? (code as WireErrorName) : "UNKNOWN_SERVER_ERROR";
 }
