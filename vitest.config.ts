@@ -55,6 +55,7 @@ const longTests = [
   "tests/src/integration/backups/erasure.test.ts",
   "tests/src/integration/bad-input/{data-directory,long-lists}.test.ts",
   "tests/src/integration/bullmq/**/*.test.ts",
+  "tests/src/integration/steps/crash-points.test.ts",
   "tests/src/integration/cli/demo.test.ts",
   "tests/src/integration/cluster/{rolling-upgrade,secret-rotation}.test.ts",
   "tests/src/integration/durability/{corruption,kills}.test.ts",

@@ -8,6 +8,7 @@ import { loadBackups, loadMirrors } from "@millrace/broker";
 import { silentLogger } from "@millrace/runtime";
 import { SimObjectStore, Simulation } from "@millrace/runtime/sim";
 import { Millrace, type Queue } from "millrace";
+import { Client } from "millrace/internal";
 import { cutLink, Site } from "../site.js";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";
 import { Agents, agents, type Part, pages } from "./agents.js";
@@ -19,6 +20,7 @@ const broker = { "log.retention.check.interval.ms": "1000" };
 const ROUNDS = 30;
 /** The rounds between a cut and the loss of its cluster. */
 const LOST_ROUNDS = 4;
+const SLOW_MS = 2_000;
 const WORKERS = ["worker-1", "worker-2"];
 const parts: readonly Part[] = [
   "step",
@@ -44,6 +46,7 @@ class Scene {
   /** The approvals that have not been sent, as a job's id and a name. */
   #unsent: [string, string][] = [];
   #version = 0;
+  #areOutcomesSlow = false;
 
   constructor(simulation: Simulation, site: Site, store: SimObjectStore) {
     this.#store = store;
@@ -128,6 +131,7 @@ class Scene {
       },
       "a worker freezes": () => simulation.node(this.#pick(WORKERS)).pause(6_000),
       "a broker crashes": () => this.#pick(this.#site.host.hosts).crash({ powerLoss: true }, 3_000),
+      "an approval before a slow postponement": () => this.#approveBeforePostponement(),
       "a retry": () => this.#queue.retryFailed(),
     };
     for (let round = 0; round < count && this.ledger.problem === undefined; round++) {
@@ -160,6 +164,12 @@ class Scene {
     node.crash();
     const { clock } = node.runtime();
     const client = this.#clientOn(name);
+    const cluster = Client.clusterOf(client);
+    const request = cluster.request.bind(cluster);
+    cluster.request = (target, api, ...rest) =>
+      api === "queueAcknowledge" && this.#areOutcomesSlow
+        ? clock.sleep(SLOW_MS).then(() => request(target, api, ...rest))
+        : request(target, api, ...rest);
     const runs = [
       client.queue(agents).work(
         this.ledger.handler(this.#version, (ms) => clock.sleep(ms)),
@@ -168,13 +178,22 @@ class Scene {
       client.queue(pages).work(({ data }) => clock.sleep(200).then(() => data * 2)),
     ];
     Promise.all(runs).catch((error: unknown) => {
-      this.ledger.problem ??= `a worker has ended: ${String(error)}`;
+      this.ledger.problem ??= `a worker has ended: ${(error as Error).stack}`;
     });
   }
 
-  async #add(): Promise<void> {
+  /** The wake job then finds a run that has stored its wait, and is not postponed yet. */
+  async #approveBeforePostponement(): Promise<void> {
+    this.#areOutcomesSlow = true;
+    await this.#add(["approval"]);
+    await this.#simulation.sleep(SLOW_MS / 2);
+    this.#areOutcomesSlow = false;
+    await this.#notify(1);
+  }
+
+  async #add(given?: readonly Part[]): Promise<void> {
     const { random } = this.#simulation;
-    const program = Array.from({ length: 1 + random.below(5) }, () => this.#pick(parts));
+    const program = given ?? Array.from({ length: 1 + random.below(5) }, () => this.#pick(parts));
     const id = `run-${this.programs.size}-${random.below(1e9)}`;
     const { jobId } = await this.#queue.add(
       program,
