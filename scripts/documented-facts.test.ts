@@ -3,6 +3,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { posix } from "node:path";
 import { expect, it } from "vitest";
+import { problemKinds } from "../packages/client-admin/src/internal/problem-kinds.js";
 import { NEWEST_KNOWN } from "../packages/controller/src/image/metadata-version.js";
 import { problemCodes } from "../packages/controller/src/partitions/problem.js";
 import { importsOf } from "./import-rules.js";
@@ -56,12 +57,23 @@ it("the architecture's picture of the features has exactly their imports, all do
   expect(drawn.filter(([from, to]) => parts.indexOf(from) > parts.indexOf(to))).toEqual([]);
 });
 
+/** Returns the cells of the rows in one section of the cluster's reference. */
+function rowsUnder(heading: string): string[][] {
+  const [, rest = ""] = read("docs/reference/cluster.md").split(`## ${heading}\n`);
+  const rows = rest.slice(0, rest.indexOf("\n## ")).matchAll(/^\| (`.*) \|$/gm);
+  return Array.from(rows, ([, row = ""]) => row.replaceAll("`", "").split(" | "));
+}
+
 it("the reference has a row for each code of a problem", () => {
-  const [, table = ""] = read("docs/reference/cluster.md").split(
-    "## Codes of a cluster's problems",
+  expect(rowsUnder("Codes of a cluster's problems").map(([code]) => code)).toEqual(problemCodes);
+});
+
+it("the reference says of each kind of work's problem whether it fails --strict", () => {
+  // The JSON lists each abandoned group by itself.
+  const kinds = Object.entries(problemKinds).filter(([kind]) => kind !== "abandoned-groups");
+  expect(rowsUnder("Problems of the work").map(([kind, , fails]) => [kind, fails])).toEqual(
+    kinds.map(([kind, { failsStrict }]) => [kind, failsStrict ? "yes" : "no"]),
   );
-  const rows = table.slice(0, table.indexOf("\n## ")).matchAll(/^\| `([a-z-]+)` \|/gm);
-  expect(Array.from(rows, ([, code]) => code)).toEqual(problemCodes);
 });
 
 it("the page on formats has a row for each metadata.version", () => {

@@ -75,7 +75,7 @@ describe("installing Millrace", () => {
         encoding: "utf8",
       }).stdout;
     // That page says what changes once the packages are published.
-    expect(grep(fetches, ".", ":!docs/install.md")).toBe("");
+    expect(grep(fetches, ".", ":!docs/internals/releasing.md")).toBe("");
     expect(grep(dependsOn, "examples")).toBe("");
   });
 

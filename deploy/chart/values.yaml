@@ -1,4 +1,4 @@
-# docs/operate/kubernetes.md explains these values.
+# docs/operate/kubernetes.md shows how to install and operate the chart.
 
 # The name of the StatefulSet and of the service for clients. Empty: the release's name.
 # Never change it later, because the volumes are named after it.
@@ -38,6 +38,7 @@ secure:
     name: ""
     kind: Issuer
 
+# Each broker's volume. An upgrade alone cannot change these: see "Grow the volumes" in the manual.
 storage:
   size: 20Gi
   # Empty: the default storage class.
@@ -50,14 +51,16 @@ resources:
 
 # Broker configuration, such as `num.partitions: 3`.
 config: {}
-# Further environment variables of the brokers, in Kubernetes' format.
+# Further environment variables, such as the credentials of an object store, in Kubernetes' format.
 env: []
-# Further volumes of the pods and their mounts, in Kubernetes' format.
+# Further volumes of the pods and their mounts, in Kubernetes' format, such as the keys for
+# MILLRACE_OIDC_KEYS. Use no subPath, because Kubernetes never updates such a file.
 volumes: []
 volumeMounts: []
 # `::` is every address of IPv6 and IPv4, and needs no IPv6 on the machine.
 listenHost: "::"
 
+# A pod stays pending rather than share a machine with another broker.
 # Set this to false only for a trial on fewer machines than brokers.
 oneBrokerPerMachine: true
 nodeSelector: {}
@@ -67,6 +70,7 @@ podLabels: {}
 # A high priority keeps Kubernetes from evicting a broker in favour of other pods.
 priorityClassName: ""
 # An existing service account, for example one with an IAM role for the object store.
+# The store's URL then needs `credentials=aws`.
 serviceAccountName: ""
 clusterDomain: cluster.local
 # Makes a new pod N broker N. A broker that already has another id keeps it, and logs a warning.
@@ -84,10 +88,11 @@ external:
 networkPolicy:
   enabled: false
   # The peers that may connect, in the format of a NetworkPolicy. Brokers always reach each other.
+  # Add your programs' namespaces, and that of Prometheus.
   from:
     - podSelector: {}
 
-# A PodMonitor and a PrometheusRule for the Prometheus operator.
+# A PodMonitor, and a PrometheusRule with the alert rules, for the Prometheus operator.
 prometheus:
   enabled: false
   # The labels by which your Prometheus selects those objects.

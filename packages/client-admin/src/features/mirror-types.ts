@@ -128,7 +128,7 @@ export interface MirrorDescription {
     readonly subject: string;
     readonly message: string;
   }[];
-  /** The subjects that follow. Absent from the brokers of earlier releases, as the next two. */
+  /** The subjects that follow. */
   readonly schemas?: "used" | "all" | "none" | undefined;
   /** The reason why the last promotion, or a single copy, gave up. */
   readonly failure?: string | undefined;

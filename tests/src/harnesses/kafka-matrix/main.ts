@@ -1,5 +1,5 @@
 // npm run verify -- kafka-clients: runs old and new releases of Kafka's clients against Millrace, and prints
-// the table of docs/reference/kafka.md.
+// the results that docs/reference/kafka.md lists.
 
 import { commandOptions, refuse } from "../../support/command/options.js";
 import { type Client, clients } from "./clients.js";
