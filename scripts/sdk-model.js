@@ -25,9 +25,30 @@ function summaryOf(comment) {
   return deprecation === undefined ? text : `Deprecated. ${text}`;
 }
 
+/**
+ * Shows a type that is derived from a message's schema as the plain type that it equals.
+ * @param {string} text
+ * @returns {string}
+ */
+function withoutSchemas(text) {
+  if (!text.includes("ShapeOf<")) {
+    return text;
+  }
+  /** @type {boolean[]} for each open bracket, whether it is left out */
+  const open = [];
+  return text.replace(/\b(?:ShapeOf|Schema)<|=>|[<>]/g, (token) => {
+    if (token.endsWith("<")) {
+      open.push(token !== "<");
+      return token === "<" ? token : "";
+    }
+    return token === ">" && open.pop() ? "" : token;
+  });
+}
+
 /** @param {import("typedoc").SomeType | undefined} type @returns {string} */
 const typeText = (type) =>
-  String(type)
+  withoutSchemas(String(type))
+    .replace(/"NONE"(?: \| "[A-Z_]+"){20,}/g, "ErrorName")
     .replace(/<(ArrayBufferLike|Time)>/g, "")
     // Methods fill this type parameter with `Duration`.
     .replace(/^Time$/, "Duration");
