@@ -32,7 +32,7 @@ function withTrial(play) {
       trial.check();
       await simulation.sleep(400);
     }
-    return trial.verdict;
+    return trial.findings;
   };
   return simulation.run(() =>
     play({ damaged, fileSystem, watch, disk: node.disk, settledVerdict, stalls, use }),

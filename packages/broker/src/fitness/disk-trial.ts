@@ -51,7 +51,7 @@ export class DiskTrial implements DiskListener {
     this.#freedSpace = new FreedSpace(options.fileSystem, options.logs);
   }
 
-  get verdict(): Pick<DiskCondition, "error" | "isFull" | "isInDoubt"> {
+  get findings(): Pick<DiskCondition, "error" | "isFull" | "isInDoubt"> {
     const { logs, unreadable } = this.#options;
     const lacksSpace = this.#failure?.code === "STORAGE_FULL";
     const isOnlyFull = lacksSpace && !this.#lacksMetadataRoom;

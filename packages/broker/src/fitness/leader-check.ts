@@ -19,17 +19,17 @@ import type { EpochReport, PeerEpochs } from "./peer-epochs.js";
  * - `replaced`: the cluster is known to go on without this leader.
  * - `unconfirmed`: the other brokers are dead, or cut off from this one.
  */
-export type LeaderVerdict = "confirmed" | "replaced" | "unconfirmed";
+export type LeaderStanding = "confirmed" | "replaced" | "unconfirmed";
 
 interface PartitionName {
   readonly topicId: TopicId;
   readonly partition: number;
 }
 
-/** Returns the verdict on a leadership. One that began during the check is not confirmed. */
-export type LeaderVerdicts = (
+/** Returns the standing of a leadership. One that began during the check is not confirmed. */
+export type LeaderStandings = (
   led: PartitionName & { readonly leaderEpoch: LeaderEpoch },
-) => LeaderVerdict;
+) => LeaderStanding;
 
 export interface LeaderCheckOptions {
   readonly controller: Pick<ClusterMetadata, "image" | "nodeId">;
@@ -52,7 +52,7 @@ export class LeaderCheck {
   }
 
   /** Checks those of the partitions that this broker leads. Read their ends afterwards. Never rejects. */
-  async confirm(names: readonly PartitionName[]): Promise<LeaderVerdicts> {
+  async confirm(names: readonly PartitionName[]): Promise<LeaderStandings> {
     const { controller, freshMetadata, registration } = this.#options;
     const shared = [...new Set(names.map((name) => stateIn(controller.image, name)))].flatMap(
       (state) => (state?.leader === controller.nodeId && state.replicas.length > 1 ? [state] : []),
@@ -72,12 +72,12 @@ export class LeaderCheck {
         return "confirmed";
       }
       const before = checked.get(partitionKey(led));
-      const verdict =
+      const standing =
         before?.leaderEpoch === led.leaderEpoch ? this.#judge(before, reports) : "unconfirmed";
       const hasHeir = state.isr.length + state.eligibleLeaderReplicas.length > 1;
-      return verdict === "unconfirmed" && hasHeir && this.#options.fitness.isLeftBehind
+      return standing === "unconfirmed" && hasHeir && this.#options.fitness.isLeftBehind
         ? "replaced"
-        : verdict;
+        : standing;
     };
   }
 
@@ -114,7 +114,7 @@ export class LeaderCheck {
     return states.every((state) => this.#judge(state, reports) === "confirmed");
   }
 
-  #judge(state: PartitionImage, reports: Reports): LeaderVerdict {
+  #judge(state: PartitionImage, reports: Reports): LeaderStanding {
     const { image, nodeId: ownId } = this.#options.controller;
     let silentCount = 0;
     let hasCurrentWitness = false;

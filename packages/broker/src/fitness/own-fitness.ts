@@ -69,7 +69,7 @@ export class OwnFitness implements ConditionSource {
 
   get disk(): DiskCondition {
     const { disk, trial } = this.#options;
-    return { ...(disk?.read() ?? IDLE_DISK), ...trial.verdict };
+    return { ...(disk?.read() ?? IDLE_DISK), ...trial.findings };
   }
 
   get condition(): BrokerCondition {

@@ -44,8 +44,10 @@ const STALLED_DISK_MS_MAX = 60_000;
 /** `/health` responds with 200 while the broker serves, also with a fault or a full disk. */
 export const monitoringRoutes: readonly Route[] = [
   probe("/livez", alive),
-  probe("/readyz", (health) => verdict(whyNotReady(health), "running")),
-  probe("/caughtupz", (health) => verdict(whyNotReady(health) ?? whyBehind(health), "caught up")),
+  probe("/readyz", (health) => responseFor(whyNotReady(health), "running")),
+  probe("/caughtupz", (health) =>
+    responseFor(whyNotReady(health) ?? whyBehind(health), "caught up"),
+  ),
   probe("/health", (health) => json(health.status === "running" ? 200 : 503, health)),
   operationRoute({
     method: "GET",
@@ -68,13 +70,13 @@ export const monitoringRoutes: readonly Route[] = [
   }),
 ];
 
-const verdict = (problem: string | undefined, success: string): HttpResponse =>
+const responseFor = (problem: string | undefined, success: string): HttpResponse =>
   text(problem === undefined ? 200 : 503, `${problem ?? success}\n`);
 
 /** A restart cures neither a network nor a lost quorum, so only a hanging disk fails this probe. */
 function alive({ diskStalledMs = 0 }: Health): HttpResponse {
   const problem = `the disk has not finished an operation for ${Math.round(diskStalledMs / 1000)} s`;
-  return verdict(diskStalledMs >= STALLED_DISK_MS_MAX ? problem : undefined, "alive");
+  return responseFor(diskStalledMs >= STALLED_DISK_MS_MAX ? problem : undefined, "alive");
 }
 
 function whyNotReady({ fault, host, status }: Health): string | undefined {

@@ -270,9 +270,9 @@ export class ReplicaFollower {
     const { log } = this;
     const guard = this.#guard;
     return this.#cut(async () => {
-      const verdict = guard?.needsProof === true ? await this.#asking(guard.prove()) : "equal";
-      if (verdict !== "different") {
-        this.#proof = verdict === "equal" ? "done" : ifUnknown;
+      const comparison = guard?.needsProof === true ? await this.#asking(guard.prove()) : "equal";
+      if (comparison !== "different") {
+        this.#proof = comparison === "equal" ? "done" : ifUnknown;
       } else if (!this.#isOver) {
         const offset = Math.max(log.leaderEpochs.at(-1)?.startOffset ?? 0, log.logStartOffset);
         const { highWatermark } = this;

@@ -1,5 +1,5 @@
 // Finds out whether a silent connection is dead while its broker lives, as after a NAT has
-// forgotten it. The verdict needs two facts: a ping on the connection gets no response, and a new
+// forgotten it. The judgement needs two facts: a ping on the connection gets no response, and a new
 // connection to the same address gets one. A slow request or a frozen broker shows only one.
 
 import { MillraceError } from "@millrace/protocol";

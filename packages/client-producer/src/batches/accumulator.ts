@@ -222,16 +222,16 @@ export class Accumulator {
     error: (definite: boolean) => MillraceError,
   ): BatchRemedy {
     const queue = this.#queue(batch.topic, batch.partition);
-    const verdict = queue.attemptFailed(batch, failure);
+    const remedy = queue.attemptFailed(batch, failure);
     this.#track(queue);
-    if (verdict === "fail") {
+    if (remedy === "fail") {
       this.#done(queue, batch);
       batch.fail(error(!batch.hasUncertainAttempt));
-    } else if (verdict !== "split" && batch.isUnwanted && !batch.hasUncertainAttempt) {
+    } else if (remedy !== "split" && batch.isUnwanted && !batch.hasUncertainAttempt) {
       this.#giveUp(queue, batch, error(true));
       return "fail";
     }
-    return verdict;
+    return remedy;
   }
 
   /**

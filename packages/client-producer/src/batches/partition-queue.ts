@@ -234,25 +234,25 @@ export class PartitionQueue {
     if (!provesNotAppended(failure.code)) {
       batch.hasUncertainAttempt = true;
     }
-    let verdict = batch.isSettled ? "fail" : this.#judge(batch, failure);
-    if (verdict === "split" && !this.#split(batch)) {
-      verdict = "fail";
+    let remedy = batch.isSettled ? "fail" : this.#judge(batch, failure);
+    if (remedy === "split" && !this.#split(batch)) {
+      remedy = "fail";
     }
-    if (verdict === "retry") {
+    if (remedy === "retry") {
       batch.state = "retry";
       this.#mayRetry = true;
       this.#rest(failure);
-    } else if (verdict === "renumber") {
+    } else if (remedy === "renumber") {
       batch.state = "renumber";
       batch.hasUncertainAttempt = false;
       this.#needsNewIdentity ||= meansAnotherId.has(failure.code);
       this.#rest(failure);
       this.#markGap(batch);
-    } else if (verdict === "fail") {
+    } else if (remedy === "fail") {
       this.#giveUp(batch);
     }
     this.#startNextEpochIfDecided();
-    return verdict;
+    return remedy;
   }
 
   /**

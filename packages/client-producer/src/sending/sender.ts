@@ -228,10 +228,10 @@ export class Sender {
         nowMs,
         retryDelayMs: (failures: number) => this.#backoff.delayMs(failures - 1),
       };
-      const verdict = accumulator.attemptFailed(batch, failure, (definite) =>
+      const remedy = accumulator.attemptFailed(batch, failure, (definite) =>
         failed(batch, error, definite),
       );
-      if (verdict === "fail" && !error.retriable) {
+      if (remedy === "fail" && !error.retriable) {
         this.#lastError = error;
         this.#health.forget(batch.topic, batch.partition);
       } else {

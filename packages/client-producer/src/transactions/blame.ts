@@ -17,7 +17,7 @@ export interface Failure {
   readonly repeated?: readonly TakenRecord[];
   /** The same records may succeed in a new transaction. */
   readonly startsAgain?: boolean;
-  /** The partition has given no verdict, and may be slow to take a marker too. */
+  /** The partition has given no response, and may be slow to take a marker too. */
   readonly isUnanswered?: boolean;
 }
 
@@ -30,10 +30,10 @@ export type Blame =
   | { readonly kind: "duplicate" }
   | { readonly kind: "refused"; readonly error: MillraceError };
 
-/** A commit that is certainly rolled back, with a verdict for each of its writes. */
+/** A commit that is certainly rolled back, with a blame for each of its writes. */
 export interface Refusal {
   readonly error: MillraceError;
-  readonly verdicts: readonly Blame[];
+  readonly blames: readonly Blame[];
 }
 
 /** The errors that one record can cause. Any other concerns a topic, a right or the transaction. */
@@ -53,8 +53,8 @@ export const isCausedByRecord = ({ error, startsAgain }: Failure): boolean =>
 
 export const isConflict = ({ error }: Failure): boolean => error.code === "VERSION_CONFLICT";
 
-/** At least one verdict is not `unaffected`, and a lone write is no `suspect`. */
-export function verdictsOf(writes: readonly Write[], failures: readonly Failure[]): Blame[] {
+/** At least one blame is not `unaffected`, and a lone write is no `suspect`. */
+export function blamesOf(writes: readonly Write[], failures: readonly Failure[]): Blame[] {
   const repeated = new Set(failures.flatMap((failure) => failure.repeated ?? []));
   const causes = new Map(
     failures.flatMap((failure) => failure.records.map((record) => [record, failure] as const)),
@@ -106,8 +106,8 @@ function loneError(named: Write, stored: Write, failures: readonly Failure[]): M
 }
 
 /** Returns the suspects in two halves, either of which may be empty. */
-export function halvesOfSuspects<T>(items: readonly T[], verdicts: readonly Blame[]): T[][] {
-  const suspects = items.filter((_, index) => verdicts[index]?.kind === "suspect");
+export function halvesOfSuspects<T>(items: readonly T[], blames: readonly Blame[]): T[][] {
+  const suspects = items.filter((_, index) => blames[index]?.kind === "suspect");
   const middle = suspects.length >> 1;
   return [suspects.slice(0, middle), suspects.slice(middle)];
 }

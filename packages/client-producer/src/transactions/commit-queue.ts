@@ -38,7 +38,7 @@ function sharingKey({ bytes, options, records }: Prepared): string | undefined {
       targets.add(`${topic} conditional`);
     }
     if (schedule !== undefined && recordId !== undefined) {
-      // Its verdict comes after the commit, and can wait for the transactions of other clients.
+      // Its outcome comes after the commit, and can wait for the transactions of other clients.
       return undefined;
     }
     targets.add(schedule === undefined ? topic : `${topic} delayed`);

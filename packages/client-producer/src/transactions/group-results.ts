@@ -133,18 +133,18 @@ export class GroupResults {
   /** A leader refuses a batch as a whole, so the suspects are tried in halves, which are rolled back. */
   async #trace(
     results: readonly HeldRecords[],
-    { verdicts }: Refusal,
+    { blames }: Refusal,
     refusals: OutputRefusals,
   ): Promise<void> {
-    for (const [index, verdict] of verdicts.entries()) {
-      if (verdict.kind === "duplicate" || verdict.kind === "refused") {
+    for (const [index, blame] of blames.entries()) {
+      if (blame.kind === "duplicate" || blame.kind === "refused") {
         refusals.set(
           results[index] as HeldRecords,
-          verdict.kind === "refused" ? verdict.error : verdict.kind,
+          blame.kind === "refused" ? blame.error : blame.kind,
         );
       }
     }
-    for (const half of halvesOfSuspects(results, verdicts).filter(({ length }) => length > 0)) {
+    for (const half of halvesOfSuspects(results, blames).filter(({ length }) => length > 0)) {
       const trial = await this.#storeAll(half, { isTrial: true });
       if ("error" in trial) {
         await this.#trace(half, trial, refusals);

@@ -3,7 +3,7 @@
 //
 // Invariants, each with the fault that it guards against:
 //   1. A member is sent again only after a certain rollback, or it could be stored twice (`isFinal`).
-//   2. A rollback has a verdict for each member. One without a verdict would be reported as stored.
+//   2. A rollback has a blame for each member. One without a blame would be reported as stored.
 //      `afterResult` asserts it.
 //   3. The members have the same compression and kind of timeout, because the first member's options
 //      apply to all. `attempt` asserts it.
@@ -58,13 +58,13 @@ export function rejectIfAborted({ options: { signal }, reject }: Member): boolea
   return signal?.aborted === true;
 }
 
-function settle({ reject, resolve }: Member, verdict: Blame | undefined): void {
-  if (verdict === undefined) {
+function settle({ reject, resolve }: Member, blame: Blame | undefined): void {
+  if (blame === undefined) {
     resolve("stored");
-  } else if (verdict.kind === "duplicate") {
+  } else if (blame.kind === "duplicate") {
     resolve("duplicate");
-  } else if (verdict.kind === "refused") {
-    reject(verdict.error);
+  } else if (blame.kind === "refused") {
+    reject(blame.error);
   }
 }
 
@@ -77,10 +77,7 @@ export function commitAlone(member: Member, { store, semaphore }: CommitServices
       .acquire()
       .then(() => store.store([records], { ...options, permit }))
       .finally(() => permit.release())
-      .then(
-        (result) => settle(member, "verdicts" in result ? result.verdicts[0] : undefined),
-        reject,
-      );
+      .then((result) => settle(member, "blames" in result ? result.blames[0] : undefined), reject);
   });
 }
 
@@ -119,22 +116,22 @@ function afterResult(
   result: StoreResult,
   services: CommitServices,
 ): Member[] {
-  const verdicts = "verdicts" in result ? result.verdicts : [];
+  const blames = "blames" in result ? result.blames : [];
   assertInvariant(
-    !("verdicts" in result) || verdicts.length === members.length,
-    "a rollback has a verdict for each member",
-    verdicts.length,
+    !("blames" in result) || blames.length === members.length,
+    "a rollback has a blame for each member",
+    blames.length,
   );
   for (const [index, member] of members.entries()) {
-    settle(member, verdicts[index]);
+    settle(member, blames[index]);
   }
-  if (verdicts.length === 0) {
+  if (blames.length === 0) {
     return [];
   }
-  for (const half of halvesOfSuspects(members, verdicts)) {
+  for (const half of halvesOfSuspects(members, blames)) {
     void commitTogether(half, services);
   }
-  return members.filter((_, index) => verdicts[index]?.kind === "unaffected");
+  return members.filter((_, index) => blames[index]?.kind === "unaffected");
 }
 
 /**

@@ -6,7 +6,7 @@ import type { MillraceError } from "@millrace/protocol";
 import type { ClusterPort } from "../cluster-port.js";
 import type { Enclosed } from "../intake/envelopes.js";
 import type { TakenRecord } from "../intake/taken-record.js";
-import { type Failure, isCausedByRecord, type Refusal, verdictsOf } from "./blame.js";
+import { blamesOf, type Failure, isCausedByRecord, type Refusal } from "./blame.js";
 import { ConflictScreen } from "./conflict-screen.js";
 import { hasAppendId } from "./key-appends.js";
 import {
@@ -127,11 +127,11 @@ export class TransactionStore {
         );
         continue;
       }
-      const verdicts = verdictsOf(writes, decisive);
+      const blames = blamesOf(writes, decisive);
       const hasSomeIds =
-        writes.length === 1 && verdicts[0]?.kind === "refused" && decisive.some(hasRepeats);
+        writes.length === 1 && blames[0]?.kind === "refused" && decisive.some(hasRepeats);
       if (hasSeenIds || !hasSomeIds) {
-        return { error: nothingCommitted(first.error), verdicts };
+        return { error: nothingCommitted(first.error), blames };
       }
       // The same transaction of another client may have committed between two of the checks.
       hasSeenIds = true;
@@ -274,6 +274,6 @@ function decisiveOf(
   if (isShared || refusals.length === failures.length) {
     return failures;
   }
-  // A partition that has given no verdict may have the append ids.
+  // A partition that has given no response may have the append ids.
   return writes.some((write) => write.some(hasAppendId)) ? [] : refusals;
 }

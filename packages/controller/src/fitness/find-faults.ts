@@ -1,7 +1,7 @@
 // Decides which brokers are unfit, from three facts that each broker reports with its heartbeats:
 // how its disk works, which brokers it reaches, and thereby which brokers reach it. Pure.
 //
-// The verdict is always relative. A disk is faulty only if most other disks are far better, so a
+// The judgement is always relative. A disk is faulty only if most other disks are far better, so a
 // load that slows all brokers moves nothing. Of two brokers that cannot reach each other exactly
 // one is unfit, so the remaining brokers all reach each other.
 

@@ -41,8 +41,8 @@ function mismatch(rules: Rules, type: CddlType, value: unknown, path: string): M
         ? `${path}: not ${type.bytes} bytes`
         : mismatch(rules, type.inner, value, path);
     case "choice": {
-      const verdicts = type.options.map((option) => mismatch(rules, option, value, path));
-      return verdicts.includes(undefined) ? undefined : verdicts.join("; ");
+      const problems = type.options.map((option) => mismatch(rules, option, value, path));
+      return problems.includes(undefined) ? undefined : problems.join("; ");
     }
     case "array":
       return arrayMismatch(rules, type.members, value, path);
@@ -64,12 +64,12 @@ function arrayMismatch(
   for (const { occurrence, key, type } of members) {
     let count = 0;
     while (at < value.length && (occurrence === "any" || count === 0)) {
-      const verdict = mismatch(rules, type, value[at], `${path}/${key ?? at}`);
-      if (verdict !== undefined) {
+      const problem = mismatch(rules, type, value[at], `${path}/${key ?? at}`);
+      if (problem !== undefined) {
         if (occurrence !== "once") {
           break;
         }
-        return verdict;
+        return problem;
       }
       at++;
       count++;
@@ -93,15 +93,15 @@ function mapMismatch(
   const left = new Map<string, unknown>(Object.entries(value));
   for (const { occurrence, key, type, keyType } of members) {
     if (key === undefined) {
-      const verdict = restMismatch(rules, { type, keyType }, left, path);
-      if (verdict !== undefined) {
-        return verdict;
+      const problem = restMismatch(rules, { type, keyType }, left, path);
+      if (problem !== undefined) {
+        return problem;
       }
       left.clear();
     } else if (left.has(key)) {
-      const verdict = mismatch(rules, type, left.get(key), `${path}/${key}`);
-      if (verdict !== undefined) {
-        return verdict;
+      const problem = mismatch(rules, type, left.get(key), `${path}/${key}`);
+      if (problem !== undefined) {
+        return problem;
       }
       left.delete(key);
     } else if (occurrence === "once") {
@@ -119,11 +119,11 @@ function restMismatch(
   path: string,
 ): Mismatch {
   for (const [name, item] of left) {
-    const verdict =
+    const problem =
       mismatch(rules, member.keyType as CddlType, name, path) ??
       mismatch(rules, member.type, item, `${path}/${name}`);
-    if (verdict !== undefined) {
-      return verdict;
+    if (problem !== undefined) {
+      return problem;
     }
   }
   return undefined;

@@ -61,12 +61,12 @@ export function dialCases(
     expect(attached).toBe(0);
   });
 
-  for (const [verdict, status] of [
+  for (const [decision, status] of [
     ["wrong origin", 403],
     [{ status: 503, reason: "starting" }, 503],
   ] as const) {
     test(`says REJECTED with status ${status} when the upgrade is so refused`, async (subject) => {
-      const listener = await listenWith(subject, { allowUpgrade: () => verdict });
+      const listener = await listenWith(subject, { allowUpgrade: () => decision });
       const error = await rejectionOf(
         subject.network.dial(urlOf(listener), dialOptions, attachIgnored),
       );

@@ -48,7 +48,7 @@ export function* parseSchema<Parsed extends ParsedSchema>(
   }
 }
 
-/** Counted steps give every node the same verdict under any load, which a clock would not. */
+/** Counted steps give every node the same result under any load, which a clock would not. */
 const STEPS_MAX = 1_000_000;
 const STEPS_PER_SLICE = 256;
 /** Named types can form chains that are far deeper than the text is nested. */

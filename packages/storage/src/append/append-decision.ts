@@ -155,12 +155,12 @@ function checkSequences(log: LogState, headers: readonly BatchHeader[]): AppendO
 
 /** Returns the sequence problem of a batch that would be appended next. */
 function sequenceProblem(log: LogState, header: BatchHeader): AppendOutcome | undefined {
-  const verdict = log.producers.check(header);
-  switch (verdict.kind) {
+  const sequence = log.producers.check(header);
+  switch (sequence.kind) {
     case "refused":
-      return refused(verdict.error, verdict.message);
+      return refused(sequence.error, sequence.message);
     case "duplicate":
-      return duplicate(log, verdict.original);
+      return duplicate(log, sequence.original);
     case "in order":
       return undefined;
   }

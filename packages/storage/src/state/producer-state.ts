@@ -47,7 +47,7 @@ export type SequencedBatch = Pick<
 > &
   TransactionalBatch;
 
-export type SequenceVerdict =
+export type SequenceCheck =
   | { readonly kind: "in order" }
   | { readonly kind: "duplicate"; readonly original: ProducerBatch }
   | {
@@ -69,7 +69,7 @@ export interface ProducerUndo {
 export { LASTING_PRODUCER_EPOCH };
 
 const SEQUENCE_MODULUS = 2 ** 31;
-const inOrder: SequenceVerdict = { kind: "in order" };
+const inOrder: SequenceCheck = { kind: "in order" };
 
 /** Sequence numbers wrap from 2^31-1 to 0. */
 export function nextSequence(sequence: number): number {
@@ -121,9 +121,7 @@ export class ProducerState {
    * Whether a batch that a producer sent may be appended now. Batches without a producer id always
    * may.
    */
-  check(
-    batch: Omit<SequencedBatch, "baseOffset" | "lastOffset" | "maxTimestamp">,
-  ): SequenceVerdict {
+  check(batch: Omit<SequencedBatch, "baseOffset" | "lastOffset" | "maxTimestamp">): SequenceCheck {
     const entry = batch.producerId < 0 ? undefined : this.#entries.get(batch.producerId);
     // An unknown producer may begin anywhere: its state may have expired or been deleted with its
     // segments (KIP-360).
@@ -270,7 +268,7 @@ function withBatch(earlier: readonly ProducerBatch[], batch: SequencedBatch): Pr
 function outOfOrder(
   batch: { readonly producerId: number; readonly baseSequence: number },
   expected: number,
-): SequenceVerdict {
+): SequenceCheck {
   return {
     kind: "refused",
     error: "OUT_OF_ORDER_SEQUENCE_NUMBER",

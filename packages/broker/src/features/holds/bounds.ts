@@ -20,7 +20,7 @@ import { askDisks } from "../../nodes/ask-disks.js";
 import type { Partition } from "../../partitions/partition.js";
 import type { Steps } from "../../requests/caller.js";
 import { within } from "../../util/within.js";
-import { type DiskVerdicts, type HeldBytes, judgeDisks } from "./disk-bounds.js";
+import { type DiskMeasures, type HeldBytes, judgeDisks } from "./disk-bounds.js";
 import { visibleEndBefore } from "./first-needed.js";
 import type { HeldLog } from "./held-log.js";
 import { isFirm } from "./rules.js";
@@ -128,7 +128,7 @@ export class HoldBounds {
     );
   }
 
-  async #refuse(refusing: DiskVerdicts<Measured>["refusing"]): Promise<void> {
+  async #refuse(refusing: DiskMeasures<Measured>["refusing"]): Promise<void> {
     const { controller, runtime } = this.#broker;
     const stored = holdRefusals.all(controller.image);
     const own = this.#ownRefusals();

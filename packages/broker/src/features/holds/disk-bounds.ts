@@ -19,7 +19,7 @@ export interface HeldBytes {
   readonly firmBytes: number;
 }
 
-export interface DiskVerdicts<Log> {
+export interface DiskMeasures<Log> {
   readonly givingWay: Map<Log, Step>;
   /** The logs whose firm holds fill a disk, each with that disk's broker. */
   readonly refusing: Map<Log, NodeId>;
@@ -32,10 +32,10 @@ export function judgeDisks<Log extends HeldBytes>(
   logs: readonly Log[],
   disks: readonly Disk[],
   maxPercent: number,
-): DiskVerdicts<Log> {
-  const verdicts: DiskVerdicts<Log> = { givingWay: new Map(), refusing: new Map() };
+): DiskMeasures<Log> {
+  const measures: DiskMeasures<Log> = { givingWay: new Map(), refusing: new Map() };
   const freedIn = (log: Log): number => {
-    const step = verdicts.givingWay.get(log);
+    const step = measures.givingWay.get(log);
     return step === undefined ? 0 : log.freedBy[step];
   };
   for (const disk of disks) {
@@ -57,13 +57,13 @@ export function judgeDisks<Log extends HeldBytes>(
       for (const log of largestFirst) {
         if (isTight(maxPercent - POINTS_BELOW_LIMIT[step], groupBytes - freedBytes)) {
           freedBytes += gainOf(log);
-          verdicts.givingWay.set(log, step);
+          measures.givingWay.set(log, step);
         }
       }
     }
     for (const log of own.filter(({ firmBytes }) => isTight(maxPercent, firmBytes))) {
-      verdicts.refusing.set(log, disk.nodeId);
+      measures.refusing.set(log, disk.nodeId);
     }
   }
-  return verdicts;
+  return measures;
 }

@@ -12,7 +12,7 @@ import {
   topicConfig,
 } from "@millrace/controller";
 import { MillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
-import type { LeaderVerdicts } from "../../fitness/leader-check.js";
+import type { LeaderStandings } from "../../fitness/leader-check.js";
 import { historyOf } from "../../history/topic-history.js";
 import type { Access } from "../../security/access.js";
 import { createdTopicsOf, keepingQueues } from "../queues/shared.js";
@@ -37,7 +37,7 @@ export async function describeSource(
   { pattern, withGroups, withKeySettings = false }: RequestOf<"describeMirrorSource">,
   access: Access,
 ): Promise<Description> {
-  const verdictOn = await checkLeaders(broker, pattern);
+  const standingOf = await checkLeaders(broker, pattern);
   const { image } = broker.controller;
   const schemas = image.topicsByName.get(SCHEMAS_TOPIC);
   const [schemasLog] = schemas === undefined ? [] : broker.partitions.ledOf(schemas);
@@ -52,7 +52,7 @@ export async function describeSource(
   const topics = matchingTopics(image, pattern)
     .filter(({ name }) => access.may("read", "topic", name))
     .map((topic) => ({
-      ...describeTopic(broker, topic, verdictOn),
+      ...describeTopic(broker, topic, standingOf),
       delayedRecords: delayed.get(topic.topicId) ?? 0,
     }));
   const keepersOf = keepingQueues(image);
@@ -64,7 +64,7 @@ export async function describeSource(
     schemasEndOffset:
       schemasLog === undefined ||
       schemasLog.leader?.isCaughtUp === false ||
-      verdictOn(schemasLog) !== "confirmed"
+      standingOf(schemasLog) !== "confirmed"
         ? -1
         : schemasLog.highWatermark,
     groupConfigs: withGroups ? groupConfigs(image, access, withKeySettings) : undefined,
@@ -76,7 +76,7 @@ export async function describeSource(
   };
 }
 
-function checkLeaders(broker: MirrorBroker, pattern: string): Promise<LeaderVerdicts> {
+function checkLeaders(broker: MirrorBroker, pattern: string): Promise<LeaderStandings> {
   const { image } = broker.controller;
   const topics = [...matchingTopics(image, pattern), image.topicsByName.get(SCHEMAS_TOPIC)];
   return broker.leaderCheck.confirm(topics.flatMap((topic) => topic?.partitions ?? []));
@@ -113,7 +113,7 @@ const queuesOf = (image: MetadataImage, access: Access): Description["queues"] =
 function describeTopic(
   broker: MirrorBroker,
   topic: TopicImage,
-  verdictOn: LeaderVerdicts,
+  standingOf: LeaderStandings,
 ): Omit<Description["topics"][number], "delayedRecords"> {
   const { image } = broker.controller;
   const { name, topicId } = topic;
@@ -147,14 +147,14 @@ function describeTopic(
       : null,
     partitions: broker.partitions
       .ledOf(topic)
-      .filter((partition) => verdictOn(partition) !== "replaced")
+      .filter((partition) => standingOf(partition) !== "replaced")
       .map((partition) => ({
         partition: partition.partition,
         leaderEpoch: partition.leaderEpoch,
         startOffset: partition.logStartOffset,
         endOffset: partition.highWatermark,
         isSettled:
-          verdictOn(partition) === "confirmed" &&
+          standingOf(partition) === "confirmed" &&
           partition.isSettled &&
           partition.log.producers.transactions.open.size === 0,
       })),

@@ -13,7 +13,7 @@ import {
   type WireErrorName,
 } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
-import type { LeaderVerdicts } from "../../fitness/leader-check.js";
+import type { LeaderStandings } from "../../fitness/leader-check.js";
 import { futureTimestampOf } from "../../history/witnessed-end.js";
 import { COMMITTED, type Isolation, type Partition } from "../../partitions/partition.js";
 import type { Call } from "../../requests/operation.js";
@@ -72,14 +72,14 @@ export async function listAll(
   question: OffsetsQuery,
   { access, caller }: Call,
 ): Promise<Listed[]> {
-  const verdictOn = await broker.leaderCheck.confirm(question.partitions.filter(dependsOnEnd));
+  const standingOf = await broker.leaderCheck.confirm(question.partitions.filter(dependsOnEnd));
   const partitions: Listed[] = [];
   const steps = caller.steps();
   for (const wanted of question.partitions) {
     const forbidden = access.topicProblem(wanted.topicId);
     partitions.push(
       forbidden === undefined
-        ? await list(broker, wanted, question, verdictOn)
+        ? await list(broker, wanted, question, standingOf)
         : failed(wanted, forbidden),
     );
     await steps.next();
@@ -91,7 +91,7 @@ async function list(
   broker: Services,
   wanted: Wanted,
   question: OffsetsQuery,
-  verdictOn: LeaderVerdicts,
+  standingOf: LeaderStandings,
 ): Promise<Listed> {
   const lookup = broker.partitions.find(wanted.topicId, wanted.partition);
   if (!lookup.ok) {
@@ -102,8 +102,8 @@ async function list(
   if (epochProblem !== undefined) {
     return refuse(wanted, epochProblem, null);
   }
-  const verdict = dependsOnEnd(wanted) ? verdictOn(partition) : "confirmed";
-  if (verdict === "replaced") {
+  const standing = dependsOnEnd(wanted) ? standingOf(partition) : "confirmed";
+  if (standing === "replaced") {
     return refuse(wanted, "NOT_LEADER_OR_FOLLOWER", "another broker has taken over the partition");
   }
   try {
@@ -122,7 +122,7 @@ async function list(
           errorMessage: null,
           ...found,
           ...(futureTimestamp !== undefined && { isUnconfirmed: false, futureTimestamp }),
-          ...(verdict === "unconfirmed" && { isUnconfirmed: true }),
+          ...(standing === "unconfirmed" && { isUnconfirmed: true }),
           leaderEpoch:
             wanted.timestamp === LATEST_TIMESTAMP
               ? partition.leaderEpoch

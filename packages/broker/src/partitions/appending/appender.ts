@@ -149,11 +149,11 @@ export class Appender {
     const { isLeading, log } = this.#target;
     const header = readBatchHeader(batch, 0);
     const isDelivery = isLeading && header.producerEpoch === LASTING_PRODUCER_EPOCH;
-    const verdict = isDelivery ? log.producers.check(header) : undefined;
-    if (verdict?.kind !== "duplicate") {
+    const sequence = isDelivery ? log.producers.check(header) : undefined;
+    if (sequence?.kind !== "duplicate") {
       return undefined;
     }
-    const { baseOffset, lastOffset } = verdict.original;
+    const { baseOffset, lastOffset } = sequence.original;
     return { ok: true, baseOffset, lastOffset, logAppendTime: -1, isDuplicate: true };
   }
 

@@ -14,7 +14,7 @@ interface Options {
 
 type LogOrigin = "own" | "removed" | "earlier life" | "unknown";
 
-function verdictOn(log: Log, controller: ClusterMetadata): LogOrigin {
+function originOf(log: Log, controller: ClusterMetadata): LogOrigin {
   const { topicsById, topicsByName } = controller.image;
   // A log that lost its id is known by its name: to set it aside would hide acknowledged records.
   const topic = log.isTopicIdLost ? topicsByName.get(log.topic) : topicsById.get(log.topicId);
@@ -31,18 +31,18 @@ function verdictOn(log: Log, controller: ClusterMetadata): LogOrigin {
 }
 
 export const hasStrayLogs = ({ controller, logs }: Options): boolean =>
-  [...logs.logs()].some((log) => verdictOn(log, controller) !== "own");
+  [...logs.logs()].some((log) => originOf(log, controller) !== "own");
 
 /** Nothing else may use the logs meanwhile. */
 export async function removeStrayLogs({ controller, logs, runtime }: Options): Promise<void> {
   const logger = runtime.logger.child({ component: "partitions" });
   for (const log of [...logs.logs()]) {
-    const verdict = verdictOn(log, controller);
-    if (verdict === "removed") {
+    const origin = originOf(log, controller);
+    if (origin === "removed") {
       await logs.deleteLog(log);
-    } else if (verdict === "earlier life") {
+    } else if (origin === "earlier life") {
       await logs.setAside(log, "it may belong to a deleted topic with the same id");
-    } else if (verdict === "unknown") {
+    } else if (origin === "unknown") {
       logger.warn(
         { topic: log.topic, topicId: log.topicId, partition: log.partition },
         "the metadata does not know this log; it is set aside",

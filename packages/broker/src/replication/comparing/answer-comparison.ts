@@ -18,15 +18,15 @@ export async function answerComparison(
   question: Question,
 ): Promise<ComparisonResult> {
   const { endOffset, hasMore } = question;
-  const verdict = await compare(leader, question);
+  const comparison = await compare(leader, question);
   if (leader.isOver) {
     throw new MillraceError("NOT_LEADER_OR_FOLLOWER");
   }
   // Without a batch in common, only a log that has never had a record is known to be contained.
   const isContained =
-    verdict === "equal" && (endOffset > leader.log.logStartOffset || endOffset === 0);
+    comparison === "equal" && (endOffset > leader.log.logStartOffset || endOffset === 0);
   if (!hasMore || !isContained || !leader.mayHandOverAt(endOffset)) {
-    return verdict;
+    return comparison;
   }
   if (!follower.mayJoin) {
     const message = `broker ${follower.nodeId} has records that the leader lacks, and may not lead yet`;

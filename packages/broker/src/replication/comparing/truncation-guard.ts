@@ -58,7 +58,7 @@ export class TruncationGuard {
   async prove(): Promise<ComparisonResult> {
     const { log } = this.#follower;
     const { restarts } = this.#services;
-    const verdict = await this.#ask(log.logEndOffset, false).catch(
+    const comparison = await this.#ask(log.logEndOffset, false).catch(
       (error: unknown): ComparisonResult => {
         // Without a known restart, the follower may copy what a damaged leader still has.
         if (
@@ -71,10 +71,10 @@ export class TruncationGuard {
         throw error;
       },
     );
-    if (verdict === "different") {
+    if (comparison === "different") {
       restarts.differs(log);
     }
-    return verdict;
+    return comparison;
   }
 
   /** Whether the records may have been acknowledged, so that the next two steps are due. */

@@ -159,11 +159,11 @@ async function checkAccess(
   }
   const { name, operation, resourceType } = asked;
   const question = { principal, operation, resourceType, name };
-  const verdict = await withAdmin(context, options, ({ acls }) => acls.check(question, { signal }));
+  const access = await withAdmin(context, options, ({ acls }) => acls.check(question, { signal }));
   const { colors } = terminal;
-  const word = verdict.isAllowed ? colors.green("yes") : colors.red("no");
-  terminal.out(options.json ? jsonText(verdict) : `${word}: ${verdict.reason}`);
-  if (!verdict.isAllowed) {
+  const word = access.isAllowed ? colors.green("yes") : colors.red("no");
+  terminal.out(options.json ? jsonText(access) : `${word}: ${access.reason}`);
+  if (!access.isAllowed) {
     context.exitCode = exitCodes.FAILURE;
   }
 }

@@ -15,7 +15,7 @@ import { formatMs } from "../../terminal/numbers.js";
 import { escapeControls } from "../../terminal/text.js";
 import { type Check, Examination, Unhealthy } from "./check.js";
 import { askHealth } from "./health-request.js";
-import { clockWarning, describeHealth, describeUpkeep, judgeAnswer } from "./http-verdict.js";
+import { clockWarning, describeHealth, describeUpkeep, judgeAnswer } from "./http-diagnosis.js";
 import {
   type Address,
   checkTls,

@@ -4,7 +4,7 @@ import { apis } from "@millrace/protocol";
 import { describe, expect, it } from "vitest";
 import { Examination, Unhealthy } from "./check.js";
 import { askHealth } from "./health-request.js";
-import { describeHealth, judgeAnswer } from "./http-verdict.js";
+import { describeHealth, judgeAnswer } from "./http-diagnosis.js";
 import { parseAddresses } from "./network-steps.js";
 import { compareVersions, type Hello } from "./protocol-steps.js";
 

@@ -97,7 +97,7 @@ function printFindings(context: CommandContext, verified: Verified, root: string
 const severityOf = ({ severity }: Finding): "damage" | "warning" =>
   severity === "damage" ? "damage" : "warning";
 
-function printVerdict({ terminal }: CommandContext, { damaged, warnings }: Verified): void {
+function printSummary({ terminal }: CommandContext, { damaged, warnings }: Verified): void {
   const also = warnings === 0 ? "" : ` (${counted(warnings, "warning")})`;
   terminal.out("");
   if (damaged === 0) {
@@ -142,7 +142,7 @@ async function verify(
   if (findings.length > 0) {
     printFindings(context, verified, root);
   }
-  printVerdict(context, verified);
+  printSummary(context, verified);
 }
 
 export const logVerifyCommand: Definition = (command) =>

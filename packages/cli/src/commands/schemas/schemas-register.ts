@@ -50,8 +50,8 @@ async function check(
     // A misspelled subject must not read like a passed comparison.
     terminal.out(`The schema is valid. ${subject} has no version to compare it with.`);
   } else {
-    const verdict = `The schema is ${isCompatible ? "" : "not "}compatible with ${subject} (${level}).`;
-    terminal.out([verdict, ...messages.map((each) => `  ${escapeControls(each)}`)].join("\n"));
+    const summary = `The schema is ${isCompatible ? "" : "not "}compatible with ${subject} (${level}).`;
+    terminal.out([summary, ...messages.map((each) => `  ${escapeControls(each)}`)].join("\n"));
   }
 }
 

@@ -42,7 +42,7 @@ async function runningBroker(settings: ServerSettings): Promise<string | undefin
   const { host = serverDefaults.host, port = serverDefaults.port } = settings;
   const { parseAddresses } = await import("../doctor/network-steps.js");
   const { askHealth } = await import("../doctor/health-request.js");
-  const { judgeAnswer } = await import("../doctor/http-verdict.js");
+  const { judgeAnswer } = await import("../doctor/http-diagnosis.js");
   // A broker on a wildcard address also listens on loopback.
   const url = `ws://${["0.0.0.0", "::"].includes(host) ? serverDefaults.host : host}:${port}`;
   try {

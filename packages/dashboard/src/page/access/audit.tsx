@@ -49,7 +49,7 @@ const columns: readonly Column<Row>[] = [
 
 /** To those who may not see the topic it looks as if there were none. */
 async function maySeeAudit(): Promise<boolean> {
-  const verdicts = await Promise.all([
+  const checks = await Promise.all([
     admin.acls.check({
       principal: null,
       operation: "describe",
@@ -58,7 +58,7 @@ async function maySeeAudit(): Promise<boolean> {
     }),
     admin.acls.check({ principal: null, operation: "read", resourceType: "topic", name: TOPIC }),
   ]);
-  return verdicts.every(({ isAllowed }) => isAllowed);
+  return checks.every(({ isAllowed }) => isAllowed);
 }
 
 export function AuditTable(): JSX.Element {

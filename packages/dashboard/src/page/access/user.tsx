@@ -157,7 +157,7 @@ function AskAndAdd({ name }: { readonly name: string }): JSX.Element {
         <h2>What may {name} do?</h2>
         <Form action="Add this ACL" disabled={rule === undefined} onSubmit={add}>
           <RightFields typed={typed} onChange={setTyped} />
-          <Verdict name={name} right={right} />
+          <AccessCheck name={name} right={right} />
           <div class="foot">
             A new rule can
             <Choices
@@ -175,7 +175,7 @@ function AskAndAdd({ name }: { readonly name: string }): JSX.Element {
   );
 }
 
-function Verdict({
+function AccessCheck({
   name,
   right,
 }: {

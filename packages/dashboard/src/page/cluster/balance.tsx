@@ -116,7 +116,11 @@ function Moves<Move extends PartitionMove>(props: {
   );
 }
 
-function Verdict({ plannedCount, runningCount, waitReason }: BalanceDescription): JSX.Element {
+function BalanceSummary({
+  plannedCount,
+  runningCount,
+  waitReason,
+}: BalanceDescription): JSX.Element {
   if (runningCount > 0) {
     return <State tone="plain">{plural(runningCount, "move")} running</State>;
   }
@@ -160,7 +164,7 @@ export function BalanceView(): JSX.Element {
   return (
     <>
       <div class="head">
-        <Verdict {...data} />
+        <BalanceSummary {...data} />
         <span class="fill facts">{modes[mode]}</span>
         {mode === "once" || plannedCount > 0 ? (
           <Button onClick={() => setAsking(true)}>

@@ -125,18 +125,18 @@ function pinProblem(
 }
 
 /**
- * Codes of OpenSSL's verdicts about a certificate, of which there are many, and of Node's about its
+ * Codes of OpenSSL's objections to a certificate, of which there are many, and of Node's about its
  * name.
  */
-const verdicts = /CERT|SIGNATURE|ISSUER|CRL|CHAIN|_CA$|HOSTNAME_MISMATCH/;
+const objections = /CERT|SIGNATURE|ISSUER|CRL|CHAIN|_CA$|HOSTNAME_MISMATCH/;
 
 /**
  * Returns the problem with the peer's certificate; undefined when the error is about something
  * else.
  */
 export function certificateProblem(error: Error): string | undefined {
-  const isVerdict = error instanceof UntrustedError || verdicts.test(errnoOf(error) ?? "");
-  return isVerdict ? error.message : undefined;
+  const isObjection = error instanceof UntrustedError || objections.test(errnoOf(error) ?? "");
+  return isObjection ? error.message : undefined;
 }
 
 /** The other side answered, but not in TLS. */

@@ -67,8 +67,8 @@ export class SimListener implements Listener {
         : undefined;
     }
     try {
-      const verdict = this.options.allowUpgrade(request);
-      return verdict === true ? undefined : refusalOf(verdict);
+      const decision = this.options.allowUpgrade(request);
+      return decision === true ? undefined : refusalOf(decision);
     } catch (error) {
       noteHandlerError(this.#world, error);
       return { status: 500, reason: "deciding about the upgrade failed" };

@@ -2,7 +2,7 @@
 
 import type { FuncKeywordDefinition } from "ajv";
 
-/** Ajv's own limit for a verdict by division. */
+/** Ajv's own limit for a result by division. */
 const QUOTIENT_LIMIT = 1e21;
 
 /** Returns the shortest decimal of a finite number, as `digits` times ten to the `exponent`. */

@@ -41,7 +41,7 @@ function describe({ instancePath, message, params, propertyName }: ErrorObject):
   return `$${instancePath} ${message}${shown}`;
 }
 
-/** `$async` is Ajv's own keyword. It would make the verdict a promise. */
+/** `$async` is Ajv's own keyword. It would make the result a promise. */
 const parseSchema = (text: string): { readonly $schema?: string } =>
   JSON.parse(text, (name, value: unknown) =>
     name === "$async" && value === true ? undefined : value,

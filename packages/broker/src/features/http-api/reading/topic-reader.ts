@@ -165,7 +165,7 @@ export class TopicReader {
 
   /**
    * A node with old metadata takes a valid cursor for a stale one, because it asks a former leader
-   * or lacks a partition. So that verdict counts only after the controller has confirmed the
+   * or lacks a partition. So that judgement counts only after the controller has confirmed the
    * metadata.
    */
   async #step(call: Call): Promise<Step> {

@@ -108,20 +108,20 @@ async function outcomesOf(
 async function checkId(
   { header, target }: CheckedBatch,
   { appendId, expect, key }: Condition,
-  verdict: VersionMatch,
+  match: VersionMatch,
   checkOptions: CheckOptions,
 ): Promise<Outcome> {
   if (appendId === undefined) {
-    return verdict;
+    return match;
   }
   const search = new KeySearch(target.log, new KeySet([key]), checkOptions.indexTimeoutMs);
   const first = await findCommitted(target, search, { appendId, key }, checkOptions);
   if (first !== undefined) {
     return first === "changed" ? first : { checksum: checksumOf(first) };
   }
-  if (verdict === "mismatch") {
+  if (match === "mismatch") {
     const attempt = { expect, isRepeat: false, timestamp: header.maxTimestamp };
-    await demandNeverStored(target.log, search, attempt, verdict);
+    await demandNeverStored(target.log, search, attempt, match);
   }
-  return verdict;
+  return match;
 }

@@ -63,9 +63,9 @@ export async function demandNeverStored(
   log: LeaderLog,
   search: KeySearch,
   attempt: Attempt,
-  verdict: VersionMatch,
+  match: VersionMatch,
 ): Promise<void> {
-  if (await mayBeRemoved(log, search, attempt, verdict)) {
+  if (await mayBeRemoved(log, search, attempt, match)) {
     const message = `an earlier attempt of this append may have been stored, because topic ${log.partition.topic} may have removed recent records. Read the key to see its state, and give the topic a longer min.compaction.lag.ms or retention`;
     throw new MillraceError("APPEND_OUTCOME_UNKNOWN", message);
   }
@@ -76,13 +76,13 @@ async function mayBeRemoved(
   { partition, runtime }: LeaderLog,
   search: KeySearch,
   { expect, isRepeat, timestamp }: Attempt,
-  verdict: VersionMatch,
+  match: VersionMatch,
 ): Promise<boolean> {
   const { log, names } = partition;
   const nowMs = runtime.clock.nowMs();
   const sinceMs = Math.min(nowMs, timestamp) - REPEAT_WINDOW_MS;
   // Compaction removes all records of a key only when its tombstone has expired.
-  const isKeyEmpty = verdict === "match" && expect === NO_VERSION;
+  const isKeyEmpty = match === "match" && expect === NO_VERSION;
   const keptMs = Math.max(
     log.config.minCompactionLagMs,
     isKeyEmpty ? log.config.deleteRetentionMs : 0,

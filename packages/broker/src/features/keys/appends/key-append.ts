@@ -68,17 +68,13 @@ export async function appendToKey(
     const observation = names.heads.observe(observedHash);
     try {
       const checked = checkVersion(target, { key, hash: keyHash, expect }, context.checkOptions);
-      const verdict = checked instanceof Promise ? await checked : checked;
-      const isNew = verdict === "match" && !isAny && !isNamed && !mayMatchAgain(append);
-      const next = isNew ? "store" : await decide(context, target, append, verdict);
+      const match = checked instanceof Promise ? await checked : checked;
+      const isNew = match === "match" && !isAny && !isNamed && !mayMatchAgain(append);
+      const next = isNew ? "store" : await decide(context, target, append, match);
       if (typeof next === "object") {
         return next;
       }
-      assertInvariant(
-        next !== "store" || verdict === "match",
-        "a stored append has matched",
-        verdict,
-      );
+      assertInvariant(next !== "store" || match === "match", "a stored append has matched", match);
       const stored =
         next === "store" && (await context.writer.store({ target, records, keyHash, observation }));
       if (stored) {
@@ -102,11 +98,11 @@ async function decide(
   { checkOptions, broker }: AppendContext,
   target: KeyTarget,
   append: SentAppend,
-  verdict: VersionMatch,
+  match: VersionMatch,
 ): Promise<AppendResult | "store" | "check again"> {
   const { log, origin } = target;
   const { expect, isNamed, isRepeat, key, records } = append;
-  if (verdict === "changed") {
+  if (match === "changed") {
     return "check again";
   }
   const search = new KeySearch(log, new KeySet([key]), checkOptions.indexTimeoutMs);
@@ -119,14 +115,14 @@ async function decide(
     const warning = differs ? differingAppendWarning(log.partition.topic) : null;
     return { version: versionOfRecord(first, origin), warning, isDuplicate: true };
   }
-  if (verdict === "mismatch") {
+  if (match === "mismatch") {
     await confirmLeader(broker, log);
   }
-  if (verdict === "mismatch" ? isRepeat || isNamed : mayMatchAgain(append)) {
+  if (match === "mismatch" ? isRepeat || isNamed : mayMatchAgain(append)) {
     const timestamp = records.at(-1)?.timestamp ?? 0;
-    await demandNeverStored(log, search, { expect, isRepeat, timestamp }, verdict);
+    await demandNeverStored(log, search, { expect, isRepeat, timestamp }, match);
   }
-  if (verdict === "mismatch") {
+  if (match === "mismatch") {
     throw mismatchError(target, append);
   }
   return "store";

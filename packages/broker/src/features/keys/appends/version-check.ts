@@ -84,11 +84,11 @@ async function compare(
   if (head === undefined || head.record.offset < highWatermark) {
     return "mismatch";
   }
-  // The second look leaves out later records, so a busy key cannot put the verdict off for ever.
+  // The second look leaves out later records, so a busy key cannot put the outcome off for ever.
   const { offset } = head.record;
   await log.whenSettled(offset);
-  const verdict = await compare(target, expectation, checkOptions, offset + 1);
-  return verdict === "mismatch" ? verdict : "changed";
+  const match = await compare(target, expectation, checkOptions, offset + 1);
+  return match === "mismatch" ? match : "changed";
 }
 
 /** Resolves to the batch of a transaction whose end can change the key's history up to its head. */

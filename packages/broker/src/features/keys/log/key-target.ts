@@ -109,9 +109,9 @@ export async function confirmLeader(
   log: LeaderLog,
 ): Promise<void> {
   const { partition } = log;
-  const verdictOn = await leaderCheck.confirm([partition]);
+  const standingOf = await leaderCheck.confirm([partition]);
   log.assertCurrent();
-  if (verdictOn(partition) !== "confirmed") {
+  if (standingOf(partition) !== "confirmed") {
     const message = "the broker cannot confirm that it still leads the key's partition";
     throw new MillraceError("LEADER_NOT_AVAILABLE", message);
   }

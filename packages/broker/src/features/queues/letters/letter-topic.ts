@@ -210,7 +210,7 @@ export class LetterTopic {
     return covers((await this.#supersededMarks()).get(partition), offset);
   }
 
-  /** Stores that verdict, because retention may delete its evidence. Without it, such a letter still stays open. */
+  /** Stores that judgement, because retention may delete its evidence. Without it, such a letter still stays open. */
   async noteSuperseded(letters: readonly StoredLetter[]): Promise<void> {
     const marks = letters.length > 0 ? await this.#supersededMarks() : new Map();
     const added = letters.filter(({ offset, partition }) => !covers(marks.get(partition), offset));

@@ -118,7 +118,7 @@ export class ReplaySender {
     await inParallel(partitions, check);
   }
 
-  /** The guards leave out the records of this request: those of the same id, and those that follow the verdict directly. */
+  /** The guards leave out the records of this request: those of the same id, and those that follow the judgement directly. */
   #guardsOf(partition: number, replays: readonly Replay[]): RequestOf<"appendReplays">["guards"] {
     const written = this.#written.get(partition) ?? [];
     return replays.flatMap(({ guard }) => {

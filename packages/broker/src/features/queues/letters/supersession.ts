@@ -5,7 +5,7 @@
 // - Of an id's unique and debounced jobs, only the newest failure runs, and never beside another job of the id.
 // - If the log has lost a job's record, timestamps tell which jobs are newer, and the history has a gap.
 // - A letter can outlive the records of newer jobs. Its job may then be superseded, so it stays failed too.
-// - A stored verdict counts once the history has a gap. Until then the newer job may still fail or be removed.
+// - A stored judgement counts once the history has a gap. Until then the newer job may still fail or be removed.
 
 import { isMillraceError } from "@millrace/protocol";
 import { groupBy } from "@millrace/runtime";

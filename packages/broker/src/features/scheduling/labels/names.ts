@@ -77,7 +77,7 @@ export class Names {
     return !isSent || offset < this.#settledEnd;
   }
 
-  /** Returns the verdict on the entries with one record id's name. */
+  /** Returns the resolution of the entries with one record id's name. */
   judge(entries: readonly EntryHead[]): NameDecision {
     return judgeRecords(entries, this.#circumstances);
   }
@@ -92,10 +92,10 @@ export class Names {
     this.#settledEnd = readEnd();
     const names = await log.read(offsets, (record) => ownNameOf(headOf(record)));
     const groups = await this.findAll([...names.values()].flatMap((name) => name ?? []));
-    const verdicts = Array.from(groups.values(), (entries) =>
+    const resolutions = Array.from(groups.values(), (entries) =>
       entries[0]?.label?.kind === "schedule" ? judgeSchedules(entries) : this.judge(entries),
     );
-    const losers = verdicts.flatMap(({ holder, losers: all }) =>
+    const losers = resolutions.flatMap(({ holder, losers: all }) =>
       all.filter((it) => !isTwin(it, holder)),
     );
     for (const { entry } of losers) {
@@ -113,8 +113,8 @@ export class Names {
         count(entry.topicId, outcome);
       }
     }
-    await Promise.all(verdicts.map((verdict) => this.#rewrite(verdict)));
-    return verdicts.flatMap(({ doubt }) => doubt ?? []);
+    await Promise.all(resolutions.map((resolution) => this.#rewrite(resolution)));
+    return resolutions.flatMap(({ doubt }) => doubt ?? []);
   }
 
   /**

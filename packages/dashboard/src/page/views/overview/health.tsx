@@ -1,4 +1,4 @@
-// The verdict at the top of the overview: problems of the brokers, and problems of the work.
+// The summary at the top of the overview: problems of the brokers, and problems of the work.
 
 import type { ClusterTraffic } from "millrace";
 import type { JSX } from "preact";

@@ -129,7 +129,7 @@ async function read(
   return { count: offsets.filter((own) => own < to).length, to };
 }
 
-/** Applies the rules of the list. A mirror cannot finish a job that has a result, so its verdict is not final. */
+/** Applies the rules of the list. A mirror cannot finish a job that has a result, so its judgement is not final. */
 async function checkResults(
   scan: Count,
   found: readonly EndedJob[],

@@ -60,7 +60,7 @@ export class UniqueTurn {
   readonly #partition: Partition;
   readonly #queueEpoch: number;
   readonly #permits = new Map<number, Permit>();
-  readonly #verdicts = new Map<SentJob, UniqueOutcome>();
+  readonly #outcomes = new Map<SentJob, UniqueOutcome>();
   readonly #schedulePartitionOf = (recordId: string): number =>
     this.#broker.schedulers.partitionOf(recordId);
 
@@ -71,17 +71,17 @@ export class UniqueTurn {
     this.#queueEpoch = partition.leaderEpoch;
   }
 
-  /** Resolves to a verdict for each job. It never rejects. */
+  /** Resolves to an outcome for each job. It never rejects. */
   async run(jobs: readonly SentJob[]): Promise<ReadonlyMap<SentJob, UniqueOutcome>> {
     await this.#search(jobs).catch((error: unknown) => this.#settle(jobs, refused(error)));
-    const free = jobs.filter((job) => !this.#verdicts.has(job));
+    const free = jobs.filter((job) => !this.#outcomes.has(job));
     const rivals = [...groupBy(free, ({ recordId }) => recordId).values()];
     const winners = rivals.map(([first]) => first as SentJob);
     await this.#store(winners);
     for (const [index, winner] of winners.entries()) {
-      this.#settle(rivals[index] ?? [], this.#verdicts.get(winner) as UniqueOutcome);
+      this.#settle(rivals[index] ?? [], this.#outcomes.get(winner) as UniqueOutcome);
     }
-    return this.#verdicts;
+    return this.#outcomes;
   }
 
   async #search(jobs: readonly SentJob[]): Promise<void> {
@@ -107,8 +107,8 @@ export class UniqueTurn {
       this.#schedulePartitionOf,
     );
     for (const [job, holder] of queued) {
-      if (holder.token === job.token || !this.#verdicts.has(job)) {
-        this.#verdicts.set(job, holder);
+      if (holder.token === job.token || !this.#outcomes.has(job)) {
+        this.#outcomes.set(job, holder);
       }
     }
     this.#demandLeadership();
@@ -131,7 +131,7 @@ export class UniqueTurn {
     for (const [index, job] of jobs.entries()) {
       const holder = holders[index];
       if (holder) {
-        this.#verdicts.set(job, delayedHolder(partition, holder));
+        this.#outcomes.set(job, delayedHolder(partition, holder));
       }
     }
   }
@@ -199,7 +199,7 @@ export class UniqueTurn {
     for (const [index, job] of jobs.entries()) {
       const offset = outcome.baseOffset + index;
       const checksum = job.entry.checksum ?? null;
-      this.#verdicts.set(job, { token: job.token, checksum, offset, timestamp, scheduledId: null });
+      this.#outcomes.set(job, { token: job.token, checksum, offset, timestamp, scheduledId: null });
     }
   }
 
@@ -210,7 +210,7 @@ export class UniqueTurn {
     const { stored } = await askNode(this.#broker, leaderId, "storeDelayedJobs", request, bytes);
     for (const [index, job] of jobs.entries()) {
       const own = stored[index];
-      this.#verdicts.set(
+      this.#outcomes.set(
         job,
         own
           ? delayedHolder(partition, { ...own, checksum: job.entry.checksum ?? null })
@@ -240,9 +240,9 @@ export class UniqueTurn {
     }
   }
 
-  #settle(jobs: readonly SentJob[], verdict: UniqueOutcome): void {
+  #settle(jobs: readonly SentJob[], outcome: UniqueOutcome): void {
     for (const job of jobs) {
-      this.#verdicts.set(job, verdict);
+      this.#outcomes.set(job, outcome);
     }
   }
 }

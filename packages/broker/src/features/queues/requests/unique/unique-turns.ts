@@ -14,7 +14,7 @@ type RunTurn = (jobs: readonly SentJob[]) => Promise<UniqueOutcomes>;
 
 interface Waiter {
   readonly jobs: readonly SentJob[];
-  readonly resolve: (verdicts: Promise<UniqueOutcomes>) => void;
+  readonly resolve: (outcomes: Promise<UniqueOutcomes>) => void;
 }
 
 export class UniqueTurns {
@@ -48,11 +48,11 @@ export class UniqueTurns {
     this.#waiters.set(partition, waiters);
     while (waiters.size > 0) {
       const taken = takeTurn(waiters);
-      const verdicts = run(taken.flatMap(({ jobs }) => jobs));
+      const outcomes = run(taken.flatMap(({ jobs }) => jobs));
       for (const { resolve } of taken) {
-        resolve(verdicts);
+        resolve(outcomes);
       }
-      await Promise.allSettled([verdicts]);
+      await Promise.allSettled([outcomes]);
     }
     this.#waiters.delete(partition);
   }
