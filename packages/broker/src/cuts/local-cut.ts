@@ -1,4 +1,4 @@
-// One broker's part of one cut: the marks of the partitions that it leads, their pause, and their
+// One broker's part of one cut: the points of the partitions that it leads, their pause, and their
 // holds.
 
 import type { ResponseOf } from "@millrace/protocol";
@@ -7,7 +7,7 @@ import type { LogHold } from "../partitions/log-life/log-holds.js";
 import type { Partition } from "../partitions/partition.js";
 import { type CutScheduler, type UnfinishedWork, unfinishedWork } from "./unfinished-work.js";
 
-export type Mark = ResponseOf<"takeCut">["marks"][number];
+export type CutPoint = ResponseOf<"takeCut">["marks"][number];
 
 /** A broker ends its pause by itself after this time, and the cut fails. */
 export const PAUSE_MS_MAX = 500;
@@ -15,7 +15,7 @@ export const PAUSE_MS_MAX = 500;
 const HOLD_MS_MAX = 600_000;
 
 interface Part {
-  readonly mark: Mark;
+  readonly point: CutPoint;
   readonly hold: LogHold;
 }
 
@@ -49,8 +49,8 @@ export class LocalCut {
     this.unfinished = unfinishedWork(isBackup ? [] : led, schedulers);
     this.#resumes = led.map((partition) => partition.pause());
     for (const partition of led) {
-      const mark = markOf(partition);
-      this.#parts.set(partition, { mark, hold: partition.holds.add(mark.stableOffset) });
+      const point = pointOf(partition);
+      this.#parts.set(partition, { point, hold: partition.holds.add(point.stableOffset) });
     }
     this.#timers = [
       clock.setTimer(PAUSE_MS_MAX, () => this.#resumes && this.abandon()),
@@ -71,18 +71,18 @@ export class LocalCut {
     return this.#topicIds?.has(topicId) ?? true;
   }
 
-  markOf(partition: Partition): Mark | undefined {
-    return this.#parts.get(partition)?.mark;
+  pointOf(partition: Partition): CutPoint | undefined {
+    return this.#parts.get(partition)?.point;
   }
 
-  /** Ends the pause. Returns the marks, or none if the pause has not lasted until now. */
-  resume(): Mark[] {
+  /** Ends the pause. Returns the points, or none if the pause has not lasted until now. */
+  resume(): CutPoint[] {
     const resumes = this.#resumes;
     this.#resumes = undefined;
     for (const resume of resumes ?? []) {
       resume();
     }
-    return resumes === undefined ? [] : this.#intactMarks();
+    return resumes === undefined ? [] : this.#intactPoints();
   }
 
   /** The partition's records of this cut are copied. */
@@ -91,18 +91,18 @@ export class LocalCut {
     this.#copied.add(partition);
   }
 
-  /** Drops the mark of a released partition, because its new copy may lack records of the cut. */
+  /** Drops the point of a released partition, because its new copy may lack records of the cut. */
   beginUpload(partition: Partition): void {
     if (this.#copied.has(partition)) {
       this.#parts.delete(partition);
     }
   }
 
-  /** Ends the cut. Returns the marks of the logs that have kept its records. */
-  release(): Mark[] {
-    const marks = this.#intactMarks();
+  /** Ends the cut. Returns the points of the logs that have kept its records. */
+  release(): CutPoint[] {
+    const points = this.#intactPoints();
     this.abandon();
-    return marks;
+    return points;
   }
 
   abandon(): void {
@@ -116,15 +116,15 @@ export class LocalCut {
   }
 
   /** Another leader has no hold, and after an unclean election it has other records. */
-  #intactMarks(): Mark[] {
-    return [...this.#parts].flatMap(([{ isLeading, isRemoved, leaderEpoch }, { hold, mark }]) => {
-      const isLed = isLeading && !isRemoved && leaderEpoch === mark.leaderEpoch;
-      return isLed && !hold.isBroken ? [mark] : [];
+  #intactPoints(): CutPoint[] {
+    return [...this.#parts].flatMap(([{ isLeading, isRemoved, leaderEpoch }, { hold, point }]) => {
+      const isLed = isLeading && !isRemoved && leaderEpoch === point.leaderEpoch;
+      return isLed && !hold.isBroken ? [point] : [];
     });
   }
 }
 
-const markOf = (partition: Partition): Mark => ({
+const pointOf = (partition: Partition): CutPoint => ({
   topicId: partition.topicId,
   partition: partition.partition,
   leaderEpoch: partition.leaderEpoch,

@@ -4,7 +4,7 @@ import type { RequestOf } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
 import type { Partition } from "../partitions/partition.js";
 import type { PartitionSet } from "../partitions/partition-set.js";
-import { LocalCut, type Mark } from "./local-cut.js";
+import { type CutPoint, LocalCut } from "./local-cut.js";
 import type { CutScheduler } from "./unfinished-work.js";
 
 /** Cuts that are never released must not pile up. */
@@ -28,7 +28,7 @@ export class LocalCuts {
     return this.#cuts.get(cutId);
   }
 
-  step({ cutId, step, topicIds }: RequestOf<"takeCut">): Mark[] {
+  step({ cutId, step, topicIds }: RequestOf<"takeCut">): CutPoint[] {
     const cut = this.#cuts.get(cutId);
     if (step === "pause" && cut === undefined) {
       this.#begin(cutId, topicIds && new Set(topicIds));

@@ -89,13 +89,13 @@ export class FetchSession {
     return this.#partitions.toArray().map((entry) => entry.request);
   }
 
-  /** Returns the marks that the reader has, if they say that it has read everything. */
-  marksAtEnd(entry: FetchPartition): Readonly<Omit<SessionPartition, "request">> | undefined {
+  /** Returns the offsets that the reader has, if they say that it has read everything. */
+  offsetsAtEnd(entry: FetchPartition): Readonly<Omit<SessionPartition, "request">> | undefined {
     const known = this.#byName.get(entry);
     return known?.highWatermark === entry.fetchOffset ? known : undefined;
   }
 
-  /** The part of a response that is news: records, an error, a divergence, or moved marks. */
+  /** The part of a response that is news: records, an error, a divergence, or moved offsets. */
   changed(answers: readonly FetchedPartition[]): FetchedPartition[] {
     return answers.filter((answer) => {
       const known = this.#byName.get(answer);

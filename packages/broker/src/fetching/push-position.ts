@@ -119,7 +119,7 @@ export class PushPosition {
       ...place,
       offset: slices[index]?.nextOffset ?? place.offset,
     }));
-    // A push without records brings the marks of all partitions.
+    // A push without records brings the offsets of all partitions.
     const told =
       parts.length === 0
         ? answers

@@ -7,7 +7,7 @@
 //      wait for a write that may never come. `#assertNoneIsForgotten` checks that.
 //   2. A batch that does not fit keeps its place among the due partitions. The first batch of a
 //      response may have any size, so each batch is sent in the end.
-//   3. Marks without records come before all records of a response. `ReplicaFetcher` relies on that.
+//   3. Offsets without records come before all records of a response. `ReplicaFetcher` relies on that.
 
 import {
   errorCode,
@@ -34,14 +34,14 @@ type Wanted = Request["partitions"][number];
 type PartitionResponse = ResponseOf<"fetch">["partitions"][number];
 
 /** A partition's offsets for the response, before the length of its records is known. */
-type Marks = PartitionResponse & { recordsLength: number };
+type Offsets = PartitionResponse & { recordsLength: number };
 
 /** There is one on a connection. */
 export const REPLICA_SESSION_ID = 1;
 
 /**
- * A busy session reports the marks of partitions without records this often. A partition's records
- * bring its marks along.
+ * A busy session reports the offsets of partitions without records this often. A partition's records
+ * bring its offsets along.
  */
 const STALE_MS_MAX = 100;
 /** The check of invariant 1 visits every partition, so it runs only this often. */
@@ -189,9 +189,9 @@ export class ReplicaSession implements FollowerSession {
       }
     }
     this.#newestAtAnswer = this.#newest.number;
-    const areMarksDue = slices.length === 0 || nowMs - this.#staleToldMs >= STALE_MS_MAX;
+    const areOffsetsDue = slices.length === 0 || nowMs - this.#staleToldMs >= STALE_MS_MAX;
     return {
-      partitions: areMarksDue ? this.#takeStaleMarks(nowMs).concat(partitions) : partitions,
+      partitions: areOffsetsDue ? this.#takeStaleOffsets(nowMs).concat(partitions) : partitions,
       slices,
     };
   }
@@ -202,11 +202,13 @@ export class ReplicaSession implements FollowerSession {
     this.endWait();
   }
 
-  #takeStaleMarks(nowMs: number): PartitionResponse[] {
-    const marks = this.#stale.toArray().flatMap(({ leader }) => (leader ? marksOf(leader) : []));
+  #takeStaleOffsets(nowMs: number): PartitionResponse[] {
+    const offsets = this.#stale
+      .toArray()
+      .flatMap(({ leader }) => (leader ? offsetsOf(leader) : []));
     this.#stale.clear();
     this.#staleToldMs = nowMs;
-    return marks;
+    return offsets;
   }
 
   #assertNoneIsForgotten(nowMs: number): void {
@@ -315,10 +317,10 @@ export class ReplicaSession implements FollowerSession {
       this.#forget(wanted);
       return { answer: this.#notLed(wanted) };
     }
-    const marks = marksOf(leader);
+    const offsets = offsetsOf(leader);
     const problem = problemOf(leader, this.nodeId, wanted);
     if (problem !== undefined) {
-      return this.#refuse(marks, problem);
+      return this.#refuse(offsets, problem);
     }
     try {
       const slice = leader.log.read({
@@ -330,37 +332,37 @@ export class ReplicaSession implements FollowerSession {
       });
       return slice instanceof Promise
         ? slice.then(
-            (fromDisk) => this.#serve(followed, marks, fromDisk, isFirst),
-            (error: unknown) => this.#refuse(marks, refusalFor(error)),
+            (fromDisk) => this.#serve(followed, offsets, fromDisk, isFirst),
+            (error: unknown) => this.#refuse(offsets, refusalFor(error)),
           )
-        : this.#serve(followed, marks, slice, isFirst);
+        : this.#serve(followed, offsets, slice, isFirst);
     } catch (error) {
-      return this.#refuse(marks, refusalFor(error));
+      return this.#refuse(offsets, refusalFor(error));
     }
   }
 
-  #serve(followed: Followed, marks: Marks, slice: LogSlice, isFirst: boolean): Read {
+  #serve(followed: Followed, offsets: Offsets, slice: LogSlice, isFirst: boolean): Read {
     if (slice.sizeBytes === 0) {
       slice.release?.();
-      return isFirst ? this.#foundNothing(followed, marks) : "too large";
+      return isFirst ? this.#foundNothing(followed, offsets) : "too large";
     }
     this.#due.delete(followed);
     this.#stale.delete(followed);
     followed.isServed = true;
-    followed.gate?.passed(slice.sizeBytes, marks.highWatermark);
-    marks.recordsLength = slice.sizeBytes;
-    return { answer: marks, slice };
+    followed.gate?.passed(slice.sizeBytes, offsets.highWatermark);
+    offsets.recordsLength = slice.sizeBytes;
+    return { answer: offsets, slice };
   }
 
   /** Not even a read without a size limit found a batch. The follower asks again after a pause. */
-  #foundNothing({ wanted }: Followed, marks: Marks): Read {
+  #foundNothing({ wanted }: Followed, offsets: Offsets): Read {
     const message = `the leader could read no batch at offset ${wanted.fetchOffset}`;
-    return this.#refuse(marks, refusal("KAFKA_STORAGE_ERROR", message));
+    return this.#refuse(offsets, refusal("KAFKA_STORAGE_ERROR", message));
   }
 
-  #refuse(marks: Marks, problem: Partial<PartitionResponse>): Read {
-    this.#forget(marks);
-    return { answer: { ...marks, ...problem } };
+  #refuse(offsets: Offsets, problem: Partial<PartitionResponse>): Read {
+    this.#forget(offsets);
+    return { answer: { ...offsets, ...problem } };
   }
 
   #notLed(wanted: Wanted): PartitionResponse {
@@ -443,7 +445,7 @@ function mismatchOf(
     : undefined;
 }
 
-function marksOf({ log, highWatermark, epoch, nodeId }: ReplicaLeader): Marks {
+function offsetsOf({ log, highWatermark, epoch, nodeId }: ReplicaLeader): Offsets {
   return {
     topicId: log.topicId,
     partition: log.partition,

@@ -388,8 +388,8 @@ export class Partition {
   #publish(changes: DiagnosticsChannel): void {
     const { topic, partition, isLeading, leaderEpoch, highWatermark } = this;
     const { flushedOffset, logEndOffset } = this.log;
-    const marks = { flushedOffset, highWatermark, logEndOffset };
-    changes.publish({ topic, partition, isLeader: isLeading, leaderEpoch, ...marks });
+    const offsets = { flushedOffset, highWatermark, logEndOffset };
+    changes.publish({ topic, partition, isLeader: isLeading, leaderEpoch, ...offsets });
   }
 
   #notify(): void {

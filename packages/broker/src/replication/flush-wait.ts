@@ -8,11 +8,11 @@ import type { Log } from "@millrace/storage";
 /** One slow log delays the acknowledgements of the others by at most this long. */
 const WAIT_MS_MAX = 10;
 
-type Marks = Pick<Log, "flushedOffset" | "logEndOffset">;
+type Offsets = Pick<Log, "flushedOffset" | "logEndOffset">;
 
 export class FlushWait {
   readonly #clock: Pick<Clock, "setTimer">;
-  readonly #unflushed = new YoungSet<Marks>();
+  readonly #unflushed = new YoungSet<Offsets>();
   #wait: { readonly timer: Timer; readonly resolve: () => void } | undefined;
 
   constructor(clock: Pick<Clock, "setTimer">) {
@@ -24,7 +24,7 @@ export class FlushWait {
   }
 
   /** Adds a log to the next wait, unless it is flushed. */
-  add(log: Marks): void {
+  add(log: Offsets): void {
     if (log.flushedOffset < log.logEndOffset) {
       this.#unflushed.add(log);
     }
@@ -40,8 +40,8 @@ export class FlushWait {
     });
   }
 
-  /** Call it when the marks of a log have moved. */
-  moved(log: Marks): void {
+  /** Call it when the offsets of a log have moved. */
+  moved(log: Offsets): void {
     const isDone = log.flushedOffset >= log.logEndOffset && this.#unflushed.delete(log);
     if (isDone && this.#unflushed.size === 0) {
       this.#end();

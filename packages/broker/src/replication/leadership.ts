@@ -68,7 +68,7 @@ interface Target {
   readonly sinceMs: number;
 }
 
-/** The marks of the leader's own log. */
+/** The offsets of the leader's own log. */
 export interface OwnLog {
   readonly flushedOffset: Offset;
   readonly endOffset: Offset;

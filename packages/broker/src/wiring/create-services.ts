@@ -26,9 +26,9 @@ import type { Connections } from "../network/connections.js";
 import { AllNodes } from "../network/own-node.js";
 import { BrokerWatch } from "../nodes/broker-watch.js";
 import { Capacity } from "../nodes/capacity.js";
-import { DiskMarks } from "../nodes/disk-marks.js";
 import { FreshMetadata } from "../nodes/fresh-metadata.js";
 import { noNodes } from "../nodes/node-requests.js";
+import { OffsetReports } from "../nodes/offset-reports.js";
 import { damagedLogs, logEnds, missingLogs, storedRecords } from "../nodes/own-logs.js";
 import { RefusedNodes } from "../nodes/refused-nodes.js";
 import { Registration } from "../nodes/registration.js";
@@ -91,7 +91,7 @@ export async function register(options: MonitoredOptions): Promise<Registered> {
     stalls: runtime.stalls,
     sessionTimeoutMs,
     fitness,
-    marks: new DiskMarks(runtime.clock, () => storedRecords(logs)),
+    offsetReports: new OffsetReports(runtime.clock, () => storedRecords(logs)),
     createRequest: () => ({
       nodeId: logs.nodeId,
       incarnationId,

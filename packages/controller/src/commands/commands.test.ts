@@ -9,8 +9,8 @@ import { createPartitions } from "./topics/create-partitions.js";
 import { createTopics, type NewTopic } from "./topics/create-topics.js";
 import { deleteTopics } from "./topics/delete-topics.js";
 import {
-  forgetRetentionMark,
-  markChangedDefaults,
+  flagChangedDefaults,
+  forgetRetentionFlag,
   segmentsFollowRetention,
 } from "./topics/retention-segments.js";
 
@@ -523,7 +523,7 @@ describe("the segments of an earlier release's topic", () => {
     const image = cluster();
     const [created] = create(image, topic("old", { config }));
     expect(segmentsFollowRetention(image, "old")).toBe(true);
-    run(image, { ok: true, records: forgetRetentionMark(image, created.topicId), response: {} });
+    run(image, { ok: true, records: forgetRetentionFlag(image, created.topicId), response: {} });
     return image;
   }
 
@@ -546,7 +546,7 @@ describe("the segments of an earlier release's topic", () => {
     [{ "retention.ms": "5000" }, false],
   ])("follow a changed default that they inherit: %j", (config, follows) => {
     const image = older(config);
-    run(image, { ok: true, records: markChangedDefaults(["log.retention.ms"]), response: {} });
+    run(image, { ok: true, records: flagChangedDefaults(["log.retention.ms"]), response: {} });
     expect(segmentsFollowRetention(image, "old")).toBe(follows);
   });
 });

@@ -24,7 +24,7 @@ import { alterQueue } from "./features/queue-objects.js";
 import { beginRestore, reportRestore } from "./features/restore-topic.js";
 import { alterGroupConfig } from "./features/share-groups.js";
 import { moveLogStart } from "./features/tiering.js";
-import { markCommands } from "./previous-release.js";
+import { flagCommands } from "./previous-release.js";
 import { alterPartition, confirmLogs } from "./replicas/alter-partition.js";
 import { requestRebalance, startMoves, unpinPartitions } from "./replicas/balancing.js";
 import { balanceLeaders, electLeaders } from "./replicas/elect-leaders.js";
@@ -76,7 +76,7 @@ export const commands = {
   createPartitions,
   alterConfigs,
   alterGroupConfig,
-  ...markCommands,
+  ...flagCommands,
   enableRecordIds,
   indexTopic,
   endKeyCheck,

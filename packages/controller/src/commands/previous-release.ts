@@ -1,10 +1,10 @@
-// The commands that brokers of 0.10.0 send during an upgrade. Such a broker asks for a mark before it
-// first uses a feature, and waits until the metadata has it. Of the marks, this release reads only that of
+// The commands that brokers of 0.10.0 send during an upgrade. Such a broker asks for a flag before it
+// first uses a feature, and waits until the metadata has it. Of the flags, this release reads only that of
 // unique schedules.
 
 import type { MetadataImage } from "../image/metadata-image.js";
 import { plainText, storedTable } from "../image/stored-table.js";
-import { MARK_KEY } from "../image/unique-schedules.js";
+import { FLAG_KEY } from "../image/unique-schedules.js";
 import type { CommandOutcome } from "./command.js";
 
 type Empty = Record<string, never>;
@@ -12,10 +12,10 @@ type Empty = Record<string, never>;
 function enable(image: MetadataImage, resources: readonly string[]): CommandOutcome<Empty> {
   const records = resources
     .map((resource) =>
-      storedTable({ resource, rows: plainText, subject: "a feature's mark", isRestored: true }),
+      storedTable({ resource, rows: plainText, subject: "a feature's flag", isRestored: true }),
     )
-    .filter((mark) => !mark.has(image, MARK_KEY))
-    .map((mark) => mark.record(MARK_KEY, "true"));
+    .filter((flag) => !flag.has(image, FLAG_KEY))
+    .map((flag) => flag.record(FLAG_KEY, "true"));
   return { ok: true, records, response: {} };
 }
 
@@ -24,7 +24,7 @@ const enabling =
   (image: MetadataImage, _request: Empty): CommandOutcome<Empty> =>
     enable(image, resources);
 
-export const markCommands = {
+export const flagCommands = {
   enableQueuesAndStreams: enabling("queues"),
   enableParkedJobs: enabling("queues", "parked-jobs"),
   enableRemovedJobs: enabling("queues", "removed-jobs"),

@@ -7,7 +7,7 @@ import { groupConfigs } from "../image/group-config.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { reportedValues, valuesInForce } from "../image/start-up-values.js";
 import type { DeclaredTable } from "../image/stored-table.js";
-import { uniqueSchedulesMark } from "../image/unique-schedules.js";
+import { uniqueSchedulesFlag } from "../image/unique-schedules.js";
 import { mirroredTopicsTable, mirrorsTable } from "../mirrors/mirror-entries.js";
 import { schemaIds } from "../mirrors/schema-id-range.js";
 import { rebalanceRequest } from "../partitions/balancer-mode.js";
@@ -27,7 +27,7 @@ import { definedRetentions } from "./topics/defined-retention.js";
 import { indexedTopics } from "./topics/indexed-topics.js";
 import { keyCheckProblems, keyChecks } from "./topics/key-index.js";
 import { partitionsAdded } from "./topics/record-ids.js";
-import { retentionMarks } from "./topics/retention-segments.js";
+import { retentionFlags } from "./topics/retention-segments.js";
 
 const tables: readonly DeclaredTable[] = [
   aclEnforcement,
@@ -56,8 +56,8 @@ const tables: readonly DeclaredTable[] = [
   reportedValues,
   restoreParts,
   restores,
-  retentionMarks,
-  uniqueSchedulesMark,
+  retentionFlags,
+  uniqueSchedulesFlag,
   schemaIds,
   strandedReplicas,
   tightDisks,

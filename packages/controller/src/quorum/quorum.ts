@@ -201,7 +201,7 @@ export class Quorum {
     this.#take({ from, to, message, batches: facts }, batches);
   }
 
-  /** After each append, and whenever a mark of the log moved. */
+  /** After each append, and whenever an offset of the log moved. */
   logChanged(): void {
     this.#hasLogChanged = true;
     this.#run();

@@ -9,7 +9,7 @@
 import { readInt32, writeInt32 } from "../bytes/big-endian.js";
 import { ENVELOPE_KEY_BYTES } from "../stored/scheduled-record.js";
 
-const MARK_AT = 8;
+const ORIGIN_AT = 8;
 const CUT_AT = 12;
 const SENT = 0x4d525331;
 const COPIED = 0x4d5243;
@@ -31,22 +31,22 @@ export interface CopyOrigin {
 
 /** Turns 16 random bytes into the key of a new envelope. */
 export function sentKey(random: Uint8Array): Uint8Array {
-  writeInt32(random, MARK_AT, SENT);
+  writeInt32(random, ORIGIN_AT, SENT);
   return random;
 }
 
 export function copyKey(token: string, { cutNumber, generation }: CopyOrigin): Uint8Array {
   const key = new Uint8Array(ENVELOPE_KEY_BYTES);
   key.set(Array.from(token.match(/../g) ?? [], (digits) => Number.parseInt(digits, 16)));
-  writeInt32(key, MARK_AT, (COPIED << 8) | (generation & 0xff));
+  writeInt32(key, ORIGIN_AT, (COPIED << 8) | (generation & 0xff));
   writeInt32(key, CUT_AT, cutNumber);
   return key;
 }
 
 /** Returns undefined unless a mirror has copied the envelope. */
 export const copyOriginOf = (key: Uint8Array): CopyOrigin | undefined =>
-  readInt32(key, MARK_AT) >> 8 === COPIED
-    ? { generation: readInt32(key, MARK_AT) & 0xff, cutNumber: readInt32(key, CUT_AT) }
+  readInt32(key, ORIGIN_AT) >> 8 === COPIED
+    ? { generation: readInt32(key, ORIGIN_AT) & 0xff, cutNumber: readInt32(key, CUT_AT) }
     : undefined;
 
 const hex = (value: number): string => (value >>> 0).toString(16).padStart(8, "0");
@@ -56,7 +56,7 @@ export const tokenOf = (key: Uint8Array): string => hex(readInt32(key, 0)) + hex
 
 /** Returns the token that the record's id has: none if its sender has made the id from its place. */
 export const idTokenOf = (key: Uint8Array): string =>
-  readInt32(key, MARK_AT) === SENT || copyOriginOf(key) !== undefined ? tokenOf(key) : "";
+  readInt32(key, ORIGIN_AT) === SENT || copyOriginOf(key) !== undefined ? tokenOf(key) : "";
 
 /** Returns the id that users see of a delayed record. */
 export const scheduleIdOf = ({ offset, partition, token }: ScheduleId): string =>

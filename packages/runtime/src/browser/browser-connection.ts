@@ -10,7 +10,7 @@ import type { Connection, ConnectionEvents } from "../network.js";
 import { OPEN, type WebSocketLike } from "./web-socket-like.js";
 
 /** `onDrain` means: more than this was buffered, and no longer is. */
-const LOW_MARK_BYTES = 64 * 1024;
+const LOW_WATER_BYTES = 64 * 1024;
 const POLL_MS = 10;
 const UNSUPPORTED_DATA = 1_003;
 const MESSAGE_TOO_BIG = 1_009;
@@ -71,7 +71,7 @@ export class BrowserConnection implements Connection {
     // The platform copies.
     this.#webSocket.send(chunks.length === 1 ? (chunks[0] as Uint8Array) : joined(chunks));
     onLeft?.();
-    if (this.#poll === undefined && this.#webSocket.bufferedAmount > LOW_MARK_BYTES) {
+    if (this.#poll === undefined && this.#webSocket.bufferedAmount > LOW_WATER_BYTES) {
       this.#pollBuffer();
     }
   }
@@ -98,7 +98,7 @@ export class BrowserConnection implements Connection {
   #pollBuffer(): void {
     this.#poll = this.#clock.setTimer(POLL_MS, () => {
       this.#poll = undefined;
-      if (this.#webSocket.bufferedAmount > LOW_MARK_BYTES) {
+      if (this.#webSocket.bufferedAmount > LOW_WATER_BYTES) {
         this.#pollBuffer();
       } else {
         this.#deliver((events) => events.onDrain?.());

@@ -183,16 +183,16 @@ function accept(
   options: AppendOptions,
 ): AppendOutcome {
   const { leaderEpoch } = options;
-  const { marks, tail, epochs, producers, config, runtime, services } = log;
+  const { offsets, tail, epochs, producers, config, runtime, services } = log;
   const { bytes: batches, hold } =
     options.isBorrowed === true ? copyOf(log, offered) : { bytes: offered, hold: undefined };
-  const baseOffset = marks.end;
+  const baseOffset = offsets.end;
   const nowMs = runtime.clock.nowMs();
   const isStamped = config.messageTimestampType === "LogAppendTime";
   epochs.assign(leaderEpoch, baseOffset);
   let position = 0;
   for (const { sizeBytes } of headers) {
-    patchBatchPosition(batches, position, { baseOffset: marks.end, leaderEpoch });
+    patchBatchPosition(batches, position, { baseOffset: offsets.end, leaderEpoch });
     if (isStamped) {
       patchLogAppendTime(batches, position, { timestampMs: nowMs, compute: runtime.compute });
     }
@@ -201,19 +201,19 @@ function accept(
       sizeBytes === batches.byteLength ? batches : batches.subarray(position, position + sizeBytes);
     const undo = producers.apply(withOutcome(header, bytes), nowMs);
     tail.append({ bytes, header, undo, hold: hold?.another() });
-    marks.appended(header.lastOffset + 1);
+    offsets.appended(header.lastOffset + 1);
     position += sizeBytes;
   }
   hold?.release();
   producers.keepNewest(log.storage.producersPerLogMax);
   if (options.mayUseReserve === true) {
-    log.mayUseReserveTo = marks.end;
+    log.mayUseReserveTo = offsets.end;
   }
   services.countQueued(batches.byteLength);
   return {
     ok: true,
     baseOffset,
-    lastOffset: marks.end - 1,
+    lastOffset: offsets.end - 1,
     logAppendTime: isStamped ? nowMs : -1,
     isDuplicate: false,
   };

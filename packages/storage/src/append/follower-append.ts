@@ -45,7 +45,7 @@ function withoutOverlap(
   fetched: Uint8Array,
   first: BatchHeader | undefined,
 ): Uint8Array {
-  const { end } = log.marks;
+  const { end } = log.offsets;
   if (first === undefined || !isPlaceholder(first) || first.baseOffset >= end) {
     return fetched;
   }
@@ -76,7 +76,7 @@ function sequenceProblem(
   if (headers.length === 0) {
     return refused("INVALID_RECORD", "there is no record batch");
   }
-  let nextOffset = log.marks.end;
+  let nextOffset = log.offsets.end;
   let epoch = log.epochs.latestEpoch;
   for (const { baseOffset, lastOffset, leaderEpoch } of headers) {
     const follows =
@@ -128,11 +128,11 @@ function accept(
   { batches, headers }: { readonly batches: Uint8Array; readonly headers: readonly BatchHeader[] },
   options: FollowerAppendOptions,
 ): AppendOutcome {
-  const { marks, tail, epochs, producers, runtime, services } = log;
+  const { offsets, tail, epochs, producers, runtime, services } = log;
   const nowMs = runtime.clock.nowMs();
   const { bytes: own, hold } =
     options.isBorrowed === true ? copyOf(log, batches) : { bytes: batches, hold: undefined };
-  const baseOffset = headers[0]?.baseOffset ?? marks.end;
+  const baseOffset = headers[0]?.baseOffset ?? offsets.end;
   const { isCached } = options;
   let position = 0;
   for (const header of headers) {
@@ -140,15 +140,15 @@ function accept(
     const bytes = headers.length === 1 ? own : own.subarray(position, position + header.sizeBytes);
     const undo = producers.apply(withOutcome(header, bytes), nowMs);
     tail.append({ bytes, header, undo, hold: hold?.another(), isCached });
-    marks.appended(header.lastOffset + 1);
+    offsets.appended(header.lastOffset + 1);
     position += header.sizeBytes;
   }
   hold?.release();
   if (options.mayUseReserve === true) {
-    log.mayUseReserveTo = marks.end;
+    log.mayUseReserveTo = offsets.end;
   }
   producers.keepNewest(log.storage.producersPerLogMax);
   services.countQueued(batches.byteLength);
-  const lastOffset = marks.end - 1;
+  const lastOffset = offsets.end - 1;
   return { ok: true, baseOffset, lastOffset, logAppendTime: -1, isDuplicate: false };
 }

@@ -98,13 +98,13 @@ export class LogWriter implements CommitTarget {
 
   /** Notifies `waiter` of the outcome for `offset`, perhaps before this returns. */
   awaitFlush(offset: number, waiter: FlushWaiter): void {
-    const { marks, services } = this.#parts;
-    if (offset < marks.flushed) {
-      waiter.flushed(offset < marks.synced);
+    const { offsets, services } = this.#parts;
+    if (offset < offsets.flushed) {
+      waiter.flushed(offset < offsets.synced);
     } else if (services.failure !== undefined || this.#parts.isOffline) {
       const message = services.failure?.message ?? "the log is closed";
       waiter.failed(new MillraceError("KAFKA_STORAGE_ERROR", message));
-    } else if (offset >= marks.end) {
+    } else if (offset >= offsets.end) {
       const message = `offset ${offset} was not appended`;
       waiter.failed(new MillraceError("OFFSET_OUT_OF_RANGE", message));
     } else {
@@ -252,7 +252,7 @@ export class LogWriter implements CommitTarget {
   /** One function and one wait, because thousands of rounds run each second. */
   async #round({ way, isAlone, releasesLock }: Round): Promise<void> {
     const parts = this.#parts;
-    const { marks, services } = parts;
+    const { offsets, services } = parts;
     const holds: Hold[] = [];
     try {
       assertInvariant(!this.#isInRound, "the rounds of a log never overlap", parts.directory);
@@ -261,14 +261,14 @@ export class LogWriter implements CommitTarget {
         return;
       }
       // The journal may take this round only if all earlier ones are durable, or a replay finds a gap.
-      const isDurableSoFar = marks.synced === marks.written;
+      const isDurableSoFar = offsets.synced === offsets.written;
       const writing = this.#write(holds, way);
       const extent = writing instanceof Promise ? await writing : writing;
       const mayBlock = this.#mayBlock(extent, isAlone);
       if (parts.storedFlush !== "sync") {
         // Also what waited for a sync when the topic's `flush` changed.
         this.#mustSync = false;
-        marks.countWrittenAsFlushed();
+        offsets.countWrittenAsFlushed();
         this.#syncTimer.wrote();
       } else if (way === "file") {
         this.#tell(this.#writeListeners);
@@ -276,16 +276,16 @@ export class LogWriter implements CommitTarget {
         await syncRound(parts, mayBlock ? extent?.sizeBytes : undefined);
       } else {
         this.#tell(this.#writeListeners);
-        const { written } = marks;
+        const { written } = offsets;
         const isJournaled =
           isDurableSoFar &&
           extent !== undefined &&
           (await services.journal.append(extent, this, mayBlock));
         if (isJournaled && !parts.isOffline) {
-          marks.journaledTo(written);
+          offsets.journaledTo(written);
         }
         // The round holds no turn to sync the log's own file.
-        this.#mustSync = marks.synced < marks.written;
+        this.#mustSync = offsets.synced < offsets.written;
       }
       this.#settle();
     } catch (error) {
@@ -325,9 +325,9 @@ export class LogWriter implements CommitTarget {
   }
 
   #write(holds: Hold[], way: CommitWay): Written | Promise<Written> {
-    const { marks, mayUseReserveTo, services } = this.#parts;
+    const { offsets, mayUseReserveTo, services } = this.#parts;
     const journaled = way === "journal" ? this : undefined;
-    return mayUseReserveTo > marks.written
+    return mayUseReserveTo > offsets.written
       ? services.reserve.useAll(async () => await writeRound(this.#parts, holds, journaled))
       : writeRound(this.#parts, holds, journaled);
   }
@@ -344,7 +344,7 @@ export class LogWriter implements CommitTarget {
 
   /** Rolls back everything unwritten (log end, producers, epochs), and rejects its waiters. */
   discardPending(error: Error): void {
-    const { tail, marks, producers, epochs, services } = this.#parts;
+    const { tail, offsets, producers, epochs, services } = this.#parts;
     for (const { undo } of tail.pendingNewestFirst()) {
       if (undo !== undefined) {
         producers.undo(undo);
@@ -352,16 +352,16 @@ export class LogWriter implements CommitTarget {
     }
     services.countQueued(-tail.pendingBytes);
     tail.discardPending();
-    marks.discardUnwritten();
-    this.#parts.dependent?.cutTo(marks.end);
-    epochs.truncateFromEnd(marks.end);
-    this.#waiters.refuseFrom(marks.flushed, error);
+    offsets.discardUnwritten();
+    this.#parts.dependent?.cutTo(offsets.end);
+    epochs.truncateFromEnd(offsets.end);
+    this.#waiters.refuseFrom(offsets.flushed, error);
     this.notify();
   }
 
   #settle(): void {
-    const { marks } = this.#parts;
-    this.#waiters.complete(marks.flushed, marks.synced);
+    const { offsets } = this.#parts;
+    this.#waiters.complete(offsets.flushed, offsets.synced);
     this.notify();
   }
 

@@ -21,8 +21,8 @@ export class SyncTimer {
 
   /** Something was written, or the configuration changed. */
   wrote(): void {
-    const { config, isOffline, marks, runtime } = this.#log;
-    const unsynced = marks.written - marks.synced;
+    const { config, isOffline, offsets, runtime } = this.#log;
+    const unsynced = offsets.written - offsets.synced;
     if (unsynced === 0 || isOffline) {
       return;
     }

@@ -149,7 +149,7 @@ export class CompactionPass {
     }
     return {
       // The records that replaced those of a marker's transaction can lie anywhere behind it.
-      offset: hasSpentMarkers ? this.#log.marks.end : this.#endOffset,
+      offset: hasSpentMarkers ? this.#log.offsets.end : this.#endOffset,
       horizonMs: Math.min(Math.max(newMs, nextMs), Number.MAX_SAFE_INTEGER),
       hasNewHorizons: hasNew,
     };
@@ -296,7 +296,7 @@ export class CompactionPass {
   async #retain(header: BatchHeader, payload: Uint8Array): Promise<RecordRetention> {
     const { pacer } = this.#options;
     const kept = new RecordRetention({
-      logStartOffset: this.#log.marks.start,
+      logStartOffset: this.#log.offsets.start,
       endOffset: this.#endOffset,
       mayDropTombstones: this.#horizons.hasPassed(header),
     });

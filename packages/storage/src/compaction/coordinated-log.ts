@@ -81,11 +81,11 @@ export class CoordinatedLog {
    * on at most two requests within one retention, so replicas cannot keep each other busy.
    */
   forcedOffset({ nowMs, others }: Round): number {
-    const { compaction, config, marks } = this.#log.parts;
+    const { compaction, config, offsets } = this.#log.parts;
     const isOpen = (offset: number): boolean =>
-      offset > Math.max(compaction.cleanedTo, marks.start) && offset <= marks.end;
+      offset > Math.max(compaction.cleanedTo, offsets.start) && offset <= offsets.end;
     if (!isOpen(this.#forcedOffset)) {
-      const requested = Math.min(others.requestedOffset, marks.end);
+      const requested = Math.min(others.requestedOffset, offsets.end);
       const restMs = Math.max(config.deleteRetentionMs / 2, REST_FACTOR * this.#lastPassMs);
       const isTaken = isOpen(requested) && Math.abs(nowMs - this.#forcedAtMs) >= restMs;
       this.#forcedOffset = isTaken ? requested : 0;
@@ -120,11 +120,11 @@ export class CoordinatedLog {
   }
 
   #question({ nowMs, others }: Round): RemovalQuestion {
-    const { config, marks } = this.#log.parts;
+    const { config, offsets } = this.#log.parts;
     return {
       nowMs,
       retentionMs: config.deleteRetentionMs,
-      logEndOffset: marks.end,
+      logEndOffset: offsets.end,
       othersCleanedTo: others.cleanedTo,
     };
   }
@@ -135,7 +135,7 @@ export class CoordinatedLog {
    * the same way.
    */
   async #load({ nowMs }: Round): Promise<void> {
-    const { compaction, config, directory, marks, runtime } = this.#log.parts;
+    const { compaction, config, directory, offsets, runtime } = this.#log.parts;
     const path = `${directory}/${REMOVAL_CHECKPOINT_FILE}`;
     const text = await readTextIfPresent(runtime.fileSystem, path);
     const stored = text === undefined ? undefined : decodeRemovalCheckpoint(text);
@@ -149,7 +149,7 @@ export class CoordinatedLog {
       return;
     }
     const horizonMs = Math.floor(nowMs + Math.min(UPGRADE_GRACE_MS, config.deleteRetentionMs / 8));
-    await this.#write([{ offset: marks.end, horizonMs, confirmedMs: UNCONFIRMED }]);
+    await this.#write([{ offset: offsets.end, horizonMs, confirmedMs: UNCONFIRMED }]);
   }
 
   async #write(entries: readonly PendingRemoval[]): Promise<void> {

@@ -8,7 +8,7 @@ import { FileError, type FileHandle } from "@millrace/runtime";
 import { finishSwaps } from "../compaction/compaction-swap.js";
 import { assertKnownFormat } from "../directory/data-directory.js";
 import { hasFiles } from "../directory/found-log.js";
-import { markCleanShutdown, takeCleanShutdownMark } from "../files/clean-shutdown-mark.js";
+import { markCleanShutdown, takeCleanShutdownMarker } from "../files/clean-shutdown-marker.js";
 import {
   CHUNK_BYTES,
   isFileError,
@@ -94,10 +94,10 @@ export async function repairLog(given: RepairOptions): Promise<RepairReport> {
   }
   const lock = await runtime.fileSystem.lockDirectory(path);
   try {
-    const wasClean = await takeCleanShutdownMark(runtime.fileSystem, path);
+    const wasClean = await takeCleanShutdownMarker(runtime.fileSystem, path);
     const report = await repair(options);
     if (wasClean) {
-      await restoreCleanShutdownMark(options);
+      await restoreCleanShutdownMarker(options);
     }
     return report;
   } finally {
@@ -106,7 +106,7 @@ export async function repairLog(given: RepairOptions): Promise<RepairReport> {
 }
 
 /** A full disk does not fail a finished repair, because a start needs no mark. */
-async function restoreCleanShutdownMark({ path, runtime }: RepairOptions): Promise<void> {
+async function restoreCleanShutdownMarker({ path, runtime }: RepairOptions): Promise<void> {
   try {
     await markCleanShutdown(runtime.fileSystem, path);
   } catch (error) {

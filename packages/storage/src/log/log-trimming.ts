@@ -35,15 +35,15 @@ export async function trimByRetention(
   committedOffset: number,
   keptOffset?: number,
 ): Promise<number> {
-  const { config, marks, uploadedOffset } = log;
+  const { config, offsets, uploadedOffset } = log;
   const isTiered = uploadedOffset !== undefined;
   const { retentionMs, retentionBytes } = (isTiered && config.localRetention) || config;
   const deletes = config.cleanupPolicy !== "compact";
   const count = await countExpired(log, await retainedSegments(log, isTiered ? nowMs : undefined), {
     retentionMs: deletes ? retentionMs : -1,
     retentionBytes: deletes ? retentionBytes : -1,
-    logStartOffset: marks.start,
-    highWatermark: Math.min(committedOffset, marks.flushed, uploadedOffset ?? marks.flushed),
+    logStartOffset: offsets.start,
+    highWatermark: Math.min(committedOffset, offsets.flushed, uploadedOffset ?? offsets.flushed),
     // An evicted record stays in the tier.
     keptOffset: isTiered ? undefined : keptOffset,
     nowMs,
@@ -58,7 +58,7 @@ export async function trimByRetention(
   // An evicted record has no other copy than its upload. Queued batches go to the next segment.
   const evictedEnd = log.segments.all[count]?.baseOffset ?? log.segments.active.endOffset;
   assertInvariant(
-    evictedEnd <= Math.max(marks.start, uploadedOffset ?? evictedEnd),
+    evictedEnd <= Math.max(offsets.start, uploadedOffset ?? evictedEnd),
     "a tiered log evicts only uploaded records",
     { evictedEnd, uploadedOffset },
   );
@@ -66,8 +66,8 @@ export async function trimByRetention(
     await roll(log);
   }
   const first = log.segments.all[count] as Segment;
-  const deleted = { log: logName(log.id), fromOffset: marks.start, toOffset: first.baseOffset };
-  const bytes = await trimFront(log, Math.max(marks.start, first.baseOffset));
+  const deleted = { log: logName(log.id), fromOffset: offsets.start, toOffset: first.baseOffset };
+  const bytes = await trimFront(log, Math.max(offsets.start, first.baseOffset));
   // A tiered log has only freed its disk.
   if (deleted.toOffset > deleted.fromOffset && !isTiered) {
     const reasons = { retentionMs, retentionBytes, timeMs: nowMs };
@@ -153,7 +153,7 @@ async function verifiedNewestMs(
 ): Promise<number | undefined> {
   const { maxTimestamp, endOffset } = segment;
   const looksExpired = retentionMs >= 0 && maxTimestamp >= 0 && nowMs - maxTimestamp > retentionMs;
-  if (!looksExpired || endOffset <= log.marks.start) {
+  if (!looksExpired || endOffset <= log.offsets.start) {
     return undefined;
   }
   const { modifiedMs } = await log.runtime.fileSystem.status(segment.path);
@@ -177,7 +177,7 @@ async function verifiedNewestMs(
 
 /** The log begins at `startOffset` from now on; segments that lie wholly before it are removed. */
 export async function trimFront(log: LogState, startOffset: number): Promise<number> {
-  log.marks.startMoved(startOffset);
+  log.offsets.startMoved(startOffset);
   await log.services.storeOffsets();
   log.epochs.truncateFromStart(startOffset);
   log.producers.transactions.forgetBefore(startOffset);
@@ -221,7 +221,7 @@ export async function trimBack(log: LogState, offset: number): Promise<SegmentDa
     await file.truncate(indexes.logBytes);
     await file.sync();
   });
-  log.marks.syncedTo(end);
+  log.offsets.syncedTo(end);
   await indexes.storeOrForget();
   await syncLogDirectory(log);
   log.epochs.truncateFromEnd(end);
@@ -248,7 +248,7 @@ export async function startAgainAt(
   await dropBegunSegment(log);
   const { first } = log.segments;
   // The log start may lie within a batch, or in front of the first segment that is left.
-  forgetBehind(log, log.marks.start, Math.min(log.marks.start, first.baseOffset));
+  forgetBehind(log, log.offsets.start, Math.min(log.offsets.start, first.baseOffset));
   await retryOnShortage(log, () => log.services.storeOffsets());
   await retireNewestFirst(log, [first, ...log.segments.cutBehind(first)]);
   // A producer's state at that time does not describe its state at `offset`.
@@ -260,14 +260,14 @@ export async function startAgainAt(
   }
   log.epochs.clear();
   await retryOnShortage(log, () => log.epochs.store());
-  log.marks.startedAgain(offset);
+  log.offsets.startedAgain(offset);
   // The records before a tiered log's files may be others from now on, too.
   log.dependent?.cutTo(0);
   await retryOnShortage(log, () => log.services.storeOffsets());
   const segment = await retryOnShortage(log, () => Segment.create(segmentLocation(log, offset)));
   log.segments.beginAgain(segment);
   await syncLogDirectory(log);
-  log.marks.syncedTo(offset);
+  log.offsets.syncedTo(offset);
   await removeQuarantine(fileSystem, log.directory);
   log.damage = undefined;
 }
@@ -286,7 +286,7 @@ function forgetBehind(log: LogState, end: number, landed = end): void {
   log.truncations.cut();
   log.tail.clear();
   log.lastBatchAtStart = undefined;
-  log.marks.truncated(end, landed);
+  log.offsets.truncated(end, landed);
   log.dependent?.cutTo(end);
   // The records that replace them are not compacted, so a tombstone could otherwise be removed
   // before the record that it deletes.

@@ -48,9 +48,9 @@ export interface ScrubSlice {
 
 /** Never throws for damage; a segment with known damage is passed over. */
 export async function scrubSlice(log: LogState, slice: ScrubSlice): Promise<ScrubStep> {
-  const { place = scrubStart(log.marks.landed), maxBytes, damage } = slice;
+  const { place = scrubStart(log.offsets.landed), maxBytes, damage } = slice;
   // Later bytes of the active segment may not be in its file yet.
-  const endOffset = Math.min(place.endOffset, log.marks.landed);
+  const endOffset = Math.min(place.endOffset, log.offsets.landed);
   const segment = log.segments.all.find(
     ({ baseOffset, runs }) =>
       baseOffset >= place.baseOffset && baseOffset < endOffset && runs === undefined,
@@ -111,7 +111,7 @@ export async function scrubSlice(log: LogState, slice: ScrubSlice): Promise<Scru
  */
 export async function verifyLastBatch(log: LogState, damage: LogDamage): Promise<void> {
   const segment = log.segments.all.findLast(({ sizeBytes }) => sizeBytes > 0);
-  if (segment === undefined || log.damage !== undefined || log.marks.start === log.marks.end) {
+  if (segment === undefined || log.damage !== undefined || log.offsets.start === log.offsets.end) {
     return;
   }
   const { offsets } = await segment.indexes(log.config.indexIntervalBytes);

@@ -58,7 +58,7 @@ export class LogReader {
   }
 
   #readBatches(options: ReadOptions): LogSlice | Promise<LogSlice> {
-    const endOffset = Math.min(options.endOffset, this.#log.marks.end);
+    const endOffset = Math.min(options.endOffset, this.#log.offsets.end);
     if (options.offset >= endOffset || this.#isKnownTooLarge(options)) {
       return { chunks: [], sizeBytes: 0, nextOffset: options.offset };
     }
@@ -135,8 +135,8 @@ export class LogReader {
 
   /** How many bytes lie between the two offsets: exact in the tail, by segment size before it. */
   availableBytes(fromOffset: number, endOffset: number): number {
-    const { tail, segments, marks } = this.#log;
-    if (fromOffset >= Math.min(endOffset, marks.end)) {
+    const { tail, segments, offsets } = this.#log;
+    if (fromOffset >= Math.min(endOffset, offsets.end)) {
       return 0;
     }
     const first = tail.indexOf(fromOffset);

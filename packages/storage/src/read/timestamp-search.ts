@@ -50,7 +50,7 @@ export async function findTimestamp(
 export async function findSearchStart(log: LogState, timestampMs: number): Promise<number> {
   const segment = log.segments.all.find(({ maxTimestamp }) => maxTimestamp >= timestampMs);
   if (segment === undefined) {
-    return log.marks.written;
+    return log.offsets.written;
   }
   return await segment.reading(async () => {
     const { times } = await segment.indexes(log.config.indexIntervalBytes);
@@ -61,7 +61,7 @@ export async function findSearchStart(log: LogState, timestampMs: number): Promi
 /** Resolves to the end of a late segment whose file has not changed since that time; 0 without one. */
 export async function findReachedOffset(log: LogState, timeMs: number): Promise<number> {
   const segments = [...log.segments.all];
-  const { written } = log.marks;
+  const { written } = log.offsets;
   for (let back = 1; back < 2 * segments.length; back *= 2) {
     const { endOffset, path } = segments[Math.max(0, segments.length - back)] as Segment;
     // Retention or compaction may have removed the file meanwhile.
@@ -101,12 +101,12 @@ async function scanForMaxTimestamp(log: LogState): Promise<TimestampOffset | und
       });
     });
   }
-  const wasRemoved = found !== undefined && found.offset < log.marks.start;
+  const wasRemoved = found !== undefined && found.offset < log.offsets.start;
   return wasRemoved ? await scanForMaxTimestamp(log) : found;
 }
 
 function mayHold(log: LogState, segment: Segment, minTimestamp: number): boolean {
-  return segment.endOffset > log.marks.start && segment.maxTimestamp >= minTimestamp;
+  return segment.endOffset > log.offsets.start && segment.maxTimestamp >= minTimestamp;
 }
 
 async function searchSegment(
@@ -156,7 +156,7 @@ async function visitRecords(
   visit: (record: TimestampOffset) => boolean | undefined,
 ): Promise<void> {
   const { log, segment, minTimestamp } = search;
-  const { start } = log.marks;
+  const { start } = log.offsets;
   let { from } = search;
   let largest = -1;
   for (;;) {

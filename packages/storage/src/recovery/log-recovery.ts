@@ -18,7 +18,7 @@
 //   4. Record any damage, before a new checkpoint can make it look like a torn tail.
 //   5. Rebuild the producers' state from its newest snapshot and the batches after it.
 //
-// Afterwards the segments have no gap and the marks are in order. `SegmentList` and `OffsetMarks`
+// Afterwards the segments have no gap and the offsets are in order. `SegmentList` and `LogOffsets`
 // assert that for every later change.
 
 import { finishSwaps } from "../compaction/compaction-swap.js";
@@ -39,8 +39,8 @@ import type { LogId, RecoveryReport } from "../log-types.js";
 import { LeaderEpochs } from "../segment/leader-epochs.js";
 import { Segment } from "../segment/segment.js";
 import { EpochCheckpoint, loadEpochs } from "../state/epoch-checkpoint.js";
+import { LogOffsets } from "../state/log-offsets.js";
 import { type LogServices, type LogState, segmentLocation } from "../state/log-state.js";
-import { OffsetMarks } from "../state/offset-marks.js";
 import { replayProducers } from "../state/producer-replay.js";
 import { removeSnapshotsBeyond } from "../state/producer-snapshots.js";
 import type { ProducerState } from "../state/producer-state.js";
@@ -164,7 +164,7 @@ export async function recoverLog(options: RecoverLogOptions): Promise<RecoveredL
     storage: environment.storage,
     services: environment.services,
     config: options.config,
-    marks: new OffsetMarks(Math.min(start, logEnd), logEnd),
+    offsets: new LogOffsets(Math.min(start, logEnd), logEnd),
     segments: new SegmentList(segments, environment.services.touchIndexes),
     epochs: new EpochCheckpoint({
       fileSystem,

@@ -1,5 +1,5 @@
 // One segment: a `.log` file of batches back to back, its indexes, and the readers that still need
-// them. Knows nothing about marks or recovery. The last segment of a log is active: its indexes
+// them. Knows nothing about durability or recovery. The last segment of a log is active: its indexes
 // stay in memory and grow. The others are sealed: their indexes are loaded for a lookup, and may be
 // dropped again.
 

@@ -21,7 +21,7 @@ import {
 } from "../files/text-checkpoints.js";
 import { planRetention } from "../log/retention-plan.js";
 import { LeaderEpochs } from "../segment/leader-epochs.js";
-import { OffsetMarks } from "./offset-marks.js";
+import { LogOffsets } from "./log-offsets.js";
 
 const TOPIC_ID = "0b1f2c3d-4e5f-4a6b-8c7d-9e0f1a2b3c4d";
 
@@ -132,12 +132,12 @@ describe("LeaderEpochs", () => {
   });
 });
 
-describe("OffsetMarks", () => {
+describe("LogOffsets", () => {
   it("refuses every step that would break their order", () => {
-    const marks = new OffsetMarks(0, 5);
-    marks.appended(9);
-    expect(() => marks.wrote(10)).toThrow("written <= end");
-    const again = new OffsetMarks(0, 5);
+    const offsets = new LogOffsets(0, 5);
+    offsets.appended(9);
+    expect(() => offsets.wrote(10)).toThrow("written <= end");
+    const again = new LogOffsets(0, 5);
     again.appended(9);
     expect(() => again.syncedTo(7)).toThrow("written <= end");
     expect(() => again.appended(3)).toThrow("moves the log end forward");

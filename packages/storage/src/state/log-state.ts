@@ -1,5 +1,5 @@
 // The state that the modules of a log share, and the data directory's services for it. State with
-// rules has an owner that asserts them at every change: marks, segments, epochs, truncations,
+// rules has an owner that asserts them at every change: offsets, segments, epochs, truncations,
 // producers, tail. Each other field documents what sets it.
 
 import type { BatchHeader } from "@millrace/protocol";
@@ -13,7 +13,7 @@ import type { Segment } from "../segment/segment.js";
 import type { SegmentLocation } from "../segment/segment-indexes.js";
 import type { StorageConfig, StorageRuntime } from "../storage-config.js";
 import type { EpochCheckpoint } from "./epoch-checkpoint.js";
-import type { OffsetMarks } from "./offset-marks.js";
+import type { LogOffsets } from "./log-offsets.js";
 import type { ProducerState } from "./producer-state.js";
 import type { SegmentList } from "./segment-list.js";
 import type { SmallCopies } from "./small-copies.js";
@@ -93,7 +93,7 @@ export interface LogState {
   readonly runtime: StorageRuntime;
   readonly storage: StorageConfig;
   readonly services: LogServices;
-  readonly marks: OffsetMarks;
+  readonly offsets: LogOffsets;
   readonly segments: SegmentList;
   readonly epochs: EpochCheckpoint;
   readonly producers: ProducerState;
@@ -109,7 +109,7 @@ export interface LogState {
    */
   storedFlush: LogConfig["flush"] | undefined;
   /**
-   * The offset that `CommittedMark.moveTo` was given, or that the previous run stored. A truncation
+   * The offset that `HighWatermark.moveTo` was given, or that the previous run stored. A truncation
    * lowers it.
    */
   committedOffset: number;

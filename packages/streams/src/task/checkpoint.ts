@@ -15,7 +15,7 @@ export interface Checkpoint {
   readonly inputs: readonly (readonly [topic: string, input: InputCheckpoint])[];
   readonly times: readonly (readonly [store: string, eventTime: number])[];
   /** The last watermark that the task wrote to each `keyBy` topic. An earlier release keeps none. */
-  readonly watermarks?: readonly (readonly [topic: string, mark: Watermark])[];
+  readonly watermarks?: readonly (readonly [topic: string, watermark: Watermark])[];
 }
 
 export function readCheckpoint(store: StateStore): Checkpoint | undefined {

@@ -49,14 +49,14 @@ export function combine(target: Progress, sources: readonly Readonly<Progress>[]
  */
 export function combineWatermarks(
   target: Progress,
-  marks: readonly Watermark[],
+  watermarks: readonly Watermark[],
   idleMs: number,
 ): void {
-  const newestMs = marks.reduce((newest, { atMs }) => Math.max(newest, atMs), 0);
+  const newestMs = watermarks.reduce((newest, { atMs }) => Math.max(newest, atMs), 0);
   const freshAfterMs = newestMs - Math.max(3 * idleIntervalMs(idleMs), 2_000);
   combine(
     target,
-    marks.map(({ time, isIdle, atMs }) => ({ time, isIdle: isIdle && atMs >= freshAfterMs })),
+    watermarks.map(({ time, isIdle, atMs }) => ({ time, isIdle: isIdle && atMs >= freshAfterMs })),
   );
 }
 
@@ -76,6 +76,6 @@ export function parseWatermark(text: string | null, writers: number): Watermark 
   if (![task, time, atMs].every(Number.isSafeInteger) || task < 0 || task >= writers) {
     throw new Error("a record without a key must be a watermark of the application");
   }
-  const mark = { task, time, isIdle: isIdle === true, atMs, offset };
-  return repeats === "watermark" || repeats === "time" ? { ...mark, repeats } : mark;
+  const watermark = { task, time, isIdle: isIdle === true, atMs, offset };
+  return repeats === "watermark" || repeats === "time" ? { ...watermark, repeats } : watermark;
 }

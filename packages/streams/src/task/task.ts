@@ -340,18 +340,18 @@ export class Task {
   #processRecord(input: TaskInput, source: ConsumerRecord): boolean {
     const isKeyBy = input.definition.role === "keyBy";
     let decoded: ReturnType<TaskInput["definition"]["decode"]> | undefined;
-    let mark: Watermark | Link | undefined;
+    let watermark: Watermark | Link | undefined;
     try {
       if (isKeyBy && source.key === null) {
-        mark = watermarkOf(input, source);
+        watermark = watermarkOf(input, source);
       } else {
         decoded = input.definition.decode(source, this.#options.registry !== undefined);
       }
     } catch (error) {
       return this.#recordFailed(input, source, error);
     }
-    if (mark !== undefined) {
-      this.#takeWatermark(input, mark);
+    if (watermark !== undefined) {
+      this.#takeWatermark(input, watermark);
     }
     if (decoded !== undefined && !isKeyBy && decoded.record.timestamp > input.time) {
       this.#takeTime(input, decoded.record.timestamp);
@@ -427,14 +427,14 @@ export class Task {
     this.#options.placement.report(input.definition.topic);
   }
 
-  #takeWatermark(input: TaskInput, mark: Watermark | Link): void {
+  #takeWatermark(input: TaskInput, watermark: Watermark | Link): void {
     const { config, partition } = this.#options;
-    if (!("repeats" in mark)) {
-      input.watermarks[mark.task] = mark;
+    if (!("repeats" in watermark)) {
+      input.watermarks[watermark.task] = watermark;
       combineWatermarks(input, input.watermarks, config.idleMs);
       this.#isSettled = false;
-    } else if (!continues(mark, input.watermarks[mark.task] as Watermark)) {
-      const problem = `${input.definition.topic}-${partition} and the changelog have different commits of task ${mark.task}`;
+    } else if (!continues(watermark, input.watermarks[watermark.task] as Watermark)) {
+      const problem = `${input.definition.topic}-${partition} and the changelog have different commits of task ${watermark.task}`;
       throw tornState(config.name, problem);
     }
   }

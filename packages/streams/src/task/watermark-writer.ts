@@ -47,8 +47,8 @@ export class WatermarkWriter {
         }
       }
     }
-    for (const [topic, mark] of this.#last) {
-      this.#links.set(topic, { ...mark, repeats: "watermark" });
+    for (const [topic, watermark] of this.#last) {
+      this.#links.set(topic, { ...watermark, repeats: "watermark" });
     }
   }
 
@@ -86,35 +86,45 @@ export class WatermarkWriter {
       const { time, isIdle } = isSettled ? stage : (last ?? firstWatermark(task));
       const offset = this.#options.tableOffsetOf(topic);
       // Its `atMs` tells a watermark from the one before.
-      const mark = { task, time, isIdle, atMs: nowMs === last?.atMs ? nowMs + 1 : nowMs, offset };
-      if (!(isSettled && this.#isNews(topic, mark, isTimeWanted)) && !hasRecords(topic)) {
+      const watermark = {
+        task,
+        time,
+        isIdle,
+        atMs: nowMs === last?.atMs ? nowMs + 1 : nowMs,
+        offset,
+      };
+      if (!(isSettled && this.#isNews(topic, watermark, isTimeWanted)) && !hasRecords(topic)) {
         continue;
       }
       const link = this.#links.get(topic);
       if (link !== undefined && !this.#started.has(topic)) {
         before.push(...this.#records(topic, link, nowMs));
       }
-      after.push(...this.#records(topic, mark, nowMs));
-      this.#last.set(topic, mark);
+      after.push(...this.#records(topic, watermark, nowMs));
+      this.#last.set(topic, watermark);
       this.#started.add(topic);
     }
     return { before, after };
   }
 
-  #isNews(topic: string, mark: Watermark, isTimeWanted: boolean): boolean {
+  #isNews(topic: string, watermark: Watermark, isTimeWanted: boolean): boolean {
     const last = this.#started.has(topic) ? this.#last.get(topic) : undefined;
-    if (last === undefined || last.isIdle !== mark.isIdle || last.offset !== mark.offset) {
+    if (
+      last === undefined ||
+      last.isIdle !== watermark.isIdle ||
+      last.offset !== watermark.offset
+    ) {
       return true;
     }
-    if (!mark.isIdle) {
-      return last.time !== mark.time;
+    if (!watermark.isIdle) {
+      return last.time !== watermark.time;
     }
-    const isStale = Math.abs(mark.atMs - last.atMs) >= idleIntervalMs(this.#options.idleMs);
-    return isTimeWanted && (isStale || last.time !== mark.time);
+    const isStale = Math.abs(watermark.atMs - last.atMs) >= idleIntervalMs(this.#options.idleMs);
+    return isTimeWanted && (isStale || last.time !== watermark.time);
   }
 
-  #records(topic: string, mark: Watermark, timestamp: number): TakenRecord[] {
-    const value = JSON.stringify(mark);
+  #records(topic: string, watermark: Watermark, timestamp: number): TakenRecord[] {
+    const value = JSON.stringify(watermark);
     const length = this.#options.layout.partitions.get(topic) as number;
     return Array.from({ length }, (_, partition) => ({
       topic,

@@ -168,7 +168,7 @@ function withoutIdle(broker: FetchServices, call: Call, wait: Wait): readonly Fe
   session.idle.readWith(isolation);
   const others: FetchPartition[] = [];
   for (const entry of session.idle.skipIn(wanted, broker.runtime.clock.monotonicMs())) {
-    const marks = session.marksAtEnd(entry);
+    const marks = session.offsetsAtEnd(entry);
     const target = marks && resolveTarget(broker, entry, call.access);
     if (
       target?.ok === true &&

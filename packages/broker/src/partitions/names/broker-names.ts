@@ -1,4 +1,4 @@
-// A broker's name indexes, and the mark that makes all replicas of a topic keep one.
+// A broker's name indexes, and the flag that makes all replicas of a topic keep one.
 
 import type { ClusterMetadata } from "@millrace/controller";
 import { isIndexedTopic } from "@millrace/controller";
@@ -7,7 +7,7 @@ import { Mutex } from "@millrace/runtime";
 import type { NameIndexes } from "@millrace/storage";
 import { VersionBudget } from "./key-heads.js";
 
-const MARK_RETRY_MS = 30_000;
+const FLAG_RETRY_MS = 30_000;
 const MISPLACED_REPORT_MS = 10_000;
 
 type NamesRuntime = Pick<ServerRuntime, "clock" | "logger" | "stalls">;
@@ -19,7 +19,7 @@ export class BrokerNames {
   /** One partition at a time indexes its tiered records, so that readers keep most of the block cache. */
   readonly backfills: Mutex = new Mutex();
   readonly #controller: ClusterMetadata;
-  /** The topics whose mark was requested since `#requestedSinceMs`. */
+  /** The topics whose flag was requested since `#requestedSinceMs`. */
   readonly #requested = new Set<string>();
   #requestedSinceMs = 0;
   #reportedAtMs = Number.NEGATIVE_INFINITY;
@@ -43,7 +43,7 @@ export class BrokerNames {
     return this.#controller.image.topicsById.get(topicId)?.partitions.length ?? 1;
   }
 
-  isMarked(topicId: string): boolean {
+  isFlagged(topicId: string): boolean {
     return isIndexedTopic(this.#controller.image, topicId);
   }
 
@@ -52,14 +52,14 @@ export class BrokerNames {
     return this.#controller.image.topicsById.get(topicId)?.isInternal === true;
   }
 
-  /** Asks for the mark in the background. Only the speed after a failover depends on it. */
-  mark(topicId: string): void {
+  /** Asks for the flag in the background. Only the speed after a failover depends on it. */
+  flag(topicId: string): void {
     const { clock, logger } = this.runtime;
-    if (clock.monotonicMs() - this.#requestedSinceMs >= MARK_RETRY_MS) {
+    if (clock.monotonicMs() - this.#requestedSinceMs >= FLAG_RETRY_MS) {
       this.#requestedSinceMs = clock.monotonicMs();
       this.#requested.clear();
     }
-    if (!this.isMarked(topicId) && !this.#requested.has(topicId)) {
+    if (!this.isFlagged(topicId) && !this.#requested.has(topicId)) {
       this.#requested.add(topicId);
       this.#controller.submit("indexTopic", { topicId }).catch((error: unknown) => {
         logger.info({ topicId, error }, "the followers do not index the topic yet; retrying");

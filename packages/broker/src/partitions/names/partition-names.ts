@@ -128,7 +128,7 @@ export class PartitionNames {
       this.backfill?.maintain();
     }
     if (this.#expectsLookUps) {
-      this.#broker.mark(this.#partition.wholeLog.local.topicId);
+      this.#broker.flag(this.#partition.wholeLog.local.topicId);
     }
     this.#follow();
   }
@@ -145,7 +145,7 @@ export class PartitionNames {
   #keptFrom(): Offset | undefined {
     const { local } = this.#partition.wholeLog;
     const { deduplicationWindowMs: windowMs = 0 } = local.config;
-    if (local.config.hasKeyIndex || this.#expectsLookUps || this.#broker.isMarked(local.topicId)) {
+    if (local.config.hasKeyIndex || this.#expectsLookUps || this.#broker.isFlagged(local.topicId)) {
       return 0;
     }
     if (windowMs === 0) {

@@ -18,7 +18,7 @@ import { EndToEnd } from "./end-to-end.js";
 import { IntervalReport } from "./interval-report.js";
 import { LatencyRecorder } from "./latency-recorder.js";
 import { PacedLoad } from "./paced-load.js";
-import { MARK_BYTES } from "./payloads.js";
+import { NUMBER_BYTES } from "./payloads.js";
 
 interface LatencyBenchOptions extends BenchOptions {
   readonly rate: number;
@@ -156,8 +156,8 @@ async function measure(stage: LatencyStage): Promise<Measured> {
 }
 
 async function benchLatency(context: CommandContext, options: LatencyBenchOptions): Promise<void> {
-  if (options.size < MARK_BYTES) {
-    throw usageError(`Records need ${MARK_BYTES} bytes or more to carry their number.`);
+  if (options.size < NUMBER_BYTES) {
+    throw usageError(`Records need ${NUMBER_BYTES} bytes or more to carry their number.`);
   }
   const { result, endToEnd } = await withStage(context, options, measure);
   printResult(context, options, result, {

@@ -1,4 +1,4 @@
-// Consumers that read along while records are produced: the time from sending a marked record to
+// Consumers that read along while records are produced: the time from sending a numbered record to
 // receiving it, on one process's clock.
 
 import { Consumer } from "@millrace/client-consumer";
@@ -6,13 +6,13 @@ import { ClusterClient } from "@millrace/client-core";
 import type { ClientAccess } from "../../client-access.js";
 import type { BenchTopic } from "./bench-topic.js";
 import { LatencyRecorder } from "./latency-recorder.js";
-import { readMark } from "./payloads.js";
+import { readNumber } from "./payloads.js";
 
 export interface EndToEndOptions extends ClientAccess {
   readonly bootstrap: string;
   readonly topic: BenchTopic;
   /**
-   * When each marked record was (or should have been) sent, by its number; monotonic milliseconds.
+   * When each numbered record was (or should have been) sent, by its number; monotonic milliseconds.
    */
   readonly sendTimes: ArrayLike<number>;
   readonly consumers: number;
@@ -98,8 +98,8 @@ export class EndToEnd {
         const now = performance.now();
         for (const record of batch) {
           this.#received += 1;
-          const mark = record.value === null ? undefined : readMark(record.value);
-          const sentAt = mark === undefined ? undefined : sendTimes[mark];
+          const sequence = record.value === null ? undefined : readNumber(record.value);
+          const sentAt = sequence === undefined ? undefined : sendTimes[sequence];
           if (sentAt !== undefined) {
             this.recorder.record(now - sentAt);
           }

@@ -2,7 +2,7 @@ import { nodeCompute } from "@millrace/runtime/node";
 import { describe, expect, it } from "vitest";
 import { diskResult, rates } from "./bench-result.js";
 import { LatencyRecorder } from "./latency-recorder.js";
-import { createJsonPayloads, createPayloads, markPayload, readMark } from "./payloads.js";
+import { createJsonPayloads, createPayloads, numberedPayload, readNumber } from "./payloads.js";
 import { RateSamples } from "./rate-samples.js";
 import { spreadOf } from "./spread.js";
 
@@ -64,16 +64,16 @@ describe("payloads", () => {
     expect(new Set(payloads.map((payload) => payload.join())).size).toBe(payloads.length);
   });
 
-  it("carry a number there and back, and only marked ones do", () => {
+  it("carry a number there and back, and only numbered ones do", () => {
     for (const number of [0, 1, 0xffffffff, 0x100000000, 2 ** 48 - 1]) {
-      expect(readMark(markPayload(100, number))).toBe(number);
+      expect(readNumber(numberedPayload(100, number))).toBe(number);
     }
     expect(
       createPayloads(100)
-        .map(readMark)
-        .filter((mark) => mark !== undefined),
+        .map(readNumber)
+        .filter((sequence) => sequence !== undefined),
     ).toEqual([]);
-    expect(readMark(new Uint8Array(3))).toBeUndefined();
+    expect(readNumber(new Uint8Array(3))).toBeUndefined();
   });
 });
 

@@ -6,7 +6,7 @@ import { ClusterClient } from "@millrace/client-core";
 import { Producer, type ProducerRecord } from "@millrace/client-producer";
 import type { ClientAccess } from "../../client-access.js";
 import type { LatencyRecorder } from "./latency-recorder.js";
-import { createJsonPayloads, createPayloads, MARK_BYTES, markPayload } from "./payloads.js";
+import { createJsonPayloads, createPayloads, NUMBER_BYTES, numberedPayload } from "./payloads.js";
 import type { RateSamples } from "./rate-samples.js";
 
 export interface LoadOptions extends ClientAccess {
@@ -26,7 +26,7 @@ export interface LoadOptions extends ClientAccess {
   readonly acknowledgements: LatencyRecorder;
   readonly samples: RateSamples;
   /**
-   * When given, one record of each chunk is marked: its send time is entered here under its number.
+   * When given, one record of each chunk is numbered: its send time is entered here under its number.
    */
   readonly sendTimes?: number[] | undefined;
   readonly onProgress: (acknowledged: number) => void;
@@ -157,12 +157,12 @@ export class ProduceLoad {
     sender.nextChunk = (sender.nextChunk + 1) % sender.chunks.length;
     const cut = length === chunk.length ? chunk : chunk.slice(0, length);
     const { sendTimes, recordBytes, topic } = this.#options;
-    if (sendTimes === undefined || recordBytes < MARK_BYTES) {
+    if (sendTimes === undefined || recordBytes < NUMBER_BYTES) {
       return cut;
     }
-    const marked = { topic, value: markPayload(recordBytes, sendTimes.length) };
+    const numbered = { topic, value: numberedPayload(recordBytes, sendTimes.length) };
     sendTimes.push(dueMs);
-    return [marked, ...cut.slice(1)];
+    return [numbered, ...cut.slice(1)];
   }
 
   /** A latency counts from the time at which its chunk was due, so a stall shows in all that it holds up. */

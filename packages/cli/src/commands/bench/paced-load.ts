@@ -4,7 +4,7 @@
 
 import type { Producer } from "@millrace/client-producer";
 import type { LatencyRecorder } from "./latency-recorder.js";
-import { markPayload } from "./payloads.js";
+import { numberedPayload } from "./payloads.js";
 
 export interface PacedLoadOptions {
   readonly producer: Producer;
@@ -59,7 +59,7 @@ export class PacedLoad {
 
   #send(intendedAt: number): void {
     const { producer, topic, recordBytes, sendTimes, acknowledgements } = this.#options;
-    const value = markPayload(recordBytes, sendTimes.length);
+    const value = numberedPayload(recordBytes, sendTimes.length);
     sendTimes.push(intendedAt);
     this.#inFlight += 1;
     producer

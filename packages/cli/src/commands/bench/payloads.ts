@@ -60,28 +60,28 @@ export function createJsonPayloads(size: number, batchBytes: number): Uint8Array
 }
 
 /** Bytes at the front of a payload that carry a number. */
-export const MARK_BYTES = 8;
-const MARK_TAG = 0x6d72;
+export const NUMBER_BYTES = 8;
+const NUMBER_TAG = 0x6d72;
 
 /** A payload that carries `number` (below 2^48), to be recognised at the other end. */
-export function markPayload(size: number, number: number): Uint8Array {
-  const payload = new Uint8Array(Math.max(size, MARK_BYTES)).fill(0x2e);
+export function numberedPayload(size: number, number: number): Uint8Array {
+  const payload = new Uint8Array(Math.max(size, NUMBER_BYTES)).fill(0x2e);
   const view = new DataView(payload.buffer);
-  view.setUint16(0, MARK_TAG);
+  view.setUint16(0, NUMBER_TAG);
   view.setUint16(2, Math.floor(number / 0x100000000));
   view.setUint32(4, number >>> 0);
   return payload;
 }
 
-/** The number a payload carries, if it is a marked one. */
-export function readMark(payload: Uint8Array): number | undefined {
+/** The number a payload carries, if it is a numbered one. */
+export function readNumber(payload: Uint8Array): number | undefined {
   if (
-    payload.length < MARK_BYTES ||
-    payload[0] !== MARK_TAG >> 8 ||
-    payload[1] !== (MARK_TAG & 0xff)
+    payload.length < NUMBER_BYTES ||
+    payload[0] !== NUMBER_TAG >> 8 ||
+    payload[1] !== (NUMBER_TAG & 0xff)
   ) {
     return undefined;
   }
-  const view = new DataView(payload.buffer, payload.byteOffset, MARK_BYTES);
+  const view = new DataView(payload.buffer, payload.byteOffset, NUMBER_BYTES);
   return view.getUint16(2) * 0x100000000 + view.getUint32(4);
 }

@@ -8,7 +8,7 @@ import type { Check, CheckStatus } from "./check.js";
 /** The duration of a faster step is not printed. */
 const SLOW_STEP_MS = 1;
 
-const marks: Readonly<Record<CheckStatus, string>> = {
+const symbols: Readonly<Record<CheckStatus, string>> = {
   ok: "✓",
   warning: "!",
   failed: "✗",
@@ -31,7 +31,7 @@ export function printCheck(context: CommandContext, check: Check): void {
   const isSlow = check.ms !== undefined && check.ms >= SLOW_STEP_MS;
   const time = isSlow ? `  ${formatMs(check.ms ?? 0)}` : "";
   const fits = width === undefined || first.length + time.length <= width;
-  const head = `  ${paint(marks[check.verdict])} ${check.step.padEnd(STEP_WIDTH)} `;
+  const head = `  ${paint(symbols[check.verdict])} ${check.step.padEnd(STEP_WIDTH)} `;
   const text = check.verdict === "skipped" ? colors.dim(first) : first;
   context.terminal.out(`${head} ${text}${fits ? colors.dim(time) : ""}`);
   for (const line of more) {

@@ -17,7 +17,7 @@ import {
 import { endTiering } from "../features/tiering.js";
 import { forgetDefinedRetention, RETENTION_KEY } from "../topics/defined-retention.js";
 import { keyIndexChanges, withKeptHistories } from "../topics/key-index.js";
-import { markChangedTopic } from "../topics/retention-segments.js";
+import { flagChangedTopic } from "../topics/retention-segments.js";
 import { alterSettings } from "./alter-settings.js";
 import {
   type ConfigOperation,
@@ -139,7 +139,7 @@ function alterTopic(
     holderProblem(image, topic, after) ?? [
       ...keyIndexChanges(image, topic, { after, nowMs }),
       ...configChanges(name, before, after),
-      ...markChangedTopic(image, topic, after),
+      ...flagChangedTopic(image, topic, after),
       ...(setsRetention ? forgetDefinedRetention(image, topic.topicId) : []),
       ...endTiering(image, name, after),
       ...(affectsElections ? eligibilityChanges(image, name, after, policy) : []),

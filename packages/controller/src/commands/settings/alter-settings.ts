@@ -22,7 +22,7 @@ import { topicDefaultKeys } from "../../keys/topic-default-keys.js";
 import { replicasMax } from "../../partitions/placement.js";
 import { failure, type ItemResult, type TopicPolicy } from "../command.js";
 import { configProblem } from "../topics/create-topics.js";
-import { markChangedDefaults } from "../topics/retention-segments.js";
+import { flagChangedDefaults } from "../topics/retention-segments.js";
 import {
   type ConfigOperation,
   changedConfig,
@@ -78,7 +78,7 @@ export function alterSettings(
     shapeProblem(image, changed, next) ??
     defaultsProblem(image, changed, next) ?? [
       ...changed.map((key) => settingRecord(key, after.get(key) ?? null, nodeId)),
-      ...markChangedDefaults(changed),
+      ...flagChangedDefaults(changed),
       ...(changed.includes(MIN_INSYNC_KEY) ? minInsyncChanges(image, next) : []),
     ]
   );

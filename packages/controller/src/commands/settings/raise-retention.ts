@@ -4,8 +4,8 @@ import { entriesInForce, parseLogConfig } from "@millrace/storage";
 import { type MetadataImage, topicConfig } from "../../image/metadata-image.js";
 import { type CommandContext, type CommandOutcome, refusal } from "../command.js";
 import {
+  flagDefinedRetention,
   hasOperatorsRetention,
-  markDefinedRetention,
   RETENTION_KEY,
 } from "../topics/defined-retention.js";
 import { alterConfigs } from "./alter-configs.js";
@@ -50,17 +50,17 @@ export function raiseRetention(
       `the retention of ${name} cannot be raised: ${failed.message}`,
     );
   }
-  const records = [...altered.records, markDefinedRetention(topicId, retentionMs)];
+  const records = [...altered.records, flagDefinedRetention(topicId, retentionMs)];
   return { ok: true, records: validateOnly ? [] : records, response: { outcome: "raised" } };
 }
 
-/** Marks the retention with which a definition has just created its topic, unless that has changed since. */
+/** Flags the retention with which a definition has just created its topic, unless that has changed since. */
 export function claimRetention(
   image: MetadataImage,
   { retentionMs, topicId }: DefinedRetention,
 ): CommandOutcome<Record<string, never>> {
   const topic = image.topicsById.get(topicId);
   const isOwn = topic && topicConfig(image, topic.name).get(RETENTION_KEY) === `${retentionMs}`;
-  const records = isOwn ? [markDefinedRetention(topicId, retentionMs)] : [];
+  const records = isOwn ? [flagDefinedRetention(topicId, retentionMs)] : [];
   return { ok: true, records, response: {} };
 }

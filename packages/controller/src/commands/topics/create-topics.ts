@@ -36,8 +36,8 @@ import { tieringProblem } from "../features/tiering.js";
 import { ReplicaRoom } from "../replica-room.js";
 import { newTopicPolicy, policyFor } from "../settings/effective-policy.js";
 import { defaultReplicationFactor, minInsyncDefault } from "../settings/replication-defaults.js";
-import { markDefinedRetention, RETENTION_KEY } from "./defined-retention.js";
-import { markNewTopic } from "./retention-segments.js";
+import { flagDefinedRetention, RETENTION_KEY } from "./defined-retention.js";
+import { flagNewTopic } from "./retention-segments.js";
 
 /** By partition. */
 export type ChosenReplicas = readonly (readonly NodeId[])[];
@@ -152,7 +152,7 @@ function queueRecords(
   return [
     ...(claim.ok ? claim.records : []),
     ...own.flatMap(({ retentionMs, topicId }) =>
-      retentionMs === undefined ? [] : markDefinedRetention(topicId, Number(retentionMs)),
+      retentionMs === undefined ? [] : flagDefinedRetention(topicId, Number(retentionMs)),
     ),
   ];
 }
@@ -374,7 +374,7 @@ function topicRecords(
       replicationFactor,
       replicas: topic.replicas,
     }),
-    ...markNewTopic({ isInternal, topicId }),
+    ...flagNewTopic({ isInternal, topicId }),
   ];
 }
 

@@ -1,6 +1,6 @@
-// Marks the topics whose `retention.ms` a queue's definition has set, so that a later definition can
-// raise it, and an operator's stays. A mark has the value that was set. It counts only while the topic
-// has that value, because release 0.10.0 ignores the marks, and may have changed the setting.
+// Flags the topics whose `retention.ms` a queue's definition has set, so that a later definition can
+// raise it, and an operator's stays. A flag has the value that was set. It counts only while the topic
+// has that value, because release 0.10.0 ignores the flags, and may have changed the setting.
 
 import { type MetadataImage, type TopicImage, topicConfig } from "../../image/metadata-image.js";
 import type { MetadataRecord } from "../../image/metadata-record.js";
@@ -11,21 +11,21 @@ export const RETENTION_KEY = "retention.ms";
 export const definedRetentions = storedTables({
   prefix: "defined-retention:",
   rows: plainText,
-  subject: "the mark of a definition's retention",
+  subject: "the flag of a definition's retention",
   isRestored: true,
 });
 
 /** By topic id. A change copies its table, so the topics are spread over several. */
-const marksOf = (topicId: string): Rows<string> => definedRetentions.of(topicId.slice(0, 1));
+const flagsOf = (topicId: string): Rows<string> => definedRetentions.of(topicId.slice(0, 1));
 
 /** Whether the topic has a retention of its own that no definition is known to have set. */
 export function hasOperatorsRetention(image: MetadataImage, topic: TopicImage): boolean {
   const own = topicConfig(image, topic.name).get(RETENTION_KEY);
-  return own !== undefined && own !== marksOf(topic.topicId).get(image, topic.topicId);
+  return own !== undefined && own !== flagsOf(topic.topicId).get(image, topic.topicId);
 }
 
-export const markDefinedRetention = (topicId: string, retentionMs: number): MetadataRecord =>
-  marksOf(topicId).record(topicId, String(retentionMs));
+export const flagDefinedRetention = (topicId: string, retentionMs: number): MetadataRecord =>
+  flagsOf(topicId).record(topicId, String(retentionMs));
 
 export const forgetDefinedRetention = (image: MetadataImage, topicId: string): MetadataRecord[] =>
-  marksOf(topicId).has(image, topicId) ? [marksOf(topicId).record(topicId, null)] : [];
+  flagsOf(topicId).has(image, topicId) ? [flagsOf(topicId).record(topicId, null)] : [];

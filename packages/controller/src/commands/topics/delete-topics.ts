@@ -10,7 +10,7 @@ import { forgetHolds } from "./holds.js";
 import { forgetIndexedTopic } from "./indexed-topics.js";
 import { forgetKeyCheck } from "./key-index.js";
 import { forgetPartitionsAdded } from "./record-ids.js";
-import { forgetRetentionMark } from "./retention-segments.js";
+import { forgetRetentionFlag } from "./retention-segments.js";
 
 export interface DeleteTopicsRequest {
   readonly names: readonly string[];
@@ -45,7 +45,7 @@ export function deleteTopics(
       ...forgetKeyCheck(image, topicId),
       ...forgetIndexedTopic(image, topicId),
       ...forgetDefinedRetention(image, topicId),
-      ...forgetRetentionMark(image, topicId),
+      ...forgetRetentionFlag(image, topicId),
       ...forgetWantedReplicas(image, topicId),
       ...unpinRecords(topicId, pinnedPartitions(image, topicId)),
     );

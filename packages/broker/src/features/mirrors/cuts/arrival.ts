@@ -25,13 +25,15 @@ export function arrivalOf(pass: Pass, topics: readonly CutTopic[]): Arrival | un
     const { partitions, topicId } = own.topic;
     const source = sources.get(own.entry.sourceTopicId);
     const ends = partitions.map(({ partition }) => pass.progressOf(topicId, partition)?.endOffset);
-    const marks =
+    const points =
       source?.partitions.map(({ endOffset, stableOffset, startOffset }) => ({
         startOffset,
         stableOffset,
         endOffset,
       })) ?? ends.map((end = 0) => ({ startOffset: 0, stableOffset: end, endOffset: end }));
-    const isWhole = marks.every(({ endOffset }, partition) => (ends[partition] ?? -1) >= endOffset);
+    const isWhole = points.every(
+      ({ endOffset }, partition) => (ends[partition] ?? -1) >= endOffset,
+    );
     // A copy is also long enough if it has records that the source has lost.
     const agrees = (
       { leaderEpoch = -1 }: CutTopic["partitions"][number],
@@ -41,7 +43,7 @@ export function arrivalOf(pass: Pass, topics: readonly CutTopic[]): Arrival | un
     if (!isWhole || source?.partitions.every(agrees) === false) {
       return undefined;
     }
-    arrival.push({ ...own, sourceTopicId: source?.topicId, partitions: marks });
+    arrival.push({ ...own, sourceTopicId: source?.topicId, partitions: points });
   }
   return arrival;
 }

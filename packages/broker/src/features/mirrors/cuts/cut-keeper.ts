@@ -8,7 +8,7 @@ import { Problems } from "../problems.js";
 import { topicsOf } from "../topics.js";
 import type { Worker, WorkerContext } from "../workers/worker.js";
 
-export const KEEPER_INTERVAL_MS = 1_000;
+export const marksER_INTERVAL_MS = 1_000;
 /** Holds everything: the cut is not known yet, or the partition is younger. */
 const AT_START: RewindPoint = { startOffset: 0, stableOffset: 0 };
 
@@ -31,7 +31,7 @@ export class CutKeeper implements Worker {
     // A new revision may have a new topic.
     if (nowMs >= this.#dueMs || mirror.revision !== this.#revision) {
       this.#revision = mirror.revision;
-      this.#dueMs = nowMs + KEEPER_INTERVAL_MS;
+      this.#dueMs = nowMs + marksER_INTERVAL_MS;
       // The earlier cut holds more, and the follower reports a store that fails.
       await cuts.read(mirror.name).catch(() => undefined);
       this.#hold(mirror);

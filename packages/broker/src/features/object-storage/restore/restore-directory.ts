@@ -93,7 +93,7 @@ export class RestoreDirectory {
   }
 
   async finish(): Promise<void> {
-    for (const name of [RESTORE_PLAN_FILE, ...this.#marks]) {
+    for (const name of [RESTORE_PLAN_FILE, ...this.#markers]) {
       await this.#files.removeFile(joinPath(this.#path, name));
       await this.#files.syncDirectory(this.#path);
     }
@@ -109,12 +109,12 @@ export class RestoreDirectory {
     }
   }
 
-  get #marks(): string[] {
+  get #markers(): string[] {
     return [...this.#names].filter((name) => name.startsWith(DAMAGED_PREFIX));
   }
 
   async #clear(): Promise<void> {
-    await clearDataDirectory(this.#files, this.#path, [KEYRING_FILE, ...this.#marks]);
+    await clearDataDirectory(this.#files, this.#path, [KEYRING_FILE, ...this.#markers]);
     this.#names = new Set([RESTORE_PLAN_FILE]);
   }
 

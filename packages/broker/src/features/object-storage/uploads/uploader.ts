@@ -162,13 +162,13 @@ export class Uploader {
    */
   async #settle(
     led: readonly { partition: Partition; target: number }[],
-    mark: "highWatermark" | "lastStableOffset",
+    bound: "highWatermark" | "lastStableOffset",
   ): Promise<void> {
     const { broker, signal } = this.#context;
     const { clock } = broker.runtime;
     const untilMs = clock.monotonicMs() + SETTLE_MS;
     while (
-      led.some(({ partition, target }) => partition[mark] < target) &&
+      led.some(({ partition, target }) => partition[bound] < target) &&
       clock.monotonicMs() < untilMs
     ) {
       await clock.sleep(SETTLE_POLL_MS, signal);

@@ -9,7 +9,7 @@ import type { Partition } from "../../../partitions/partition.js";
 import { LiveRecords } from "../log/live-records.js";
 import type { ScheduleListener } from "../log/schedule-log.js";
 import { ScheduleReader } from "../log/schedule-reader.js";
-import { marks } from "../waiting/waiting-block.js";
+import { flags } from "../waiting/waiting-block.js";
 import { IndexFiles } from "./index-files.js";
 import { ScheduleIndex } from "./schedule-index.js";
 import { SeenHashes } from "./seen-hashes.js";
@@ -240,7 +240,7 @@ export class ScheduleReplica {
     const end = Math.max(index.progress.position, index.progress.newestOffset + 1);
     const nextSlice = timeSlices(this.#runtime.clock, SLICE_MS);
     const lists: ArrayLike<Offset>[] = [];
-    for (const page of index.waiting.pages(0, end, marks.details)) {
+    for (const page of index.waiting.pages(0, end, flags.details)) {
       lists.push(page.map(({ offset }) => offset));
       await nextSlice();
     }

@@ -2,7 +2,7 @@
 
 import type { Clock } from "@millrace/runtime";
 import { timeSlices } from "@millrace/runtime";
-import type { Mark } from "./waiting-block.js";
+import type { Flag } from "./waiting-block.js";
 import type { WaitingRecord, WaitingRecords } from "./waiting-records.js";
 
 const SLICE_MS = 10;
@@ -16,11 +16,11 @@ interface Scope {
 export async function selectRecords<T>(
   { services, waiting }: Scope,
   pick: (record: WaitingRecord) => T | undefined,
-  mark?: Mark,
+  flag?: Flag,
 ): Promise<T[]> {
   const nextSlice = timeSlices(services.runtime.clock, SLICE_MS);
   const picked: T[] = [];
-  for (const page of waiting.pages(0, Number.POSITIVE_INFINITY, mark)) {
+  for (const page of waiting.pages(0, Number.POSITIVE_INFINITY, flag)) {
     for (const record of page) {
       const result = pick(record);
       if (result !== undefined) {

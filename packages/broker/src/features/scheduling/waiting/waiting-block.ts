@@ -55,11 +55,11 @@ export const blockState = map({
 });
 export type BlockState = Infer<typeof blockState>;
 
-/** An entry's marks share a word with its size, which is at most that of a decompressed batch. */
-const MARK_BITS = 3;
+/** An entry's flags share a word with its size, which is at most that of a decompressed batch. */
+const FLAG_BITS = 3;
 const LABELLED = 1;
-export const marks = { details: 2, copy: 4 } as const;
-export type Mark = (typeof marks)[keyof typeof marks];
+export const flags = { details: 2, copy: 4 } as const;
+export type Flag = (typeof flags)[keyof typeof flags];
 
 const CAPACITY_MIN = 64;
 const SPAN_MAX = 2 ** 32;
@@ -80,7 +80,7 @@ export class WaitingBlock {
   #dueTimes: Float64Array = new Float64Array(0);
   /** They count from `startOffset`. */
   #offsets: Uint32Array = new Uint32Array(0);
-  #sizesAndMarks: Uint32Array = new Uint32Array(0);
+  #sizesAndFlags: Uint32Array = new Uint32Array(0);
   /** Places in `#sections`. */
   #places: Uint16Array = new Uint16Array(0);
   /** The indexes of the entries in the order of delivery. */
@@ -124,7 +124,7 @@ export class WaitingBlock {
     block.length = length;
     block.#dueTimes = columns.next(Float64Array, length);
     block.#offsets = columns.next(Uint32Array, length);
-    block.#sizesAndMarks = columns.next(Uint32Array, length);
+    block.#sizesAndFlags = columns.next(Uint32Array, length);
     block.#places = columns.next(Uint16Array, length);
     block.#order = columns.next(Uint16Array, length);
     block.#keys = hasKeys ? columns.next(Uint8Array, length * ENVELOPE_KEY_BYTES) : undefined;
@@ -177,7 +177,7 @@ export class WaitingBlock {
   }
 
   get #columns(): (Float64Array | Uint16Array | Uint32Array)[] {
-    return [this.#dueTimes, this.#offsets, this.#sizesAndMarks, this.#places, this.#order];
+    return [this.#dueTimes, this.#offsets, this.#sizesAndFlags, this.#places, this.#order];
   }
 
   get #tables(): BlockNames[] {
@@ -192,9 +192,9 @@ export class WaitingBlock {
   /** Adds a record whose offset is higher than all before. */
   add(record: WaitingRecord, { aliasHashes = [], copyKey, hasDetails, idHash }: Extras): void {
     const { dueAtMs, isLabelled, offset, section, sizeBytes } = record;
-    const ownMarks =
-      (isLabelled ? LABELLED : 0) | (hasDetails ? marks.details : 0) | (copyKey ? marks.copy : 0);
-    const index = this.#append(offset, dueAtMs, (sizeBytes << MARK_BITS) | ownMarks, section);
+    const ownFlags =
+      (isLabelled ? LABELLED : 0) | (hasDetails ? flags.details : 0) | (copyKey ? flags.copy : 0);
+    const index = this.#append(offset, dueAtMs, (sizeBytes << FLAG_BITS) | ownFlags, section);
     if (copyKey !== undefined) {
       this.#setKey(index, copyKey);
     }
@@ -234,19 +234,19 @@ export class WaitingBlock {
   }
 
   at(index: number): WaitingRecord {
-    const word = this.#sizesAndMarks[index] as number;
+    const word = this.#sizesAndFlags[index] as number;
     return {
       offset: this.offsetAt(index),
       dueAtMs: this.#dueTimes[index] as number,
       section: this.#sections[this.#places[index] as number] as number,
-      sizeBytes: word >>> MARK_BITS,
+      sizeBytes: word >>> FLAG_BITS,
       isLabelled: (word & LABELLED) !== 0,
     };
   }
 
   /** Returns a view; undefined unless a mirror has copied the entry. */
   copyKeyAt(index: number): Uint8Array | undefined {
-    return ((this.#sizesAndMarks[index] as number) & marks.copy) === 0
+    return ((this.#sizesAndFlags[index] as number) & flags.copy) === 0
       ? undefined
       : this.#keys?.subarray(index * ENVELOPE_KEY_BYTES, (index + 1) * ENVELOPE_KEY_BYTES);
   }
@@ -305,13 +305,13 @@ export class WaitingBlock {
   }
 
   /** Returns the indexes of the waiting entries from `from` up to `end`, in ascending order. */
-  indexesBetween(from: Offset, end: Offset, mark?: Mark): number[] {
+  indexesBetween(from: Offset, end: Offset, flag?: Flag): number[] {
     const indexes: number[] = [];
-    const words = this.#sizesAndMarks;
-    const last = mark === marks.copy && this.#keys === undefined ? 0 : this.#firstFrom(end);
+    const words = this.#sizesAndFlags;
+    const last = flag === flags.copy && this.#keys === undefined ? 0 : this.#firstFrom(end);
     for (let index = this.#firstFrom(from); index < last; index++) {
       if (
-        (mark === undefined || ((words[index] as number) & mark) !== 0) &&
+        (flag === undefined || ((words[index] as number) & flag) !== 0) &&
         this.isWaiting(index)
       ) {
         indexes.push(index);
@@ -347,7 +347,7 @@ export class WaitingBlock {
   }
 
   /** Returns the index of the new entry, which `#order` still lacks. */
-  #append(offset: Offset, dueAtMs: TimestampMs, sizeAndMarks: number, section: number): number {
+  #append(offset: Offset, dueAtMs: TimestampMs, sizeAndFlags: number, section: number): number {
     if (this.length === this.#offsets.length) {
       this.#resize(Math.max(CAPACITY_MIN, 2 ** Math.ceil(Math.log2(this.length + 1))));
     }
@@ -360,7 +360,7 @@ export class WaitingBlock {
     const index = this.length++;
     this.#offsets[index] = offset - this.startOffset;
     this.#dueTimes[index] = dueAtMs;
-    this.#sizesAndMarks[index] = sizeAndMarks;
+    this.#sizesAndFlags[index] = sizeAndFlags;
     this.#places[index] = place;
     return index;
   }
@@ -389,7 +389,7 @@ export class WaitingBlock {
   #resize(capacity: number): void {
     this.#dueTimes = resized(this.#dueTimes, capacity);
     this.#offsets = resized(this.#offsets, capacity);
-    this.#sizesAndMarks = resized(this.#sizesAndMarks, capacity);
+    this.#sizesAndFlags = resized(this.#sizesAndFlags, capacity);
     this.#places = resized(this.#places, capacity);
     this.#order = resized(this.#order, capacity);
     this.#removed = resized(this.#removed, Math.ceil(capacity / 8));
@@ -433,7 +433,7 @@ export class WaitingBlock {
     const index = this.#append(
       source.offsetAt(from),
       source.#dueTimes[from] as number,
-      source.#sizesAndMarks[from] as number,
+      source.#sizesAndFlags[from] as number,
       source.#sections[source.#places[from] as number] as number,
     );
     const key = source.copyKeyAt(from);

@@ -7,7 +7,7 @@ import { hashOf } from "./block-names.js";
 import {
   type DuePosition,
   type Extras,
-  type Mark,
+  type Flag,
   WaitingBlock,
   type WaitingRecord,
 } from "./waiting-block.js";
@@ -185,11 +185,11 @@ export class WaitingRecords {
    * Yields the records from `from` up to `end` in ascending order, those of one block at a time. The
    * index may change between two pages.
    */
-  *pages(from: Offset, end: Offset, mark?: Mark): Generator<WaitingRecord[]> {
+  *pages(from: Offset, end: Offset, flag?: Flag): Generator<WaitingRecord[]> {
     for (let start = from; start < end; ) {
       const at = Math.max(0, this.#blockAt(start));
       const block = this.#blocks[at];
-      const page = block?.indexesBetween(start, end, mark).map((index) => block.at(index)) ?? [];
+      const page = block?.indexesBetween(start, end, flag).map((index) => block.at(index)) ?? [];
       start = this.#blocks[at + 1]?.startOffset ?? end;
       yield page;
     }

@@ -3,7 +3,7 @@
 
 import type { LogState } from "../state/log-state.js";
 
-export class CommittedMark {
+export class HighWatermark {
   readonly #log: LogState;
 
   constructor(log: LogState) {
@@ -11,12 +11,12 @@ export class CommittedMark {
   }
 
   /**
-   * Everything below is committed. As with all marks, a truncation lowers it, and stores that
+   * Everything below is committed. As with the other offsets of a log, a truncation lowers it, and stores that
    * first.
    */
   get offset(): number {
-    const { committedOffset, marks } = this.#log;
-    return Math.max(marks.start, Math.min(committedOffset, marks.flushed));
+    const { committedOffset, offsets } = this.#log;
+    return Math.max(offsets.start, Math.min(committedOffset, offsets.flushed));
   }
 
   /** Stored within seconds. */

@@ -1,4 +1,4 @@
-// The marks of one log, all exclusive upper bounds:
+// The offsets of one log, all exclusive upper bounds:
 //
 //   landed <= synced <= flushed <= written <= end      start <= end
 //
@@ -10,7 +10,7 @@
 
 import { assertInvariant } from "@millrace/runtime";
 
-export class OffsetMarks {
+export class LogOffsets {
   #start: number;
   #landed: number;
   #synced: number;

@@ -5,16 +5,16 @@ import type { Offset } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
 
 const CHECK_INTERVAL_MS = 50_000;
-/** The first mark lengthens the log, and the second says that this disk has the longer log. */
-const MARKS_PER_CHECK = 2;
+/** The first report lengthens the log, and the second says that this disk has the longer log. */
+const REPORTS_PER_CHECK = 2;
 
-export class DiskMarks {
+export class OffsetReports {
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #storedRecords: () => number;
   #checkedAtMs: number;
   #checkedRecords: number;
-  #marksLeft = 0;
-  #markedOffset: Offset = -1;
+  #reportsLeft = 0;
+  #reportedOffset: Offset = -1;
 
   /** @param storedRecords returns a number that changes when the broker stores records */
   constructor(clock: Pick<Clock, "monotonicMs">, storedRecords: () => number) {
@@ -24,23 +24,23 @@ export class DiskMarks {
     this.#checkedRecords = storedRecords();
   }
 
-  /** Whether a heartbeat with this offset should ask for a mark. An idle broker never does. */
+  /** Whether a heartbeat with this offset should ask the controller to store it. An idle broker never does. */
   isDue(metadataOffset: Offset): boolean {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#checkedAtMs >= CHECK_INTERVAL_MS) {
       const records = this.#storedRecords();
-      this.#marksLeft = records === this.#checkedRecords ? this.#marksLeft : MARKS_PER_CHECK;
+      this.#reportsLeft = records === this.#checkedRecords ? this.#reportsLeft : REPORTS_PER_CHECK;
       this.#checkedAtMs = nowMs;
       this.#checkedRecords = records;
     }
-    return this.#marksLeft > 0 && metadataOffset > this.#markedOffset;
+    return this.#reportsLeft > 0 && metadataOffset > this.#reportedOffset;
   }
 
-  /** The controller has answered a heartbeat that asked for a mark. */
-  marked(metadataOffset: Offset): void {
-    if (metadataOffset > this.#markedOffset) {
-      this.#markedOffset = metadataOffset;
-      this.#marksLeft -= 1;
+  /** The controller has answered a heartbeat that asked for that. */
+  reported(metadataOffset: Offset): void {
+    if (metadataOffset > this.#reportedOffset) {
+      this.#reportedOffset = metadataOffset;
+      this.#reportsLeft -= 1;
     }
   }
 }

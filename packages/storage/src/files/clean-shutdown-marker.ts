@@ -1,12 +1,12 @@
-// The mark of a clean stop tells the next start that all files and their names are on the disk.
+// The marker of a clean stop tells the next start that all files and their names are on the disk.
 // A program takes it before it changes a data directory, and stores it after its last sync.
 
 import type { FileSystem } from "@millrace/runtime";
 import { removeIfPresent, replaceFile } from "./files.js";
 import { CLEAN_SHUTDOWN_FILE } from "./segment-name.js";
 
-/** Returns whether the last stop was a clean one. The mark is gone, durably, when this resolves. */
-export async function takeCleanShutdownMark(
+/** Returns whether the last stop was a clean one. The marker is gone, durably, when this resolves. */
+export async function takeCleanShutdownMarker(
   fileSystem: FileSystem,
   directory: string,
 ): Promise<boolean> {
