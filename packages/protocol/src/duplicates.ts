@@ -8,8 +8,8 @@
 import { readInt32, readInt64, writeInt32, writeInt64 } from "./bytes/big-endian.js";
 import { murmur2 } from "./bytes/murmur2.js";
 import { utf8Of } from "./bytes/utf8.js";
+import { BATCH_RECORD_IDS_MAX } from "./headers/record-id.js";
 import type { Offset, TimestampMs } from "./ids.js";
-import { BATCH_RECORD_IDS_MAX } from "./marks/record-id.js";
 
 /** The stored record that has an id. */
 export interface FirstRecord {

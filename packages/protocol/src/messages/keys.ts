@@ -1,7 +1,7 @@
 // Each key as a log of its own: reads, conditional appends and live reads (ADR 50). A request goes
 // to the leader of its key's partition. A batch in a response has only the records of the asked keys.
 
-import { keyLimits } from "../marks/key-version.js";
+import { keyLimits } from "../headers/key-version.js";
 import {
   array,
   boolean,

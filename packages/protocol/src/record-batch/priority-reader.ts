@@ -1,8 +1,8 @@
 // Finds a job's priority among its record's encoded headers, without decoding the record.
 
 import { createTextEncoder } from "@millrace/runtime";
-import { JOB_PRIORITY_HEADER } from "../marks/control-headers.js";
-import { parsePriority } from "../marks/job-priority.js";
+import { JOB_PRIORITY_HEADER } from "../headers/control-headers.js";
+import { parsePriority } from "../headers/job-priority.js";
 import { readHeaderValue } from "./record-id-reader.js";
 import type { RecordWalker } from "./record-walker.js";
 

@@ -6,8 +6,8 @@ import {
   RECORD_COPY_HEADER,
   RECORD_ID_HEADER,
   RECORD_MARK_HEADER,
-} from "../marks/control-headers.js";
-import { type IdMark, parseIdMark } from "../marks/id-mark.js";
+} from "../headers/control-headers.js";
+import { type IdMark, parseIdMark } from "../headers/id-mark.js";
 import { VarintReader } from "./varint.js";
 
 const idKey = createTextEncoder().encode(RECORD_ID_HEADER);

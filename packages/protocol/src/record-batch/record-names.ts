@@ -8,7 +8,7 @@ import {
   RECORD_COPY_HEADER,
   RECORD_ID_HEADER,
   RECORD_MARK_HEADER,
-} from "../marks/control-headers.js";
+} from "../headers/control-headers.js";
 import { type EncodedHeaders, isBehind, readIdMark, skipField } from "./record-id-reader.js";
 import type { RecordWalker } from "./record-walker.js";
 import { VarintReader } from "./varint.js";

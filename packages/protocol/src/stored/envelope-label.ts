@@ -1,6 +1,6 @@
 // The label of a version 1 envelope: the name under which the broker finds it, and its role.
 
-import { RECORD_ID_BYTES_MAX } from "../marks/record-id.js";
+import { RECORD_ID_BYTES_MAX } from "../headers/record-id.js";
 import {
   array,
   boolean,

@@ -2,7 +2,7 @@
 // forward keeps them finished. Any other move repeats them.
 
 import { checkedItem } from "../cbor/codec.js";
-import { finishedLetters, type LetterSpan, rangesFrom } from "../marks/dead-letter-marks.js";
+import { finishedLetters, type LetterSpan, rangesFrom } from "../headers/dead-letter-marks.js";
 import { queueProgress } from "../messages/queues/queues.js";
 import { decodeOffsetProgress, encodeOffsetProgress, ifReadable } from "./offset-progress.js";
 

@@ -15,7 +15,7 @@ import { inNoTable } from "./in-no-table.js";
 import { neutralHeaders, table as reads } from "./reads/index.js";
 import type { Table } from "./table.js";
 
-const CONTROL_HEADERS = "packages/protocol/src/marks/control-headers.ts";
+const CONTROL_HEADERS = "packages/protocol/src/headers/control-headers.ts";
 /** Internal topics, and JavaScript's own name. */
 const NO_HEADER = /^__(millrace|cluster_metadata|consumer_offsets$|audit$|proto__$)/;
 

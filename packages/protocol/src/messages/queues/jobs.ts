@@ -1,6 +1,6 @@
 // Questions about a queue's jobs that any broker answers whole, by asking the others (ADR 49).
 
-import { RECORD_ID_BYTES_MAX } from "../../marks/record-id.js";
+import { RECORD_ID_BYTES_MAX } from "../../headers/record-id.js";
 import {
   array,
   boolean,

@@ -1,6 +1,6 @@
 // The requests about dead letters. The leader of a dead-letter topic's first partition answers for the whole topic (ADR 72).
 
-import { RECORD_ID_BYTES_MAX } from "../../marks/record-id.js";
+import { RECORD_ID_BYTES_MAX } from "../../headers/record-id.js";
 import {
   array,
   boolean,

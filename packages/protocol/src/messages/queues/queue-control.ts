@@ -1,6 +1,6 @@
 // The control of queues: their pause and their limits, and the states of their jobs.
 
-import { RECORD_ID_BYTES_MAX } from "../../marks/record-id.js";
+import { RECORD_ID_BYTES_MAX } from "../../headers/record-id.js";
 import {
   array,
   boolean,

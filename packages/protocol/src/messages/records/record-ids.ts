@@ -1,7 +1,7 @@
 // Finding records by their ids.
 
 import { DUPLICATES_BYTES_MAX } from "../../duplicates.js";
-import { BATCH_RECORD_IDS_MAX, RECORD_ID_BYTES_MAX } from "../../marks/record-id.js";
+import { BATCH_RECORD_IDS_MAX, RECORD_ID_BYTES_MAX } from "../../headers/record-id.js";
 import {
   array,
   boolean,
