@@ -8,7 +8,7 @@ import {
   delayedJobId,
   JOB_TOKEN_HEADER,
   jobIdAt,
-  parseScheduleId,
+  parseDelayedId,
   RECORD_COPY_HEADER,
 } from "@millrace/protocol";
 
@@ -44,6 +44,6 @@ export function jobIdOfSent(sent: RecordMetadata, ownId: string | undefined): st
   if (ownId !== undefined) {
     return ownId;
   }
-  const scheduled = sent.id === undefined ? undefined : parseScheduleId(sent.id);
+  const scheduled = sent.id === undefined ? undefined : parseDelayedId(sent.id);
   return scheduled === undefined ? jobIdAt(sent) : delayedJobId(scheduled);
 }

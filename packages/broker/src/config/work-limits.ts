@@ -7,9 +7,9 @@ export interface WorkLimits {
   readonly rankedJobs?: number;
   /** The bytes of queues' pages that a broker gives to one cut of a mirror. Default: what a cut holds. */
   readonly cutPageBytes?: number;
-  /** The entries that the schedule has room for, for each of its partitions. One may use the room of others. */
+  /** The entries that the delay log has room for, for each of its partitions. One may use the room of others. */
   readonly delayedRecords: number;
-  /** The schedules in one partition of the schedule. */
+  /** The schedules in one partition of the delay log. */
   readonly schedules: number;
 }
 

@@ -2,7 +2,7 @@ import { CERTIFICATE_RENEWAL } from "@millrace/runtime";
 import { expect, it } from "vitest";
 import { ClusterStalls } from "./cluster-stalls.js";
 
-const operations = [CERTIFICATE_RENEWAL.operation, "writing the schedule"];
+const operations = [CERTIFICATE_RENEWAL.operation, "writing the delay log"];
 const details = { subjects: [], count: 1, cause: "it fails", durationMs: 60_000 };
 
 it("tells the other brokers its notices and warnings", () => {

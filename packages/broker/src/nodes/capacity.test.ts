@@ -79,7 +79,7 @@ it("lets an operator and other nodes connect when many clients have filled the m
   expect(capacity.connectionsMax).toBeGreaterThan(60_000);
 });
 
-it("counts half of the schedule's index against the heap", () => {
+it("counts half of the delay log's index against the heap", () => {
   const { capacity, now } = capacityWith({ liveMib: 20 });
   now.indexMib = 99;
   expect(capacity.memoryProblem("stored")).toBeUndefined();

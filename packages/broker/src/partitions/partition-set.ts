@@ -105,8 +105,8 @@ interface HostedTopic {
  */
 const SHARED_MESSAGE_BYTES_MAX = 256 * 1024 * 1024;
 
-/** A delivered or cancelled record leaves the disks within a day, however quiet the schedule is. */
-const SCHEDULE_DEFAULTS = { "max.compaction.lag.ms": String(86_400_000) };
+/** A delivered or cancelled record leaves the disks within a day, however quiet the delay log is. */
+const DELAY_LOG_DEFAULTS = { "max.compaction.lag.ms": String(86_400_000) };
 
 export class PartitionSet {
   /** The traffic of all topics, including deleted ones. */
@@ -297,7 +297,7 @@ export class PartitionSet {
     const cluster = clusterTopicDefaults(controller.image, topic);
     // Only a partition with one replica reads the minimum from its log, and it must stay writable.
     const minimum = "min.insync.replicas" in cluster && { "min.insync.replicas": "1" };
-    const erasure = topic === SCHEDULED_TOPIC && SCHEDULE_DEFAULTS;
+    const erasure = topic === SCHEDULED_TOPIC && DELAY_LOG_DEFAULTS;
     return { ...topicDefaults, ...cluster, ...minimum, ...erasure };
   }
 

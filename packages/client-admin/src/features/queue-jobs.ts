@@ -10,9 +10,9 @@ import {
   MillraceError,
   type NodeId,
   type Offset,
+  parseDelayedId,
   parseDelayedJobId,
   parseFirstRecord,
-  parseScheduleId,
   type RequestOf,
   type ResponseOf,
   runIdOf,
@@ -62,7 +62,7 @@ const runs = new WeakMap<JobStatus, string>();
 /** Notes the run of a job whose id a broker has checked. `listed` is the job as `jobOf` has returned it. */
 export function withRunId<Job extends DelayedJob | QueueJob>(job: Job, listed?: QueueJob): Job {
   const { jobId, topic } = job;
-  const scheduled = job.state === "delayed" ? parseScheduleId(job.scheduledId) : undefined;
+  const scheduled = job.state === "delayed" ? parseDelayedId(job.scheduledId) : undefined;
   const token = listed ? tokens.get(listed) : scheduled && delayedJobId(scheduled);
   const first = listed && (parseFirstRecord(topic, firstRecords.get(listed)) ?? listed);
   runs.set(job, runIdOf({ topic, jobId, token, first }));

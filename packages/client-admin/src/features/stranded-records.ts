@@ -3,14 +3,14 @@
 
 import { reasonOf } from "@millrace/protocol";
 import { type AdminContext, type CallOptions, call } from "../calls/call.js";
-import { leading, scheduleLeaders } from "./schedule-leaders.js";
+import { delayLeaders, leading } from "./delay-leaders.js";
 
 async function countStranded(
   context: AdminContext,
   options: CallOptions,
 ): Promise<Map<string, number>> {
   const pages = await call(context, options, async (attempt) => {
-    const asked = (await scheduleLeaders(context, attempt)).map(async (nodeId, partition) => {
+    const asked = (await delayLeaders(context, attempt)).map(async (nodeId, partition) => {
       const request = { partition, topicId: null, after: null, limit: 0, countsStranded: true };
       return (await context.client.request(leading(nodeId), "listScheduled", request, attempt))
         .body;

@@ -1,7 +1,7 @@
 // Notices a run that stays behind because its options let few handlers work at once. Pure.
 
+import type { Agenda, AgendaOptions } from "./agenda.js";
 import { OPEN_RECORDS_MAX, type RunLimit, SLOW_PREFETCH_SHARE } from "./run-capacity.js";
-import type { RunSchedule, RunScheduleOptions } from "./run-schedule.js";
 
 /** A shorter backlog is an ordinary burst. */
 const BACKLOG_RECORDS = 500;
@@ -20,36 +20,36 @@ const limitTexts: Readonly<Record<RunLimit, string>> = {
 };
 
 export class RunAdvice {
-  readonly #schedule: RunSchedule;
-  readonly #options: Pick<RunScheduleOptions, "concurrency" | "orderBy">;
+  readonly #agenda: Agenda;
+  readonly #options: Pick<AgendaOptions, "concurrency" | "orderBy">;
   /** The records that have ended since none was left. */
   #streak = 0;
 
-  constructor(schedule: RunSchedule, options: Pick<RunScheduleOptions, "concurrency" | "orderBy">) {
-    this.#schedule = schedule;
+  constructor(agenda: Agenda, options: Pick<AgendaOptions, "concurrency" | "orderBy">) {
+    this.#agenda = agenda;
     this.#options = options;
   }
 
   /** Call it after each record. */
   count(): void {
-    this.#streak = this.#schedule.startableCount === 0 ? 0 : this.#streak + 1;
+    this.#streak = this.#agenda.startableCount === 0 ? 0 : this.#streak + 1;
   }
 
   /** A handler that awaits nothing is never found at work, and gains nothing from concurrency. */
   get text(): string | undefined {
     const { concurrency, orderBy } = this.#options;
-    const { blocked } = this.#schedule;
+    const { blocked } = this.#agenda;
     if (blocked !== undefined) {
       const { limit, state } = blocked;
       return `Records of ${state.topic}-${state.partition} wait although handlers are free, because ${limitTexts[limit]}`;
     }
-    if (this.#streak < BACKLOG_RECORDS || this.#schedule.busyCount === 0) {
+    if (this.#streak < BACKLOG_RECORDS || this.#agenda.busyCount === 0) {
       return undefined;
     }
     if (concurrency === 1) {
       return ONE_HANDLER;
     }
-    return orderBy === "partition" && this.#schedule.hasFreeHandler
+    return orderBy === "partition" && this.#agenda.hasFreeHandler
       ? ONE_FOR_EACH_PARTITION
       : undefined;
   }

@@ -5,11 +5,11 @@
 import { abortedError, underSignal } from "@millrace/client-core";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { stopReasons } from "../attempts/stop-reasons.js";
+import type { Agenda } from "./agenda.js";
 import type { GroupJournal } from "./group-journal.js";
-import type { RunSchedule } from "./run-schedule.js";
 
 export interface RunEndingOptions {
-  readonly schedule: RunSchedule;
+  readonly agenda: Agenda;
   readonly journal: GroupJournal | undefined;
   /** Aborts when the run ends. */
   readonly stop: AbortSignalLike;
@@ -30,9 +30,9 @@ export class RunEnding {
    * @throws MillraceError why the positions can never be committed; `ABORTED`
    */
   async step(): Promise<boolean> {
-    const { journal, schedule, stop } = this.#options;
-    const isOpen = [...schedule.unfinished()].some(({ isLeaving }) => !isLeaving);
-    if (isOpen || schedule.busyCount > 0) {
+    const { journal, agenda, stop } = this.#options;
+    const isOpen = [...agenda.unfinished()].some(({ isLeaving }) => !isLeaving);
+    if (isOpen || agenda.busyCount > 0) {
       await this.#options.nextChange();
     } else if (journal?.isBehind === true) {
       await underSignal(journal.catchUp(), stop);

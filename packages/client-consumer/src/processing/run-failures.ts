@@ -8,6 +8,7 @@ import { isHung } from "../attempts/stop-reasons.js";
 import { matchesPattern } from "../group-options.js";
 import { NO_RESULT, type Result } from "../partitions/held-results.js";
 import type { PartitionState } from "../partitions/partition-state.js";
+import type { Agenda } from "./agenda.js";
 import { type DeadLetterOfficeOptions, DeadLetterWriter } from "./dead-letter-writer.js";
 import { deadLetterHeaders } from "./dead-letters.js";
 import { splitFailed } from "./failed-lists.js";
@@ -15,12 +16,11 @@ import { FailureLog } from "./failure-log.js";
 import { type Fate, fateOf, isUnfit, type RetryPolicy, retryPolicy } from "./fate.js";
 import type { RunContext } from "./run-context.js";
 import type { RunConfig } from "./run-options.js";
-import type { RunSchedule } from "./run-schedule.js";
 import { countAttempt, isList, type RunTask } from "./run-task.js";
 
 export interface FailingRun extends Pick<DeadLetterOfficeOptions, "outlet"> {
   readonly config: Pick<RunConfig, "deadLetter" | "retry">;
-  readonly schedule: RunSchedule;
+  readonly agenda: Agenda;
   /** The context for the functions of `retry`. */
   readonly inContext: InContext;
   /** Aborts when the run ends. */
@@ -71,10 +71,10 @@ export class RunFailures {
     const { generation, partitionState } = task;
     if (error instanceof AttemptStopped) {
       task.attempts -= isCounted ? 1 : 0;
-      this.#run.schedule.fail(task);
+      this.#run.agenda.fail(task);
     } else if (partitionState.generation !== generation || partitionState.isLeaving) {
       // Another member gets the record, or the consumer was sent elsewhere.
-      this.#run.schedule.fail(task);
+      this.#run.agenda.fail(task);
     } else {
       if (!isCounted) {
         countAttempt(task, this.#context.runtime.clock.monotonicMs());
@@ -101,11 +101,11 @@ export class RunFailures {
     const told = parts === undefined ? fate : ({ kind: "retry", delayMs: 0 } as const);
     this.#context.onFailed(this.log.report({ record, attempts, error, fate: told }));
     if (parts !== undefined) {
-      this.#run.schedule.split(task, parts);
+      this.#run.agenda.split(task, parts);
     } else if (fate.kind === "retry") {
       this.#tryAgain(task, fate.delayMs);
     } else if (topic === undefined) {
-      this.#run.schedule.fail(task);
+      this.#run.agenda.fail(task);
       this.#run.onFinal(error);
     } else {
       await this.#giveUp(task, topic, error);
@@ -129,7 +129,7 @@ export class RunFailures {
     if (retry !== undefined || topic !== undefined) {
       await this.#context.journal?.store(partitionState);
     }
-    this.#run.schedule.fail(task);
+    this.#run.agenda.fail(task);
   }
 
   async #giveUp(task: RunTask, topic: string, error: unknown): Promise<void> {
@@ -142,11 +142,11 @@ export class RunFailures {
 
   async bury(task: RunTask, topic: string, error: unknown): Promise<void> {
     // The handler serves others meanwhile.
-    this.#run.schedule.setAside(task);
+    this.#run.agenda.setAside(task);
     this.#run.onRoom(task.partitionState);
     const buried = await this.deadLetters.bury(topic, task, error);
     if (buried === undefined) {
-      return this.#run.schedule.fail(task);
+      return this.#run.agenda.fail(task);
     }
     this.#run.finish(task, buried.sent);
     // At once: otherwise the record would fail again after a crash, and have two dead letters.
@@ -181,14 +181,14 @@ export class RunFailures {
 
   #tryAgain(task: RunTask, delayMs: number): void {
     const nowMs = jobClock(this.#context.runtime.clock).monotonicMs();
-    this.#run.schedule.rest(task, nowMs + delayMs);
+    this.#run.agenda.rest(task, nowMs + delayMs);
     this.#wakeResting();
   }
 
   #wakeResting(): void {
     const clock = jobClock(this.#context.runtime.clock);
     const nowMs = clock.monotonicMs();
-    const nextMs = this.#run.schedule.wake(nowMs);
+    const nextMs = this.#run.agenda.wake(nowMs);
     this.#timer?.cancel();
     if (nextMs !== undefined && !this.#run.stop.aborted) {
       const onTime = (): void => {

@@ -1,7 +1,7 @@
-// Gathers the records of `runBatches` into lists, between the intake and the schedule. A list is one
-// task of the schedule, so it gets a record's retries, signal and commit, and a record costs little.
+// Gathers the records of `runBatches` into lists, between the intake and the agenda. A list is one
+// task of the agenda, so it gets a record's retries, signal and commit, and a record costs little.
 //
-// A partition has one list in the schedule, and gathers the next one meanwhile. That one follows when
+// A partition has one list in the agenda, and gathers the next one meanwhile. That one follows when
 // it is full or has lingered, and grows until then.
 
 import type { Offset } from "@millrace/protocol";
@@ -9,11 +9,11 @@ import type { Clock, Timer } from "@millrace/runtime";
 import { ConsumerRecord } from "../consumer-record.js";
 import type { Expiry } from "../expiry.js";
 import type { PartitionState } from "../partitions/partition-state.js";
+import type { Agenda } from "./agenda.js";
 import type { GroupJournal } from "./group-journal.js";
 import type { RunRoomOptions } from "./run-capacity.js";
 import type { RecordSink } from "./run-intake.js";
 import type { ListLimits } from "./run-options.js";
-import type { RunSchedule } from "./run-schedule.js";
 import type { RunTask } from "./run-task.js";
 
 export interface RunListsOptions
@@ -23,7 +23,7 @@ export interface RunListsOptions
   /** The attempts of a whole list. Infinite without a topic for dead letters. */
   readonly maxAttempts: number;
   readonly clock: Pick<Clock, "monotonicMs" | "setTimer">;
-  readonly schedule: RunSchedule;
+  readonly agenda: Agenda;
   /** The partition's list has lingered. */
   onDue(state: PartitionState): void;
 }
@@ -90,8 +90,8 @@ export class RunLists implements RecordSink {
   }
 
   skip(state: PartitionState, record: ConsumerRecord): void {
-    this.#schedule(this.#listOf(state));
-    this.#options.schedule.skip(state, record);
+    this.#agenda(this.#listOf(state));
+    this.#options.agenda.skip(state, record);
   }
 
   readTo(state: PartitionState, offset: Offset): void {
@@ -99,7 +99,7 @@ export class RunLists implements RecordSink {
     if (list.records.length > 0) {
       list.readTo = offset;
     } else {
-      this.#options.schedule.readTo(state, offset);
+      this.#options.agenda.readTo(state, offset);
     }
   }
 
@@ -107,8 +107,8 @@ export class RunLists implements RecordSink {
   release(state: PartitionState): void {
     const list = this.#lists.get(state);
     const isReady = list !== undefined && (list.isDue || state.isAtStop || this.#isFull(list));
-    if (isReady && !this.#options.schedule.hasUnfinished(state)) {
-      this.#schedule(list);
+    if (isReady && !this.#options.agenda.hasUnfinished(state)) {
+      this.#agenda(list);
     }
   }
 
@@ -126,7 +126,7 @@ export class RunLists implements RecordSink {
   /** Schedules all lists, however short they are. */
   flush(): void {
     for (const list of [...this.#lists.values()]) {
-      this.#schedule(list);
+      this.#agenda(list);
     }
   }
 
@@ -135,18 +135,18 @@ export class RunLists implements RecordSink {
   }
 
   #begin(list: OpenList, first: ConsumerRecord, attempts: number): void {
-    const { clock, journal, lingerMs, maxAttempts, maxRecords, schedule } = this.#options;
+    const { clock, journal, lingerMs, maxAttempts, maxRecords, agenda } = this.#options;
     const wasList = attempts > 0 ? journal?.found(list.state)?.isList : undefined;
     list.attempts = attempts;
     if (wasList === true && attempts >= maxAttempts) {
       // Its handler hung in the last attempt, which ended the run before the list could be halved.
-      schedule.beCareful(list.state, first.offset + maxRecords);
+      agenda.beCareful(list.state, first.offset + maxRecords);
       list.attempts = 0;
     }
     list.begunAtMs = clock.monotonicMs();
-    if (wasList === false || schedule.isSuspect(list.state, first.offset)) {
+    if (wasList === false || agenda.isSuspect(list.state, first.offset)) {
       // It may have ended a process, so it runs alone.
-      this.#schedule(list);
+      this.#agenda(list);
     } else {
       list.timer = clock.setTimer(lingerMs, () => {
         list.isDue = true;
@@ -155,13 +155,13 @@ export class RunLists implements RecordSink {
     }
   }
 
-  #schedule(list: OpenList): void {
+  #agenda(list: OpenList): void {
     const { attempts, bytes, generation, readTo, records, state } = list;
     const last = records.at(-1);
     list.timer?.cancel();
     if (last !== undefined && generation === state.generation) {
-      this.#options.schedule.addList(state, records, { attempts, bytes });
-      this.#options.schedule.readTo(state, Math.max(readTo, last.offset + 1));
+      this.#options.agenda.addList(state, records, { attempts, bytes });
+      this.#options.agenda.readTo(state, Math.max(readTo, last.offset + 1));
       this.#open(state);
     }
   }

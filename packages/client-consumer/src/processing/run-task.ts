@@ -1,4 +1,4 @@
-// The state that a run's schedule keeps for each record, lane and partition.
+// The state that a run's agenda keeps for each record, lane and partition.
 
 import type { Offset } from "@millrace/protocol";
 import type { ConsumerRecord } from "../consumer-record.js";
@@ -65,7 +65,7 @@ export interface PartitionProgress {
   slowRecords: number;
   slowBytes: number;
   runningCount: number;
-  /** Records below are under suspicion. See `RunSchedule.beCareful`. */
+  /** Records below are under suspicion. See `Agenda.beCareful`. */
   carefulTo: Offset;
 }
 

@@ -5,8 +5,8 @@ import { underSignal } from "@millrace/client-core";
 import type { Offset } from "@millrace/protocol";
 import type { AbortSignalLike, Clock } from "@millrace/runtime";
 import type { PartitionState } from "../partitions/partition-state.js";
+import type { Agenda } from "./agenda.js";
 import type { GroupJournal } from "./group-journal.js";
-import type { RunSchedule } from "./run-schedule.js";
 
 /**
  * After a member has vanished, this many records are begun between two commits that say how far it
@@ -32,7 +32,7 @@ interface Begun {
 export interface RunWatchOptions {
   readonly clock: Clock;
   readonly journal: GroupJournal | undefined;
-  readonly schedule: RunSchedule;
+  readonly agenda: Agenda;
   /** Whether attempts count: a record may have ended a process. */
   readonly isCounting: boolean;
 }
@@ -52,7 +52,7 @@ export class RunWatch {
 
   /** Call it before the first record of a partition is taken in. */
   async begin(state: PartitionState, signal: AbortSignalLike): Promise<void> {
-    const { isCounting, journal, schedule } = this.#options;
+    const { isCounting, journal, agenda } = this.#options;
     const { generation } = state;
     if (journal === undefined || this.#begun.get(state)?.generation === generation) {
       return;
@@ -61,7 +61,7 @@ export class RunWatch {
     const begunTo = wasRunning ? suspectsTo : Number.POSITIVE_INFINITY;
     this.#begun.set(state, { generation, begunTo, stored: undefined });
     if (isCounting) {
-      schedule.beCareful(state, suspectsTo);
+      agenda.beCareful(state, suspectsTo);
       await underSignal(journal.store(state), signal);
     }
   }

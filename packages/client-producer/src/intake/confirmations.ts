@@ -1,4 +1,4 @@
-// Asks the schedule's leaders which record has a record id, after the id's envelope is stored. The
+// Asks the delay log's leaders which record has a record id, after the id's envelope is stored. The
 // ids that arrive during one request share the next.
 
 import {
@@ -27,7 +27,7 @@ interface Confirmation {
 }
 
 interface TargetPartition {
-  /** The partition of the schedule. */
+  /** The partition of the delay log. */
   readonly partition: number;
   readonly topicId: TopicId;
 }

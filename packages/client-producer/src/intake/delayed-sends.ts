@@ -3,10 +3,10 @@
 // The envelope of a unique job goes to its queue's leader instead.
 
 import {
+  delayedIdOf,
   isMillraceError,
   type MillraceError,
   reasonOf,
-  scheduleIdOf,
   tokenOf,
 } from "@millrace/protocol";
 import { argumentError, deliveryError } from "../batches/delivery-errors.js";
@@ -84,7 +84,7 @@ export class DelayedSends {
         const { deliverAt: timestamp, differs, partition } = first;
         // The first record was not delayed, or the sender's token excludes its key.
         const id =
-          timestamp < 0 ? undefined : scheduleIdOf({ ...first, partition: stored.partition });
+          timestamp < 0 ? undefined : delayedIdOf({ ...first, partition: stored.partition });
         call.resolve({
           ...sent,
           partition,
@@ -130,7 +130,7 @@ export class DelayedSends {
         const { isDelay, timeMs } = schedule;
         const timestamp = isDelay ? stored.timestamp + timeMs : timeMs;
         const token = tokenOf(envelope.key as Uint8Array);
-        const id = stored.offset < 0 ? undefined : scheduleIdOf({ ...stored, token });
+        const id = stored.offset < 0 ? undefined : delayedIdOf({ ...stored, token });
         const sent = { ...stored, topic, partition, offset: -1, timestamp, id };
         if (record.recordId === undefined) {
           call.resolve(sent);

@@ -38,7 +38,7 @@ interface Committed {
 }
 
 /**
- * The schedule judges a delayed record only after the commit, so those take another request. Its
+ * The delay log judges a delayed record only after the commit, so those take another request. Its
  * failure is logged, and does not fail the committed transaction.
  */
 export async function reportDuplicates(

@@ -1,7 +1,7 @@
 // The ids of jobs whose senders chose none. Neither kind enters the index of record ids.
 //
 //   job-PARTITION-OFFSET-STAMP   a job that went straight to its topic
-//   job-PARTITION-TOKEN          a delayed job, by the schedule's partition and its envelope's token
+//   job-PARTITION-TOKEN          a delayed job, by the delay log's partition and its envelope's token
 //
 // Offsets recur after a restore and in every other topic. The stamp therefore holds the record's
 // timestamp and a hash of the topic's name. A delayed job has no offset when it is sent, so its id
@@ -10,7 +10,7 @@
 import { createTextEncoder } from "@millrace/runtime";
 import { murmur2 } from "../bytes/murmur2.js";
 import type { Offset, TimestampMs } from "../ids.js";
-import type { ScheduleId } from "./schedule-id.js";
+import type { DelayedId } from "./delayed-id.js";
 
 /** The record of a job. With the timestamp, it is the same record in every copy of the topic. */
 export interface JobRecord {
@@ -55,11 +55,11 @@ export function parseJobRecord(topic: string, jobId: string): JobRecord | undefi
   return Number.isSafeInteger(timestamp) && jobIdAt(record) === jobId ? record : undefined;
 }
 
-export const delayedJobId = ({ partition, token }: Omit<ScheduleId, "offset">): string =>
+export const delayedJobId = ({ partition, token }: Omit<DelayedId, "offset">): string =>
   `job-${partition}-${token}`;
 
-/** Returns the id for the schedule's requests, which find such a job by its token alone. */
-export function parseDelayedJobId(jobId: string): ScheduleId | undefined {
+/** Returns the id for the delay log's requests, which find such a job by its token alone. */
+export function parseDelayedJobId(jobId: string): DelayedId | undefined {
   const [, partition, token] = /^job-(\d{1,4})-([\da-f]{16})$/.exec(jobId) ?? [];
   return token === undefined ? undefined : { partition: Number(partition), offset: 0, token };
 }

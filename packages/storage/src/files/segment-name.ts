@@ -15,7 +15,7 @@ export const PRODUCER_SNAPSHOT_SUFFIX = ".producer-state";
 /** Kafka's: see kafka-producer-snapshot.ts. */
 export const KAFKA_SNAPSHOT_SUFFIX = ".snapshot";
 /** The broker saves its index of the delayed records in such files. They can be rebuilt. */
-export const SCHEDULE_INDEX_SUFFIX = ".schedule-index";
+export const DELAY_INDEX_SUFFIX = ".schedule-index";
 /** Added to a file that is no longer part of the log and waits for its last reader. */
 export const DELETED_SUFFIX = ".deleted";
 /** Added to a file that is being written and becomes real by a rename. */

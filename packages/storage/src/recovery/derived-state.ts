@@ -1,6 +1,6 @@
 // Removes what was derived from a log while some of its records could not be read.
 
-import { isRunFileName, SCHEDULE_INDEX_SUFFIX } from "../files/segment-name.js";
+import { DELAY_INDEX_SUFFIX, isRunFileName } from "../files/segment-name.js";
 import type { SegmentLocation } from "../segment/segment-indexes.js";
 import { removeSnapshotsBeyond } from "../state/producer-snapshots.js";
 
@@ -15,7 +15,7 @@ export async function removeDerived(
   const { directory, fileSystem } = location;
   await removeSnapshotsBeyond(location, firstLostOffset);
   for (const { name } of await fileSystem.readDirectory(directory)) {
-    if (isRunFileName(name) || name.endsWith(SCHEDULE_INDEX_SUFFIX)) {
+    if (isRunFileName(name) || name.endsWith(DELAY_INDEX_SUFFIX)) {
       await fileSystem.removeFile(`${directory}/${name}`);
     }
   }

@@ -156,7 +156,7 @@ it("a mirror keeps its copy of a deleted topic, until that is deleted too", () =
     await standby.until(() => !onDisks(standby).join().includes("profiles-0"));
   }));
 
-it("a delivered record leaves the schedule within a day", () =>
+it("a delivered record leaves the delay log within a day", () =>
   World.run(
     async (world) => {
       const { prod, simulation } = world;

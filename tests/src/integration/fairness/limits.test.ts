@@ -44,7 +44,7 @@ it("refuses delayed records beyond the limit, until some are cancelled", () =>
     limited({ delayedRecords: 2 }),
   ));
 
-it("lets the delayed records of one topic use the room of all partitions of the schedule", () =>
+it("lets the delayed records of one topic use the room of all partitions of the delay log", () =>
   World.run(
     async ({ prod }) => {
       await prod.admin.createTopic("mail", { partitions: 1 });

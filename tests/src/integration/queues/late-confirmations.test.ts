@@ -134,7 +134,7 @@ it("finishes full deliveries of duplicates with the longest ids", () =>
     expect(await client.queue(reports).counts()).toMatchObject({ delayed: 0, waiting: 8_500 });
   }));
 
-it("warns if the schedule does not show what has become of the job", () =>
+it("warns if the delay log does not show what has become of the job", () =>
   simulated(async ({ client, connect, warnings }) => {
     const sender = confirmingAfter(connect(), async (request) => {
       await client.queue(reports).cancel(id);

@@ -78,7 +78,7 @@ it("concurrent adds share their requests", () =>
     expect(requests).toBe(1);
   }));
 
-it("the schedule refuses a write that arrives after the next check", () => {
+it("the delay log refuses a write that arrives after the next check", () => {
   const held = [];
   const planted = betweenBrokers("storeDelayedJobs", (send) => held.push(send) && lost());
   return simulated(

@@ -28,7 +28,7 @@ async function heldBy(site) {
   return count;
 }
 
-it.each([1, 3])("leave the schedule of %i brokers, and return with a restore", (nodes) =>
+it.each([1, 3])("leave the delay log of %i brokers, and return with a restore", (nodes) =>
   World.run(
     async ({ prod, simulation }) => {
       await prod.admin.createTopics([{ name: topic }, { name: "other" }]);

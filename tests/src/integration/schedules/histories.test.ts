@@ -79,7 +79,7 @@ it("survive a restore of the cluster", () =>
     await expectFilled(site, id);
   }));
 
-it("count a delivery that had arrived at the backup, although the schedule did not know it", () => {
+it("count a delivery that had arrived at the backup, although the delay log did not know it", () => {
   const { sendTo } = InternalProducer.prototype;
   const hanging = vi.spyOn(InternalProducer.prototype, "sendTo");
   hanging.mockImplementation(async function (...parameters) {

@@ -16,7 +16,7 @@ import type { LeaderStandings } from "../../fitness/leader-check.js";
 import { historyOf } from "../../history/topic-history.js";
 import type { Access } from "../../security/access.js";
 import { createdTopicsOf, keepingQueues } from "../queues/shared.js";
-import { OwnSchedule } from "../scheduling/shared.js";
+import { OwnDelayLog } from "../scheduling/shared.js";
 import { entryOf, isOriginal } from "./phases.js";
 import type { MirrorBroker } from "./services.js";
 import {
@@ -176,7 +176,7 @@ export async function blockSource(
   }
   if (handOver.length > 0 || topicIds.length === 0) {
     if (isOwn && handOver.length > 0) {
-      await new OwnSchedule(services, topicIds).handOver(handOver);
+      await new OwnDelayLog(services, topicIds).handOver(handOver);
     } else if (isOwn) {
       await removeMirror(services, existing);
     }

@@ -1,20 +1,20 @@
 // The parts of a scheduler that its helpers share.
 
 import type { Offset, TopicId } from "@millrace/protocol";
-import type { ScheduleCounts, SchedulerServices, Spool } from "./delivery/spool.js";
-import type { ScheduleLog } from "./log/schedule-log.js";
-import type { ScheduleIndex } from "./replica/schedule-index.js";
+import type { DelayCounts, SchedulerServices, Spool } from "./delivery/spool.js";
+import type { DelayLog } from "./log/delay-log.js";
+import type { DelayIndex } from "./replica/delay-index.js";
 import type { Loser } from "./waiting/conflicts.js";
 import type { Section } from "./waiting/section.js";
 import type { WaitingRecords } from "./waiting/waiting-records.js";
 
 export interface SchedulerContext {
   readonly services: SchedulerServices;
-  readonly log: ScheduleLog;
-  readonly index: ScheduleIndex;
+  readonly log: DelayLog;
+  readonly index: DelayIndex;
   /** Those of the index. */
   readonly waiting: WaitingRecords;
-  readonly counts: ScheduleCounts;
+  readonly counts: DelayCounts;
   /** Counts a record that will not be delivered. */
   count(topicId: TopicId, outcome: NonNullable<Loser["outcome"]>): void;
   /** Returns undefined for an entry that has left the index. */

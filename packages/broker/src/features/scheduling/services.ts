@@ -13,6 +13,6 @@ export type SchedulingBroker = Needs<
 
 const TIMEOUT_MS = 20_000;
 
-/** Bounds a request's wait for the schedule's replicas. @throws MillraceError `REQUEST_TIMED_OUT` */
+/** Bounds a request's wait for the delay log's replicas. @throws MillraceError `REQUEST_TIMED_OUT` */
 export const inTime = <T>({ runtime }: SchedulingBroker, work: Promise<T>): Promise<T> =>
   within(runtime.clock, TIMEOUT_MS, work);

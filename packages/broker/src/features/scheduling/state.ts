@@ -1,15 +1,15 @@
 import { SCHEDULED_TOPIC } from "@millrace/protocol";
 import type { FeatureState, Switch, SwitchedTopic } from "../feature-state.js";
 import { withLateDeliveries } from "./mirroring/late-deliveries.js";
-import { OwnSchedule } from "./mirroring/own-schedule.js";
+import { OwnDelayLog } from "./mirroring/own-delay-log.js";
 import { loadDelayed } from "./restore/load-delayed.js";
-import { finishArrived } from "./restore/restored-schedule.js";
+import { finishArrived } from "./restore/restored-delay-log.js";
 
 const scheduleOf = (
   mirror: Switch,
   topics: readonly SwitchedTopic[] = mirror.topics("copying"),
-): OwnSchedule =>
-  new OwnSchedule(
+): OwnDelayLog =>
+  new OwnDelayLog(
     mirror,
     topics.map(({ topic }) => topic.topicId),
   );

@@ -2,7 +2,7 @@
 
 import type { ScheduledAdmin, ScheduledName } from "@millrace/client-admin";
 import { formatMoment, quoteInput } from "@millrace/client-core";
-import { parseScheduleId } from "@millrace/protocol";
+import { parseDelayedId } from "@millrace/protocol";
 import { counted } from "@millrace/runtime";
 import { type Command, Option } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
@@ -35,7 +35,7 @@ async function changeAll(
   { apply, ids, verb }: Change,
 ): Promise<void> {
   const { json, topic } = options;
-  const malformed = ids.find((id) => parseScheduleId(id) === undefined);
+  const malformed = ids.find((id) => parseDelayedId(id) === undefined);
   if (topic === undefined && malformed !== undefined) {
     throw usageError(
       `Expected the id of a delayed record, such as 2-17, got ${quoteInput(malformed)}. A record id needs --topic.`,

@@ -7,7 +7,7 @@ import {
   jobChanges,
   LISTED_JOBS_MAX,
   MillraceError,
-  parseScheduleId,
+  parseDelayedId,
 } from "@millrace/protocol";
 import { type AdminContext, type CallOptions, call } from "../../calls/call.js";
 import { leaderOfJobs, partitionOfJobs, partitionsOfQueue } from "../queue-jobs.js";
@@ -61,7 +61,7 @@ export async function changeJobs(
   if (jobs.length > 1) {
     await checkPartitions(jobChange.newContext, stored, options);
   }
-  // The schedule knows no queues, so it would not notice a misspelt name or another queue's topic.
+  // The delay log knows no queues, so it would not notice a misspelt name or another queue's topic.
   for (const topic of new Set(delayed.map((job) => job.topic))) {
     await partitionsOfQueue(jobChange.newContext(), jobChange.groupId, { ...options, topic });
   }
@@ -142,7 +142,7 @@ export async function changeDelayed(
   { id, topic }: ChosenDelayedJob,
   options: CallOptions,
 ): Promise<boolean> {
-  const record = parseScheduleId(id);
+  const record = parseDelayedId(id);
   const effect =
     change === "remove" ? { time: null, isRemoval: true } : { time: { isDelay: true, timeMs: 0 } };
   const isChanged =

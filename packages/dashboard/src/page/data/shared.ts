@@ -32,7 +32,7 @@ export {
   deadLetterTopicOf,
   delayedJobId,
   headersOfOneSend,
-  parseScheduleId,
+  parseDelayedId,
   pasteable,
 } from "@millrace/protocol";
 export { groupBy } from "@millrace/runtime";

@@ -3,7 +3,7 @@
 import type { QueueJob, ScheduledRecord } from "millrace";
 import { admin } from "../data/cluster.js";
 import { endOf, findScheduled, type JobList, listJobs, queryOf } from "../data/queues.js";
-import { delayedJobId, parseScheduleId } from "../data/shared.js";
+import { delayedJobId, parseDelayedId } from "../data/shared.js";
 import { findRecord } from "../records/find-record.js";
 import { decodedParts } from "../schemas/decoded-records.js";
 import type { DelayedJob, JobSource, StoredJob } from "./job-pages.js";
@@ -42,7 +42,7 @@ export const storedJobs = (
 });
 
 function delayedJobOf(record: ScheduledRecord): DelayedJob {
-  const id = parseScheduleId(record.id);
+  const id = parseDelayedId(record.id);
   return {
     ...record,
     state: "delayed",
@@ -55,7 +55,7 @@ export async function findDelayed(
   topic: string,
   scheduledId: string,
 ): Promise<DelayedJob | undefined> {
-  const id = parseScheduleId(scheduledId);
+  const id = parseDelayedId(scheduledId);
   const found =
     id && (await findScheduled(queryOf("").context, { topic, id, withValue: true }, {}));
   return (

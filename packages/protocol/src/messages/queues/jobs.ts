@@ -78,7 +78,7 @@ export const findJobResponse = withOptional<"run" | "delayedValue" | "content">(
     record: nullable(tuple({ partition: count, offset, timestamp: safeInteger })),
     /** The state of a job that has reached its topic. */
     job: nullable(listedJob),
-    /** A job that waits in the schedule. */
+    /** A job that waits in the delay log. */
     delayed: nullable(
       withOptional<"key" | "priority">()(
         map({
@@ -312,7 +312,7 @@ export const leaderJob = withOptional<"replayOf" | "content">()(
     isForgotten: boolean,
     /** The record's id or token was copied from another record. */
     isCopy: boolean,
-    /** The schedule has written the record. */
+    /** The delay log has written the record. */
     isDelivery: boolean,
     /** The record is a replay that addresses this group. */
     isReplay: boolean,

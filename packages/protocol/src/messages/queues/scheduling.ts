@@ -154,7 +154,7 @@ export const confirmScheduledResponse = withOptional<"isUnchecked">()(
         }),
       ),
     ),
-    /** A leader of the topic has not told in time whether it has one of the ids, or the schedule no longer shows the outcome of an envelope. */
+    /** A leader of the topic has not told in time whether it has one of the ids, or the delay log no longer shows the outcome of an envelope. */
     isUnchecked: sparse(boolean, false),
   }),
 );

@@ -31,7 +31,7 @@ export const takeMirrorCutResponse = map({
   cutId,
   /** The cut has every record that was acknowledged before this time. */
   timeMs: safeInteger,
-  /** The matching topics that the caller may read, and the coordinators' logs and the schedule. */
+  /** The matching topics that the caller may read, and the coordinators' logs and the delay log. */
   topics: array(
     map({
       name: topicName,
@@ -103,7 +103,7 @@ export const readMirrorCutResponse = withOptional<"shortenedQueues">()(
     positions: array(sourceCutPosition, ENTRIES_MAX),
     /** The positions that count if their producer is committing. */
     pending: array(tuple({ producerId: integer(0), position: sourceCutPosition }), ENTRIES_MAX),
-    /** The deliveries that were in flight, with their partition of the schedule. */
+    /** The deliveries that were in flight, with their partition of the delay log. */
     deliveries: array(map({ ...deliveryFields, schedulePartition: count, tokens }), ENTRIES_MAX),
     /** The newest deliveries that the partitions had. */
     delivered: array(tuple(deliveryFields), ENTRIES_MAX),
@@ -115,7 +115,7 @@ export const readMirrorCutResponse = withOptional<"shortenedQueues">()(
   }),
 );
 
-/** A partition of the schedule at a cut. */
+/** A partition of the delay log at a cut. */
 export const scheduleEnd = map({
   stableOffset: integer(0),
   endOffset: integer(0),

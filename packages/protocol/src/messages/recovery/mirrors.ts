@@ -223,7 +223,7 @@ export const describeMirrorSourceResponse = withOptional<"keptRetention" | "queu
             sourceTopicId: topicId,
             cuts: offsets,
             aborted: array(abortedAtPromotion),
-            /** By partition of the schedule: the delayed records that the mirror has taken over. */
+            /** By partition of the delay log: the delayed records that the mirror has taken over. */
             handOver: sparse<readonly Infer<typeof scheduleEnd>[]>(array(scheduleEnd), []),
             /** The subjects that the promoted mirror copied. */
             schemas: sparse<Infer<typeof schemaScope> | undefined>(schemaScope, undefined),
@@ -256,7 +256,7 @@ export const blockMirrorSourceRequest = map({
   revision: integer(0),
   /** The topics to make read-only; none: the block ends. */
   topicIds: array(topicId),
-  /** By partition of the schedule: the delayed records that the promoted mirror delivers. */
+  /** By partition of the delay log: the delayed records that the promoted mirror delivers. */
   handOver: sparse<readonly Infer<typeof scheduleEnd>[]>(array(scheduleEnd), []),
 });
 

@@ -85,7 +85,7 @@ const without = (list: readonly number[], item: number): number[] =>
 
 export const describe = (jobs: Jobs): string =>
   jobs
-    .map(({ name, partition, state }) => `${name} ${state} in ${partition ?? "the schedule"}`)
+    .map(({ name, partition, state }) => `${name} ${state} in ${partition ?? "the delay log"}`)
     .join(", ");
 
 /** Returns the orders, and all that follow from them without the end of a step. */

@@ -3,7 +3,7 @@
 
 import { groupBy } from "@millrace/runtime";
 import type { StoredCut, StoredTopic } from "../../../cuts/stored-cut.js";
-import type { OwnSchedule, WaitingCopy } from "../../scheduling/shared.js";
+import type { OwnDelayLog, WaitingCopy } from "../../scheduling/shared.js";
 import { addSchemaIds, type SchemaId } from "../schemas/record-ids.js";
 import type { SchemaFollower } from "../schemas/schema-follower.js";
 import type { CutState, RemoteCut } from "../sources/remote-cut.js";
@@ -39,7 +39,7 @@ async function admitSchemas(
 }
 
 export async function copyDelayed(
-  own: OwnSchedule,
+  own: OwnDelayLog,
   copy: DelayedCopy,
 ): Promise<StoredCut["schedule"]> {
   const { arrival, known, number, previous, remote, state } = copy;

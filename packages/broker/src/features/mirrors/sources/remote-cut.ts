@@ -4,7 +4,7 @@ import type { ClusterClient } from "@millrace/client-core";
 import type { NodeId, RequestOf, ResponseOf } from "@millrace/protocol";
 import { SCHEDULED_TOPIC } from "@millrace/protocol";
 import { partitionKey } from "../../../util/partition-map.js";
-import type { ScheduleChanges, ScheduleEnd } from "../../scheduling/shared.js";
+import type { DelayChanges, DelayLogEnd } from "../../scheduling/shared.js";
 
 type Taken = ResponseOf<"takeMirrorCut">;
 type Reading = ResponseOf<"readMirrorCut">;
@@ -19,7 +19,7 @@ export interface CutState {
   readonly positions: Reading["positions"];
   /** The queues whose positions the source has shortened. */
   readonly shortenedQueues: readonly string[];
-  /** The deliveries whose records wait in the schedule although their target has them. */
+  /** The deliveries whose records wait in the delay log although their target has them. */
   readonly arrived: Reading["deliveries"];
 }
 
@@ -80,10 +80,10 @@ export class RemoteCut {
     };
   }
 
-  /** Iterates over the changes of a partition of the schedule, from an offset to the cut. */
+  /** Iterates over the changes of a partition of the delay log, from an offset to the cut. */
   async *changes(
-    request: RequestOf<"readMirrorSchedule"> & { readonly end: ScheduleEnd },
-  ): AsyncGenerator<ScheduleChanges> {
+    request: RequestOf<"readMirrorSchedule"> & { readonly end: DelayLogEnd },
+  ): AsyncGenerator<DelayChanges> {
     const nodeId = this.schedule?.partitions[request.partition]?.leaderId ?? -1;
     for (let { offset } = request; offset < request.end.endOffset; ) {
       const page = { ...request, offset };

@@ -5,7 +5,7 @@ import type { NodeId, ResponseOf } from "@millrace/protocol";
 import type { SendFetch } from "../../../history/epoch-ends.js";
 import type { GroupOffset } from "../../cluster-requests.js";
 import type { QueueDefaults } from "../../queues/shared.js";
-import type { ScheduleEnd } from "../../scheduling/shared.js";
+import type { DelayLogEnd } from "../../scheduling/shared.js";
 import type { RemoteCut } from "./remote-cut.js";
 
 type DescribedTopic = ResponseOf<"describeMirrorSource">["topics"][number];
@@ -84,7 +84,7 @@ export interface Source {
   block?(
     mirror: Mirror,
     topicIds: readonly string[],
-    handOver?: readonly ScheduleEnd[],
+    handOver?: readonly DelayLogEnd[],
   ): Promise<void>;
   /** Takes a cut of the mirror's topics. The caller must release it. */
   takeCut?(): Promise<RemoteCut>;

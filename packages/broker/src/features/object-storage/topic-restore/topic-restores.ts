@@ -107,7 +107,7 @@ export class TopicRestores {
   }
 
   /**
-   * A part of the schedule reads every topic's delayed records twice, so those parts take turns.
+   * A part of the delay log reads every topic's delayed records twice, so those parts take turns.
    * Groups wait until the records are loaded, because a queue stores the leader epoch of that moment.
    */
   #mayStart(partition: Partition, isLoaded: boolean): boolean {

@@ -17,7 +17,7 @@ import {
 import { groupBy } from "@millrace/runtime";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import { headerText } from "../../../util/header-text.js";
-import { askNode, leaderOf, scheduleTopic } from "../answers/job/peer-requests.js";
+import { askNode, delayLogTopic, leaderOf } from "../answers/job/peer-requests.js";
 import type { QueueReader } from "../answers/job/queue-reader.js";
 import { countDelayed } from "../requests/jobs/sweep-jobs.js";
 import { PeerLog, spansOf } from "./peer-log.js";
@@ -57,7 +57,7 @@ async function findDelayed(
   jobIds: readonly string[],
 ): Promise<Set<string>> {
   const delayed = new Set<string>();
-  const schedule = scheduleTopic(broker);
+  const schedule = delayLogTopic(broker);
   if (schedule && (jobIds.length < COUNTED_IDS_MIN || (await countDelayed(broker, topic)) > 0)) {
     await inParallel(jobIds, async (recordId) => {
       const partition = partitionForKey(textBytes(recordId), schedule.partitions.length);
@@ -91,7 +91,7 @@ export class JobHistory {
   /** Also sets `isLost` in the places of the failed jobs. */
   static async of(reader: QueueReader, byId: ById): Promise<JobHistory> {
     const own = [...byId].filter(([, [job]]) => job?.hasOwnId);
-    // A job moves from the schedule to its topic, so this order cannot miss it.
+    // A job moves from the delay log to its topic, so this order cannot miss it.
     const delayed = await findDelayed(
       reader,
       own.map(([jobId]) => jobId),

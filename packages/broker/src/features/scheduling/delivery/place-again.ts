@@ -5,7 +5,7 @@ import type { Offset } from "@millrace/protocol";
 import type { InternalTopicServices } from "../../../partitions/internal-topic.js";
 import { partitionCountOf } from "../../../partitions/record-ids/other-partitions.js";
 import type { PartitionName } from "../../../util/partition-map.js";
-import { type ScheduleLog, tombstoneOf } from "../log/schedule-log.js";
+import { type DelayLog, tombstoneOf } from "../log/delay-log.js";
 import {
   type Entry,
   enclose,
@@ -19,7 +19,7 @@ import type { WaitingRecords } from "../waiting/waiting-records.js";
 import { partitionAmong } from "./delivered-form.js";
 
 interface Parts {
-  readonly log: ScheduleLog;
+  readonly log: DelayLog;
   readonly services: InternalTopicServices;
   readonly waiting: WaitingRecords;
 }

@@ -1,11 +1,11 @@
-// The entries of one partition of the schedule by name. Producers append sends and cancellations
+// The entries of one partition of the delay log by name. Producers append sends and cancellations
 // unconditionally, and `settle` gives them their effect once they are committed.
 
 import type { Offset } from "@millrace/protocol";
 import { sameBytes } from "../../../util/same-bytes.js";
 import type { SchedulerContext } from "../context.js";
+import { tombstoneOf } from "../log/delay-log.js";
 import { tombstoneOfDuplicate } from "../log/dropped-duplicates.js";
-import { tombstoneOf } from "../log/schedule-log.js";
 import {
   type Circumstances,
   type Doubt,

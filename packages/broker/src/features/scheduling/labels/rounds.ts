@@ -5,7 +5,7 @@ import { MillraceError } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
 import { RETRY_PAUSE_MS } from "@millrace/runtime";
 import { inParallel } from "../../../partitions/in-parallel.js";
-import type { ScheduleLog } from "../log/schedule-log.js";
+import type { DelayLog } from "../log/delay-log.js";
 
 /** The second half of a request. Of the plans with one `subject`, a round carries out only one. */
 export interface Plan<T> {
@@ -26,12 +26,12 @@ interface Request {
 
 export class Rounds {
   readonly #runtime: Pick<ServerRuntime, "clock" | "stalls">;
-  readonly #log: ScheduleLog;
+  readonly #log: DelayLog;
   readonly #upkeep: Upkeep;
   readonly #queue: Request[] = [];
   #isRunning = false;
 
-  constructor(runtime: Pick<ServerRuntime, "clock" | "stalls">, log: ScheduleLog, upkeep: Upkeep) {
+  constructor(runtime: Pick<ServerRuntime, "clock" | "stalls">, log: DelayLog, upkeep: Upkeep) {
     this.#runtime = runtime;
     this.#log = log;
     this.#upkeep = upkeep;

@@ -1,4 +1,4 @@
-// A checkpoint of the schedule lists the records that still wait. Compaction removes tombstones
+// A checkpoint of the delay log lists the records that still wait. Compaction removes tombstones
 // after a day, so a replica that was away for longer keeps envelopes whose tombstones it never
 // gets. It always gets the latest checkpoint. A start without a saved index also loads from it (live-records.ts).
 //
@@ -10,7 +10,7 @@
 import { array, type Infer, integer, map, type Offset, sparse } from "@millrace/protocol";
 import type { WaitingRecords } from "../waiting/waiting-records.js";
 
-/** A checkpoint of this many offsets fits into one batch of the schedule. */
+/** A checkpoint of this many offsets fits into one batch of the delay log. */
 export const CHECKPOINT_OFFSETS_MAX = 100_000;
 
 const waitingOffsets = array(integer(0), CHECKPOINT_OFFSETS_MAX);

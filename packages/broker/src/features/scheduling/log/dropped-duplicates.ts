@@ -16,7 +16,7 @@ import {
   uuid,
 } from "@millrace/protocol";
 import { type EntryHead, type NewRecord, originOf } from "../waiting/entry.js";
-import { tombstoneWith } from "./schedule-log.js";
+import { tombstoneWith } from "./delay-log.js";
 
 const DUPLICATE_HEADER = "duplicate";
 
@@ -74,7 +74,7 @@ export function dropIn({ headers }: DecodedRecord): Drop | undefined {
   }
   const { body, type, version } = openRecordValue(value);
   if (type !== dropKind.type || version > dropKind.version) {
-    throw new MillraceError("UNSUPPORTED_VERSION", "a newer release wrote the schedule");
+    throw new MillraceError("UNSUPPORTED_VERSION", "a newer release wrote the delay log");
   }
   return body.as(dropKind.body, "duplicate");
 }

@@ -1,4 +1,4 @@
-// Lets a start skip the schedule's history, which is mostly a day of tombstones. Before the end of
+// Lets a start skip the delay log's history, which is mostly a day of tombstones. Before the end of
 // the last whole checkpoint, it reads only the records that the checkpoint lists.
 
 import type { Offset } from "@millrace/protocol";

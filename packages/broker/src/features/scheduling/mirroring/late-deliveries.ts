@@ -18,8 +18,8 @@ import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed
 import { STORED } from "../../../partitions/partition.js";
 import { headerText } from "../../../util/header-text.js";
 import type { Switch } from "../../feature-state.js";
-import { digestOf } from "../copies/schedule-copies.js";
-import type { OwnSchedule } from "./own-schedule.js";
+import { digestOf } from "../copies/delay-copies.js";
+import type { OwnDelayLog } from "./own-delay-log.js";
 
 interface Deliveries {
   /** The number of delivered records with each digest. */
@@ -32,7 +32,7 @@ interface Deliveries {
 /** Returns the cut with those records among its finished ones. Needs the pass's progress. */
 export async function withLateDeliveries(
   pass: Switch,
-  own: OwnSchedule,
+  own: OwnDelayLog,
   cut: StoredCut,
 ): Promise<StoredCut> {
   if (cut.schedule.length === 0) {

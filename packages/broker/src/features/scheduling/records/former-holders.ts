@@ -4,9 +4,9 @@
 import type { DecodedRecord, Offset, TopicId } from "@millrace/protocol";
 import { KeyedSemaphore } from "../../../util/keyed-semaphore.js";
 import type { SchedulerContext } from "../context.js";
-import { visitAtCut } from "../copies/schedule-changes.js";
+import { visitAtCut } from "../copies/delay-changes.js";
+import { finishedOffsetOf } from "../log/delay-log.js";
 import { dropIn, type Holder, idHashOf } from "../log/dropped-duplicates.js";
-import { finishedOffsetOf } from "../log/schedule-log.js";
 import { type EntryHead, originOf } from "../waiting/entry.js";
 
 /** Each read takes up to 1 MiB. */

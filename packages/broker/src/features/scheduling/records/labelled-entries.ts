@@ -7,7 +7,7 @@ import type { SchedulerContext } from "../context.js";
 import { Names } from "../labels/names.js";
 import { ReceiptChecks } from "../labels/receipt-checks.js";
 import { Rounds, type Upkeep } from "../labels/rounds.js";
-import { tombstoneOf } from "../log/schedule-log.js";
+import { tombstoneOf } from "../log/delay-log.js";
 import { Schedules } from "../recurring/schedules.js";
 import { Backlog } from "../waiting/backlog.js";
 import { headOf } from "../waiting/entry.js";

@@ -4,7 +4,7 @@
 
 import type { DecodedRecord, Offset } from "@millrace/protocol";
 import type { Clock, Timer } from "@millrace/runtime";
-import type { ScheduleLog } from "../log/schedule-log.js";
+import type { DelayLog } from "../log/delay-log.js";
 import type { DuePosition, WaitingRecords } from "../waiting/waiting-records.js";
 
 /** The most records that are read ahead, as a share of the index. */
@@ -33,7 +33,7 @@ interface ReadAhead<Preview> {
 
 export interface ListingParts<Preview> {
   readonly clock: Clock;
-  readonly log: Pick<ScheduleLog, "read">;
+  readonly log: Pick<DelayLog, "read">;
   readonly waiting: WaitingRecords;
   previewOf(envelope: DecodedRecord): Preview;
 }

@@ -1,4 +1,4 @@
-// Questions to the leader of a delayed record's topic while a client waits. The schedule
+// Questions to the leader of a delayed record's topic while a client waits. The delay log
 // must work while that leader is away, so each question has a short time limit, and may stay unanswered.
 
 import { textBytes } from "@millrace/client-core";

@@ -1,4 +1,4 @@
-// The schedule's part in unique jobs (ADR 59). The queue's leader decides: it asks which ids have a
+// The delay log's part in unique jobs (ADR 59). The queue's leader decides: it asks which ids have a
 // delayed job, and may then store new ones. Each question fences the writes of the questions before it,
 // so a write that arrives late cannot make an answer wrong.
 
@@ -12,7 +12,7 @@ import {
 } from "@millrace/protocol";
 import type { SchedulerContext } from "../context.js";
 import { holderOf } from "../log/dropped-duplicates.js";
-import type { DelayedJob } from "../replica/schedule-index.js";
+import type { DelayedJob } from "../replica/delay-index.js";
 import { demandWritable } from "../waiting/change-checks.js";
 import { type Entry, enclose, type NewRecord, nameOf } from "../waiting/entry.js";
 import type { LabelledEntries } from "./labelled-entries.js";

@@ -27,8 +27,8 @@ import { sameBytes } from "../../../util/same-bytes.js";
 import type { SchedulerContext } from "../context.js";
 import type { Names } from "../labels/names.js";
 import type { Plan, Rounds } from "../labels/rounds.js";
-import { tombstoneOf } from "../log/schedule-log.js";
-import type { ListedSchedule } from "../replica/schedule-index.js";
+import { tombstoneOf } from "../log/delay-log.js";
+import type { ListedSchedule } from "../replica/delay-index.js";
 import { isReadOnly } from "../waiting/backlog.js";
 import { type Authorize, demandWritable } from "../waiting/change-checks.js";
 import {

@@ -20,12 +20,12 @@ import {
 import type { ServerRuntime } from "@millrace/runtime";
 import {
   batchCrcAt,
+  DELAY_INDEX_SUFFIX,
   hasBatch,
   type NameIndexes,
   readIfPresent,
   removeIfPresent,
   replaceFile,
-  SCHEDULE_INDEX_SUFFIX,
   segmentFileName,
 } from "@millrace/storage";
 import type { Partition } from "../../../partitions/partition.js";
@@ -33,10 +33,10 @@ import { sameBytes } from "../../../util/same-bytes.js";
 import { bytesOf, Columns, joinColumns } from "../waiting/columns.js";
 import type { SectionKey, SectionTally } from "../waiting/section.js";
 import { blockState, WaitingBlock } from "../waiting/waiting-block.js";
-import { ScheduleIndex } from "./schedule-index.js";
+import { DelayIndex } from "./delay-index.js";
 
 const VERSION = 1;
-const MANIFEST = `manifest${SCHEDULE_INDEX_SUFFIX}`;
+const MANIFEST = `manifest${DELAY_INDEX_SUFFIX}`;
 /** The version, the records of a block, the length of the CBOR that follows, and its CRC. */
 const HEADER_WORDS = 4;
 /** The stored keys of the sections that are no spools are -1 and -2. */
@@ -66,13 +66,13 @@ type Manifest = Infer<typeof manifestShape>;
 
 export interface LoadedIndex {
   /** It lacks its details, and what the records at `others` say. */
-  readonly index: ScheduleIndex;
+  readonly index: DelayIndex;
   readonly others: Float64Array;
   readonly endOffset: Offset;
 }
 
 export interface SavedState {
-  readonly index: ScheduleIndex;
+  readonly index: DelayIndex;
   /** Turns false when the log is cut or closed. */
   isWanted(): boolean;
   /** Resolves to an offset such that the index, as it is at the call, depends on no later record. */
@@ -82,7 +82,7 @@ export interface SavedState {
 type FileRuntime = Pick<ServerRuntime, "clock" | "compute" | "fileSystem" | "logger">;
 
 const fileOf = (startOffset: Offset, crc: number): string =>
-  segmentFileName(startOffset, `-${crc.toString(16).padStart(8, "0")}${SCHEDULE_INDEX_SUFFIX}`);
+  segmentFileName(startOffset, `-${crc.toString(16).padStart(8, "0")}${DELAY_INDEX_SUFFIX}`);
 
 const floatsIn = (stored: Uint8Array): Float64Array =>
   new Columns(stored).next(Float64Array, stored.length / Float64Array.BYTES_PER_ELEMENT);
@@ -105,7 +105,7 @@ export class IndexFiles {
   async load(): Promise<LoadedIndex | undefined> {
     const { directory: path } = this.#partition.log;
     const loaded = await this.#read().catch((error: unknown) => {
-      const message = "the saved index of the schedule is unusable, and is built again";
+      const message = "the saved index of the delay log is unusable, and is built again";
       this.#runtime.logger.warn({ path, problem: reasonOf(error) }, message);
       return undefined;
     });
@@ -170,7 +170,7 @@ export class IndexFiles {
     if (stored === undefined) {
       return undefined;
     }
-    const index = new ScheduleIndex();
+    const index = new DelayIndex();
     const { blockRecords } = index.waiting;
     const manifest = manifestIn(stored, blockRecords, this.#runtime);
     if (!(await this.#fitsLog(manifest))) {
@@ -241,7 +241,7 @@ export class IndexFiles {
     const { directory } = this.#partition.log;
     const names = (await fileSystem.readDirectory(directory))
       .map(({ name }) => name)
-      .filter((name) => name.includes(SCHEDULE_INDEX_SUFFIX) && !kept.has(name));
+      .filter((name) => name.includes(DELAY_INDEX_SUFFIX) && !kept.has(name));
     // The manifest goes first, so that a crash leaves none without its blocks.
     for (const name of names.sort().reverse()) {
       await removeIfPresent(fileSystem, `${directory}/${name}`);

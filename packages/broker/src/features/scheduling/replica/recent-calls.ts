@@ -1,8 +1,8 @@
-// The latest calls that have changed the schedule, by their ids. A call that is repeated after a lost
+// The latest calls that have changed the delay log, by their ids. A call that is repeated after a lost
 // response must not have its effect again. Each leader learns the calls from their records in the log.
 
 import type { Offset, TimestampMs } from "@millrace/protocol";
-import { type RecordPlace, TOMBSTONE_RETENTION_MS } from "../log/schedule-log.js";
+import { type RecordPlace, TOMBSTONE_RETENTION_MS } from "../log/delay-log.js";
 
 interface Call<Result> extends RecordPlace {
   readonly result: Result;

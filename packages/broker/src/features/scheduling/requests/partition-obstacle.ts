@@ -1,4 +1,4 @@
-// A unique schedule needs a queue of one partition. Only the schedule's leaders know which exist.
+// A unique schedule needs a queue of one partition. Only the delay log's leaders know which exist.
 
 import type { TopicImage } from "@millrace/controller";
 import { mayHaveUniqueSchedules } from "@millrace/controller";

@@ -4,10 +4,10 @@ import { type DecodedRecord, type Offset, readBatch, SCHEDULED_TOPIC } from "@mi
 import { firstIndexWhere } from "@millrace/runtime";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import type { TopicPart } from "../../feature-state.js";
-import { type Delivery, replayBatches, type ScheduleListener } from "../log/schedule-log.js";
+import { type DelayListener, type Delivery, replayBatches } from "../log/delay-log.js";
 import { type EntryHead, headOf, receiptOf } from "../waiting/entry.js";
 
-/** Passes on the batches of the part's partition of the schedule. */
+/** Passes on the batches of the part's partition of the delay log. */
 export function readSchedule(
   { broker, partition: { partition }, readInternal }: TopicPart,
   use: (batch: Uint8Array, records: () => Promise<Iterable<DecodedRecord>>) => Promise<void>,
@@ -28,7 +28,7 @@ export async function readWaiting(part: TopicPart): Promise<EntryHead[]> {
   const found = new Set<Offset>();
   /** The last one for each of the topic's partitions. */
   const deliveries = new Map<number, Delivery>();
-  const listener: ScheduleListener = {
+  const listener: DelayListener = {
     scheduled({ topicId }, { offset }) {
       if (topicId === source.topicId) {
         found.add(offset);

@@ -1,4 +1,4 @@
-// Decides when a leader of the schedule writes a checkpoint, and which records that lists.
+// Decides when a leader of the delay log writes a checkpoint, and which records that lists.
 
 import type { Timer } from "@millrace/runtime";
 import { Budget } from "@millrace/runtime";
@@ -54,7 +54,7 @@ export class CheckpointWriter {
     this.stop();
     this.#pageCount = 1;
     this.#isWriting = true;
-    await log.retryWhileLed("writing the schedule", async () => {
+    await log.retryWhileLed("writing the delay log", async () => {
       for (const page of pagesOf(waiting, index.otherOffsets(clock.nowMs()), readEnd())) {
         await log.checkpoint(page);
         this.#pageCount = Math.max(this.#pageCount, page.number + 1);

@@ -8,7 +8,7 @@ import { olderBrokers, readBarrier, roundsOf } from "@millrace/controller";
 import type { Offset } from "@millrace/protocol";
 import { Budget, deletionTime, RETRY_PAUSE_MS, type Timer } from "@millrace/runtime";
 import type { SchedulerContext } from "../context.js";
-import { tombstoneOfDropped } from "../log/schedule-log.js";
+import { tombstoneOfDropped } from "../log/delay-log.js";
 import { type EntryHead, headOf, isDeliverable } from "../waiting/entry.js";
 import type { SectionTally } from "../waiting/section.js";
 import { selectRecords } from "../waiting/select-records.js";

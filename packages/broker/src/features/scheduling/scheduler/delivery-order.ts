@@ -1,4 +1,4 @@
-// Orders the overdue records of all partitions of the schedule that this broker leads. Each of those
+// Orders the overdue records of all partitions of the delay log that this broker leads. Each of those
 // has a spool of its own for a target, and a spool waits while another has an earlier record.
 //
 // Every turn costs a batch, and three synced writes. Three rules therefore bound the cost:

@@ -8,7 +8,7 @@
 // other. An entry is *labelled* if it has a name: a record with an id, or a recurring schedule.
 // Such an entry passes through `LabelledEntries` (records/) before it reaches its spool.
 //
-// The code calls the whole internal topic "the schedule". Its index is divided into *sections*
+// That internal topic is the *delay log*. Its index is divided into *sections*
 // (waiting/section.ts): the spools, and for each topic its recurring schedules and its *receipts*, which
 // remember the ids of delivered records. The spools of a mirror's topic wait until it is promoted.
 //
@@ -32,22 +32,22 @@ import { ClusterClock } from "../../../fitness/cluster-clock.js";
 import type { Partition } from "../../../partitions/partition.js";
 import type { PartitionName } from "../../../util/partition-map.js";
 import type { SchedulerContext } from "../context.js";
-import { ScheduleCopies } from "../copies/schedule-copies.js";
+import { DelayCopies } from "../copies/delay-copies.js";
 import {
-  type ScheduleCounts,
+  type DelayCounts,
   type SchedulerServices,
   Spool,
   type SpoolContext,
 } from "../delivery/spool.js";
-import { ScheduleLog } from "../log/schedule-log.js";
+import { DelayLog } from "../log/delay-log.js";
 import { LabelledEntries } from "../records/labelled-entries.js";
 import { Listing, type PageQuery } from "../records/listing.js";
 import { type Preview, previewOf } from "../records/preview.js";
 import { RecordRequests } from "../records/record-requests.js";
 import { UniqueIds } from "../records/unique-ids.js";
 import { ClockCheck } from "../recurring/clock-check.js";
-import type { ScheduleIndex } from "../replica/schedule-index.js";
-import type { IndexLeader, ScheduleReplica } from "../replica/schedule-replica.js";
+import type { DelayIndex } from "../replica/delay-index.js";
+import type { DelayReplica, IndexLeader } from "../replica/delay-replica.js";
 import { type EntryHead, headOf, openEnvelope } from "../waiting/entry.js";
 import { Section, type SectionTally } from "../waiting/section.js";
 import { selectRecords } from "../waiting/select-records.js";
@@ -63,12 +63,12 @@ const STEP_RECORDS = new Budget("delay.step.records", 10_000);
 const RUNNING_SPOOLS_MAX = new Budget("delay.lanes", 32);
 /** A spool that waits for its turn asks again this often, and after each delivery to its target. */
 const TURN_POLL_MS = 20;
-/** A request waits this long for an open transaction in the schedule. */
+/** A request waits this long for an open transaction in the delay log. */
 const READ_WAIT_MS = 4_000;
 
 export class Scheduler implements OrderedScheduler, IndexLeader {
-  readonly log: ScheduleLog;
-  readonly copies: ScheduleCopies;
+  readonly log: DelayLog;
+  readonly copies: DelayCopies;
   readonly labelled: LabelledEntries;
   readonly records: RecordRequests;
   readonly unique: UniqueIds;
@@ -77,7 +77,7 @@ export class Scheduler implements OrderedScheduler, IndexLeader {
   readonly #clockCheck: ClockCheck;
   readonly #checkpoints: CheckpointWriter;
   readonly #deletedTopics: DeletedTopics;
-  readonly #replica: ScheduleReplica;
+  readonly #replica: DelayReplica;
   /** The log's end when this leadership began. */
   readonly #startEnd: Offset;
   readonly #listing: Listing<Preview>;
@@ -95,24 +95,24 @@ export class Scheduler implements OrderedScheduler, IndexLeader {
   /** The callbacks of the requests that wait for the index to read on. */
   readonly #readers = new Set<() => void>();
   /** Set when loading ends. The replica may begin another index after this leadership. */
-  #loaded: ScheduleIndex | undefined;
+  #loaded: DelayIndex | undefined;
   #runningCount = 0;
   #timer: Timer | undefined;
   #turnTimer: Timer | undefined;
 
   constructor(
-    replica: ScheduleReplica,
+    replica: DelayReplica,
     services: SchedulerServices,
-    counts: ScheduleCounts,
+    counts: DelayCounts,
     order: DeliveryOrder,
   ) {
     const { partition } = replica;
-    const index = (): ScheduleIndex => this.#index;
+    const index = (): DelayIndex => this.#index;
     this.#replica = replica;
     this.#startEnd = partition.log.logEndOffset;
     this.#order = order;
     this.#services = services;
-    this.log = new ScheduleLog(partition, services.runtime);
+    this.log = new DelayLog(partition, services.runtime);
     const context: SchedulerContext = {
       counts,
       services,
@@ -135,7 +135,7 @@ export class Scheduler implements OrderedScheduler, IndexLeader {
     };
     this.#context = context;
     this.labelled = new LabelledEntries(context);
-    this.copies = new ScheduleCopies(context, this.labelled.names);
+    this.copies = new DelayCopies(context, this.labelled.names);
     this.records = new RecordRequests(context, this.labelled, this.copies);
     this.unique = new UniqueIds(context, this.labelled, this.records);
     this.#clockCheck = new ClockCheck(context, this.labelled.schedules);
@@ -153,7 +153,7 @@ export class Scheduler implements OrderedScheduler, IndexLeader {
     void services.partitions.loads.during(partition, replica.follow());
   }
 
-  get #index(): ScheduleIndex {
+  get #index(): DelayIndex {
     return this.#loaded ?? this.#replica.index;
   }
 
@@ -191,7 +191,7 @@ export class Scheduler implements OrderedScheduler, IndexLeader {
   async whenCurrent(): Promise<void> {
     await this.#replica.following;
     if (!this.isLoaded || !this.isLed) {
-      throw new MillraceError("OFFSET_NOT_AVAILABLE", "the schedule is still loading; try again");
+      throw new MillraceError("OFFSET_NOT_AVAILABLE", "the delay log is still loading; try again");
     }
   }
 
@@ -332,7 +332,7 @@ export class Scheduler implements OrderedScheduler, IndexLeader {
         if (isRead()) {
           resolve();
         } else {
-          const message = "the schedule waits for an open transaction, or for its replicas";
+          const message = "the delay log waits for an open transaction, or for its replicas";
           reject(new MillraceError("OFFSET_NOT_AVAILABLE", message));
         }
       };

@@ -13,13 +13,13 @@ import {
 import { createInternalTopic, takenByUser } from "../../../partitions/internal-topic.js";
 import type { Leaderships } from "../../../partitions/leaderships.js";
 import type { PartitionName } from "../../../util/partition-map.js";
-import type { ScheduleCounts, SchedulerServices } from "../delivery/spool.js";
-import { TOMBSTONE_RETENTION_MS } from "../log/schedule-log.js";
-import { ScheduleReplica } from "../replica/schedule-replica.js";
+import type { DelayCounts, SchedulerServices } from "../delivery/spool.js";
+import { TOMBSTONE_RETENTION_MS } from "../log/delay-log.js";
+import { DelayReplica } from "../replica/delay-replica.js";
 import { DeliveryOrder } from "./delivery-order.js";
 import { Scheduler } from "./scheduler.js";
 
-const scheduleTopic = {
+const delayLogTopic = {
   name: SCHEDULED_TOPIC,
   partitions: 4,
   config: {
@@ -40,7 +40,7 @@ export interface SchedulingShares {
 }
 
 export class Schedulers {
-  readonly counts: ScheduleCounts = {
+  readonly counts: DelayCounts = {
     delivered: 0,
     cancelled: 0,
     replaced: 0,
@@ -49,7 +49,7 @@ export class Schedulers {
     runs: { started: 0, merged: 0, skipped: 0 },
   };
   readonly #services: SchedulerServices;
-  readonly #hosted: Leaderships<ScheduleReplica>;
+  readonly #hosted: Leaderships<DelayReplica>;
   readonly #led: Leaderships<Scheduler>;
   readonly #unsubscribe: () => void;
 
@@ -60,10 +60,10 @@ export class Schedulers {
     const isSchedule = ({ topicId }: PartitionName): boolean => topicId === this.topicId;
     this.#hosted = partitions.whileHosting(
       isSchedule,
-      (partition) => new ScheduleReplica(partition, services.runtime, partitions.names.indexes),
+      (partition) => new DelayReplica(partition, services.runtime, partitions.names.indexes),
     );
     this.#led = partitions.whileLeading(isSchedule, (partition) => {
-      const replica = this.#hosted.get(partition) as ScheduleReplica;
+      const replica = this.#hosted.get(partition) as DelayReplica;
       return new Scheduler(replica, services, this.counts, order);
     });
     // A spool may wait for a change of the metadata, such as a mirror's promotion.
@@ -74,7 +74,7 @@ export class Schedulers {
     });
   }
 
-  /** The id of the schedule's topic; undefined while there is none. */
+  /** The id of the delay log; undefined while there is none. */
   get topicId(): TopicId | undefined {
     const topic = this.#services.controller.image.topicsByName.get(SCHEDULED_TOPIC);
     return topic?.isInternal === true ? topic.topicId : undefined;
@@ -82,11 +82,11 @@ export class Schedulers {
 
   get partitionCount(): number {
     const topic = this.#services.controller.image.topicsByName.get(SCHEDULED_TOPIC);
-    return topic?.partitions.length ?? scheduleTopic.partitions;
+    return topic?.partitions.length ?? delayLogTopic.partitions;
   }
 
   /** Those of all partitions that this node leads or follows. */
-  get replicas(): readonly ScheduleReplica[] {
+  get replicas(): readonly DelayReplica[] {
     return this.#hosted.all();
   }
 
@@ -129,10 +129,10 @@ export class Schedulers {
       .map(({ partition }) => running.find((it) => it.partition.partition === partition));
   }
 
-  /** Creates the schedule's topic if it is missing. @throws MillraceError why that fails */
+  /** Creates the delay log if it is missing. @throws MillraceError why that fails */
   async prepare(): Promise<void> {
     if (this.topicId === undefined) {
-      if (!(await createInternalTopic(scheduleTopic, this.#services)).isInternal) {
+      if (!(await createInternalTopic(delayLogTopic, this.#services)).isInternal) {
         throw takenByUser(SCHEDULED_TOPIC);
       }
     }

@@ -1,4 +1,4 @@
-// The entries that wait in one partition of the schedule, by offset, by due time and by name. They lie
+// The entries that wait in one partition of the delay log, by offset, by due time and by name. They lie
 // in blocks with consecutive offsets, so no step sorts or copies more than one block.
 
 import type { Offset, TimestampMs } from "@millrace/protocol";

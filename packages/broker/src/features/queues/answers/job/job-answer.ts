@@ -10,7 +10,7 @@
 
 import { partitionsAddedAtMs, readOnlyReason } from "@millrace/controller";
 import type { ResponseOf } from "@millrace/protocol";
-import { jobIdAt, resultsTopicOf, scheduleIdOf } from "@millrace/protocol";
+import { delayedIdOf, jobIdAt, resultsTopicOf } from "@millrace/protocol";
 import { topicResource } from "../../../../requests/authorization.js";
 import { within } from "../../../../util/within.js";
 import { inState } from "../leader/queue-jobs.js";
@@ -167,7 +167,7 @@ async function answerForNewest(
   const found = await newestOf(reader, ofId.jobs);
   if (delayed !== undefined) {
     const { deliverAt, key, partition, priority, recordId, schedulePartition } = delayed;
-    const scheduledId = scheduleIdOf({ ...delayed, partition: schedulePartition });
+    const scheduledId = delayedIdOf({ ...delayed, partition: schedulePartition });
     const record = found ? placeOf(found) : null;
     return {
       ...unknown,

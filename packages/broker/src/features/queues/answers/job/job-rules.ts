@@ -31,7 +31,7 @@ export function placeOf({ job, partition }: Pick<FoundJob, "job" | "partition">)
 /** Returns the name in the record's headers, under which its result and its dead letter are stored. */
 export const carriedName = ({ job }: LeaderJob): string | undefined => job.recordId ?? job.token;
 
-/** Whether a broker has vouched for the name: the topic for a record id, or the schedule for a token. */
+/** Whether a broker has vouched for the name: the topic for a record id, or the delay log for a token. */
 export const ownsName = ({ isCopy, isDelivery, job }: LeaderJob, name: string): boolean =>
   !isCopy && (job.recordId === null ? isDelivery : job.recordId === name);
 

@@ -1,17 +1,17 @@
 // Collects the jobs that have an id. Several can share one: a debounce replaces only a delayed job, and
-// a replayed dead letter keeps its id. A job moves from the schedule to its topic, so the schedule is
+// a replayed dead letter keeps its id. A job moves from the delay log to its topic, so the delay log is
 // asked first, and no job is missed.
 
 import { textBytes } from "@millrace/client-core";
 import { readOnlyReason } from "@millrace/controller";
 import {
+  type DelayedId,
   delayedJobId,
+  parseDelayedId,
   parseDelayedJobId,
   parseJobRecord,
-  parseScheduleId,
   partitionForKey,
   type ResponseOf,
-  type ScheduleId,
 } from "@millrace/protocol";
 import {
   type FoundJob,
@@ -22,7 +22,7 @@ import {
   type RecordPlace,
   rightfulJobs,
 } from "./job-rules.js";
-import { askNode, leaderOf, scheduleTopic } from "./peer-requests.js";
+import { askNode, delayLogTopic, leaderOf } from "./peer-requests.js";
 import type { QueueReader } from "./queue-reader.js";
 
 type Scheduled = ResponseOf<"findScheduled"> & { readonly schedulePartition: number };
@@ -34,7 +34,7 @@ export interface JobsOfId {
   readonly name: string;
   /** The jobs in the topic, newest first within each partition. */
   readonly jobs: readonly FoundJob[];
-  /** The job that waits in the schedule. It is newer than all others. */
+  /** The job that waits in the delay log. It is newer than all others. */
   readonly delayed?: DelayedJob | undefined;
   /** The delayed job's whole value, if the query has asked for it. */
   readonly delayedValue?: Uint8Array | null | undefined;
@@ -62,7 +62,7 @@ export const hasAny = ({ delayed, jobs, removedAt }: JobsOfId): boolean =>
 export async function jobsOfId(reader: QueueReader, query: IdQuery): Promise<JobsOfId> {
   const { isRecordId = false, jobId } = query;
   const record = isRecordId ? undefined : parseJobRecord(reader.topicName, jobId);
-  const id = isRecordId ? undefined : (parseDelayedJobId(jobId) ?? parseScheduleId(jobId));
+  const id = isRecordId ? undefined : (parseDelayedJobId(jobId) ?? parseDelayedId(jobId));
   let generated: JobsOfId | undefined;
   if (record !== undefined) {
     const job = await reader.jobAt(record);
@@ -95,7 +95,7 @@ async function retriesOf(reader: QueueReader, jobId: string): Promise<FoundJob[]
 async function byName(
   reader: QueueReader,
   query: IdQuery,
-  id: ScheduleId | undefined,
+  id: DelayedId | undefined,
   isConfirmed = false,
 ): Promise<JobsOfId> {
   const name = id === undefined ? query.jobId : delayedJobId(id);
@@ -136,14 +136,14 @@ async function dropIfDuplicate(
   recordId: string,
   { schedulePartition: partition }: Scheduled,
 ): Promise<void> {
-  const schedule = scheduleTopic(broker);
+  const schedule = delayLogTopic(broker);
   if (schedule !== undefined && readOnlyReason(broker.controller.image, topicId) === undefined) {
     const request = { partition, topicId, recordIds: [recordId] };
     await askNode(broker, leaderOf(broker, schedule, partition), "confirmScheduled", request);
   }
 }
 
-/** A record that is being delivered is in both places. Its timestamp is then from the schedule's own clock. */
+/** A record that is being delivered is in both places. Its timestamp is then from the delay log's own clock. */
 const isDeliveryOf = ({ jobToken, record }: Scheduled, { isDelivery, job }: FoundJob): boolean =>
   isDelivery &&
   (jobToken === ""
@@ -171,10 +171,10 @@ async function readAll(
 
 async function findScheduled(
   { broker, topic: { topicId } }: QueueReader,
-  id: ScheduleId | string,
+  id: DelayedId | string,
   { withValue = false }: IdQuery,
 ): Promise<Scheduled | undefined> {
-  const schedule = scheduleTopic(broker);
+  const schedule = delayLogTopic(broker);
   if (schedule === undefined) {
     return undefined;
   }

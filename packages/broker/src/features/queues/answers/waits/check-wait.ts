@@ -11,7 +11,7 @@ import {
   type FindJobResponse,
 } from "../job/job-answer.js";
 import { DONE, FAILED, type RecordPlace } from "../job/job-rules.js";
-import { catchUp, scheduleTopic } from "../job/peer-requests.js";
+import { catchUp, delayLogTopic } from "../job/peer-requests.js";
 import type { QueueReader } from "../job/queue-reader.js";
 import { resultsTopic } from "../job/side-records.js";
 import type { FeedResult } from "./result-feed.js";
@@ -130,7 +130,7 @@ function unlessCopying(reader: QueueReader, wait: AwaitedJob, end: WaitEnd): Wai
 
 /** Returns a text that changes when one of the queue's topics gets another partition or leader. */
 const leaderEpochsOf = (reader: QueueReader): string =>
-  [reader.topic, resultsTopic(reader), scheduleTopic(reader.broker)]
+  [reader.topic, resultsTopic(reader), delayLogTopic(reader.broker)]
     .map((topic) =>
       topic?.partitions.reduce((text, it) => `${text} ${it.leaderEpoch}`, topic.topicId),
     )

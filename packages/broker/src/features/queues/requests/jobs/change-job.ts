@@ -17,7 +17,7 @@ import { asWriter } from "../../../scheduling/shared.js";
 import { adoptResult } from "../../answers/job/job-answer.js";
 import { type FoundJob, isUnfinished, lastOfEachPartition } from "../../answers/job/job-rules.js";
 import { type DelayedJob, jobsOfId } from "../../answers/job/jobs-of-id.js";
-import { askNode, leaderOf, scheduleTopic } from "../../answers/job/peer-requests.js";
+import { askNode, delayLogTopic, leaderOf } from "../../answers/job/peer-requests.js";
 import type { QueueReader } from "../../answers/job/queue-reader.js";
 import type { QueueBroker } from "../../services.js";
 import { demandOwn } from "./leader-operations.js";
@@ -120,7 +120,7 @@ export async function changeDelayed(
   { offset, schedulePartition: partition, token }: DelayedJob,
   tally: Tally,
 ): Promise<boolean> {
-  const schedule = scheduleTopic(broker);
+  const schedule = delayLogTopic(broker);
   const isRemoval = change === jobChanges.remove;
   const time = isRemoval ? null : { isDelay: true, timeMs: 0 };
   const request = {

@@ -16,10 +16,10 @@ import { itemError, noError } from "../../../../util/wire-error.js";
 import { asWriter } from "../../../scheduling/shared.js";
 import {
   askNode,
+  delayLogTopic,
   demandTopic,
   leaderOf,
   offsetAt,
-  scheduleTopic,
 } from "../../answers/job/peer-requests.js";
 import type { QueueFigures } from "../../answers/leader/queue-figures.js";
 import type { QueueBroker } from "../../services.js";
@@ -53,7 +53,7 @@ export async function figuresOf(
 
 /** Resolves to the number of a topic's delayed jobs. */
 export async function countDelayed(broker: QueueBroker, { topicId }: TopicImage): Promise<number> {
-  const schedule = scheduleTopic(broker);
+  const schedule = delayLogTopic(broker);
   const counts = schedule?.partitions.map(async ({ partition }) => {
     const request = { partition, topicId, after: null, limit: 0 };
     const leader = leaderOf(broker, schedule, partition);
@@ -146,7 +146,7 @@ export class JobSweep {
         rest: null,
       })) ?? [];
     return [
-      ...(delayed ? stepsIn(scheduleTopic(this.#broker), true) : []),
+      ...(delayed ? stepsIn(delayLogTopic(this.#broker), true) : []),
       ...(waiting || retrying ? stepsIn(topic, false) : []),
     ];
   }
@@ -184,7 +184,7 @@ export class JobSweep {
     const broker = this.#broker;
     const { attemptedAt, change } = this.#request;
     const { topicId } = demandTopic(broker, topic);
-    const leader = leaderOf(broker, scheduleTopic(broker) as TopicImage, partition);
+    const leader = leaderOf(broker, delayLogTopic(broker) as TopicImage, partition);
     const after = rest && { deliverAt: rest.from, offset: rest.end };
     const request = { partition, topicId, after, limit: DELAYED_AT_ONCE.limit };
     const { records } = await askNode(broker, leader, "listScheduled", request);

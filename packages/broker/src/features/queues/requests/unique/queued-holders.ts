@@ -34,13 +34,13 @@ const holderOf = ({ checksum, job: { offset, timestamp } }: LeaderJob, token?: s
 
 /**
  * Resolves to each job's own record from an earlier attempt, or else to an unfinished job with its id.
- * @param schedulePartitionOf returns the partition that a job's token names
+ * @param delayPartitionOf returns the partition that a job's token names
  */
 export async function findQueuedHolders(
   reader: QueueReader,
   partition: Partition,
   jobs: readonly SentJob[],
-  schedulePartitionOf: (recordId: string) => number,
+  delayPartitionOf: (recordId: string) => number,
 ): Promise<Map<SentJob, Holder>> {
   const mayOccur = (name: string): boolean => mayHaveName(reader.broker, partition, jobName(name));
   const known = jobs.filter(({ recordId }) => mayOccur(recordId));
@@ -56,7 +56,7 @@ export async function findQueuedHolders(
     );
     for (const sent of known) {
       const { recordId, token } = sent;
-      const name = delayedJobId({ partition: schedulePartitionOf(recordId), token });
+      const name = delayedJobId({ partition: delayPartitionOf(recordId), token });
       const earlier = mayOccur(name) ? await reading.named({ name, isThorough: true }) : [];
       const own = earlier.find((it) => ownsName(it, recordId));
       const holder = own ? holderOf(own, token) : unfinished.get(recordId);

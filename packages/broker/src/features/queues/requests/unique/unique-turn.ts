@@ -3,11 +3,11 @@
 //
 // Invariants:
 //   1. A job is a duplicate only of one that was durable and unfinished during its request.
-//   2. The schedule is asked before the topic, because a job moves in that direction.
+//   2. The delay log is asked before the topic, because a job moves in that direction.
 //   3. A write takes effect before the next turn's search, or never. The leader's epoch ensures that
-//      in the topic, and a fencing token in the schedule.
+//      in the topic, and a fencing token in the delay log.
 
-import { MillraceError, type RequestOf, type ResponseOf, scheduleIdOf } from "@millrace/protocol";
+import { delayedIdOf, MillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
 import { assertInvariant, groupBy } from "@millrace/runtime";
 import { Sender } from "../../../../partitions/appending/sender.js";
 import type { Partition } from "../../../../partitions/partition.js";
@@ -19,7 +19,7 @@ import {
   type SchedulingBroker,
   type SentJob,
 } from "../../../scheduling/shared.js";
-import { askNode, scheduleTopic } from "../../answers/job/peer-requests.js";
+import { askNode, delayLogTopic } from "../../answers/job/peer-requests.js";
 import type { QueueReader } from "../../answers/job/queue-reader.js";
 import type { QueueBroker } from "../../services.js";
 import type { Holder } from "./holder.js";
@@ -38,7 +38,7 @@ export type UniqueOutcome = Holder | Failure;
 
 type DelayedJob = NonNullable<ResponseOf<"findDelayedJobs">["holders"][number]>;
 
-/** The permission to store jobs in one partition of the schedule. */
+/** The permission to store jobs in one partition of the delay log. */
 interface Permit {
   readonly leaderId: number;
   readonly request: RequestOf<"storeDelayedJobs">;
@@ -49,7 +49,7 @@ const delayedHolder = (partition: number, job: DelayedJob): Holder => ({
   checksum: job.checksum,
   offset: -1,
   timestamp: job.deliverAt,
-  scheduledId: scheduleIdOf({ ...job, partition }),
+  scheduledId: delayedIdOf({ ...job, partition }),
 });
 
 const refused = (error: unknown): Failure => ({ error, isInDoubt: false });
@@ -61,7 +61,7 @@ export class UniqueTurn {
   readonly #queueEpoch: number;
   readonly #permits = new Map<number, Permit>();
   readonly #outcomes = new Map<SentJob, UniqueOutcome>();
-  readonly #schedulePartitionOf = (recordId: string): number =>
+  readonly #delayPartitionOf = (recordId: string): number =>
     this.#broker.schedulers.partitionOf(recordId);
 
   constructor(broker: UniqueBroker, reader: QueueReader, partition: Partition) {
@@ -87,7 +87,7 @@ export class UniqueTurn {
   async #search(jobs: readonly SentJob[]): Promise<void> {
     const { controller, freshMetadata } = this.#broker;
     const partition = this.#partition;
-    // A deposed leader, here or in the schedule, would report jobs that have ended since.
+    // A deposed leader, here or in the delay log, would report jobs that have ended since.
     if (controller.image.brokers.size > 1 && !(await freshMetadata.confirm())) {
       const message = "the controller has not confirmed this queue's leader; try again";
       throw new MillraceError("LEADER_NOT_AVAILABLE", message);
@@ -100,12 +100,7 @@ export class UniqueTurn {
     if (partition.highWatermark < partition.log.logEndOffset) {
       await this.#whenReplicated(partition.log.logEndOffset - 1);
     }
-    const queued = await findQueuedHolders(
-      this.#reader,
-      partition,
-      jobs,
-      this.#schedulePartitionOf,
-    );
+    const queued = await findQueuedHolders(this.#reader, partition, jobs, this.#delayPartitionOf);
     for (const [job, holder] of queued) {
       if (holder.token === job.token || !this.#outcomes.has(job)) {
         this.#outcomes.set(job, holder);
@@ -116,9 +111,9 @@ export class UniqueTurn {
 
   async #findDelayed(partition: number, jobs: readonly SentJob[]): Promise<void> {
     const { leader: leaderId = -1, leaderEpoch: scheduleEpoch = 0 } =
-      scheduleTopic(this.#broker)?.partitions[partition] ?? {};
+      delayLogTopic(this.#broker)?.partitions[partition] ?? {};
     if (leaderId < 0) {
-      const message = `partition ${partition} of the schedule has no leader`;
+      const message = `partition ${partition} of the delay log has no leader`;
       throw new MillraceError("LEADER_NOT_AVAILABLE", message);
     }
     const target = { partition, scheduleEpoch, topicId: this.#partition.topicId };
@@ -205,7 +200,7 @@ export class UniqueTurn {
 
   async #schedule(partition: number, { bytes, jobs }: JobBatch): Promise<void> {
     const permit = this.#permits.get(partition);
-    assertInvariant(permit !== undefined, "a write to the schedule follows its search", partition);
+    assertInvariant(permit !== undefined, "a write to the delay log follows its search", partition);
     const { leaderId, request } = permit;
     const { stored } = await askNode(this.#broker, leaderId, "storeDelayedJobs", request, bytes);
     for (const [index, job] of jobs.entries()) {
@@ -223,7 +218,7 @@ export class UniqueTurn {
     jobs: readonly SentJob[],
     work: (partition: number, jobs: readonly SentJob[]) => Promise<void>,
   ): Promise<void> {
-    const byPartition = groupBy(jobs, ({ recordId }) => this.#schedulePartitionOf(recordId));
+    const byPartition = groupBy(jobs, ({ recordId }) => this.#delayPartitionOf(recordId));
     await Promise.all(Array.from(byPartition, ([partition, some]) => work(partition, some)));
   }
 

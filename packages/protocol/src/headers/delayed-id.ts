@@ -1,4 +1,4 @@
-// The id of a delayed record, and the key of its envelope. A place in the schedule means another
+// The id of a delayed record, and the key of its envelope. A place in the delay log means another
 // record in every cluster, so the id also has a random token, with which the key begins:
 //
 //   sent by a producer    0 token    8 "MRS1"    12 random
@@ -14,7 +14,7 @@ const CUT_AT = 12;
 const SENT = 0x4d525331;
 const COPIED = 0x4d5243;
 
-export interface ScheduleId {
+export interface DelayedId {
   readonly partition: number;
   readonly offset: number;
   /** 16 hexadecimal digits; empty in an id that is only a place. */
@@ -59,11 +59,11 @@ export const idTokenOf = (key: Uint8Array): string =>
   readInt32(key, ORIGIN_AT) === SENT || copyOriginOf(key) !== undefined ? tokenOf(key) : "";
 
 /** Returns the id that users see of a delayed record. */
-export const scheduleIdOf = ({ offset, partition, token }: ScheduleId): string =>
+export const delayedIdOf = ({ offset, partition, token }: DelayedId): string =>
   token === "" ? `${partition}-${offset}` : `${partition}-${offset}-${token}`;
 
 /** Returns undefined if the text is no id. */
-export function parseScheduleId(id: string): ScheduleId | undefined {
+export function parseDelayedId(id: string): DelayedId | undefined {
   const [, partition, offset, token = ""] =
     /^(\d{1,4})-(\d{1,15})(?:-([0-9a-f]{16}))?$/.exec(id) ?? [];
   return offset === undefined

@@ -27,7 +27,7 @@ import {
   type TaskLane,
 } from "./run-task.js";
 
-export interface RunScheduleOptions extends RunRoomOptions {
+export interface AgendaOptions extends RunRoomOptions {
   /** Handlers at a time. */
   readonly concurrency: number;
 }
@@ -40,8 +40,8 @@ function replace(tasks: RunTask[], task: RunTask, parts: readonly RunTask[]): vo
   }
 }
 
-export class RunSchedule {
-  readonly #options: RunScheduleOptions;
+export class Agenda {
+  readonly #options: AgendaOptions;
   readonly #progress = new Map<PartitionState, PartitionProgress>();
   /** Partitions with records that are not done. They divide the room. */
   readonly #occupied = new YoungSet<PartitionProgress>();
@@ -59,7 +59,7 @@ export class RunSchedule {
   /** The record under suspicion that runs now. */
   #suspect: RunTask | undefined;
 
-  constructor(options: RunScheduleOptions) {
+  constructor(options: AgendaOptions) {
     this.#options = options;
   }
 

@@ -1,4 +1,4 @@
-// A mirror's copies of its source's delayed records, in one partition of the schedule. They wait
+// A mirror's copies of its source's delayed records, in one partition of the delay log. They wait
 // like any other record, but no spool delivers to a topic before its promotion.
 
 import { mirroredTopics, mirrorsOf } from "@millrace/controller";
@@ -23,8 +23,8 @@ import type { SchedulerContext } from "../context.js";
 import { lastingHeaders, partitionAmong } from "../delivery/delivered-form.js";
 import type { Spool } from "../delivery/spool.js";
 import type { Names } from "../labels/names.js";
+import { tombstone, tombstoneOf } from "../log/delay-log.js";
 import { enableUniqueSchedules } from "../log/enable-unique.js";
-import { tombstone, tombstoneOf } from "../log/schedule-log.js";
 import { nextRunOf } from "../recurring/recurrence.js";
 import {
   type EntryHead,
@@ -39,7 +39,7 @@ import {
 import type { SectionTally } from "../waiting/section.js";
 import { selectRecords } from "../waiting/select-records.js";
 import { flags, type WaitingRecord } from "../waiting/waiting-block.js";
-import { type ScheduleEnd, visitAtCut, type WaitingCopy } from "./schedule-changes.js";
+import { type DelayLogEnd, visitAtCut, type WaitingCopy } from "./delay-changes.js";
 
 type Request = RequestOf<"followSchedule">;
 type Response = ResponseOf<"followSchedule">;
@@ -71,7 +71,7 @@ function idNameOf({ label, topicId }: WaitingCopy): string | undefined {
 const isUniqueSchedule = ({ headers, label }: WaitingCopy): boolean =>
   label?.kind === "schedule" && headers.some(({ key }) => key === RECORD_ID_HEADER);
 
-export class ScheduleCopies {
+export class DelayCopies {
   readonly #context: SchedulerContext;
   readonly #names: Names;
   /** Requests run one after the other, so that each sees the records of the last. */
@@ -287,7 +287,7 @@ export class ScheduleCopies {
   }
 
   /** As the old source: removes the records that the promoted mirror delivers. */
-  async #handOver(topicIds: readonly string[], end: ScheduleEnd): Promise<void> {
+  async #handOver(topicIds: readonly string[], end: DelayLogEnd): Promise<void> {
     const { sectionAt, log, services, waiting } = this.#context;
     const { controller, runtime } = services;
     const isReadOnly = (topicId: string): boolean =>
@@ -341,7 +341,7 @@ export class ScheduleCopies {
  * Whether the promoted mirror's state replaces a labelled entry that was written after its cut. Only
  * the records that the mirror has never seen remain.
  */
-function isSuperseded({ envelopeKey, label }: EntryHead, { endOffset }: ScheduleEnd): boolean {
+function isSuperseded({ envelopeKey, label }: EntryHead, { endOffset }: DelayLogEnd): boolean {
   const isUnseenRecord =
     isUniqueJob({ envelopeKey, label }) ||
     (label?.kind === "record" && (label.origin?.offset ?? endOffset) >= endOffset);

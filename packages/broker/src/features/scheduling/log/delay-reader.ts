@@ -1,17 +1,17 @@
-// Passes the records of one partition of the schedule to a listener, on any of its replicas.
+// Passes the records of one partition of the delay log to a listener, on any of its replicas.
 
 import { batchHeaders, MillraceError, type Offset } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
 import { Budget } from "@millrace/runtime";
 import type { Partition } from "../../../partitions/partition.js";
 import type { CheckpointPage } from "./checkpoint.js";
+import { type DelayListener, LOOKUP_BYTES, replayBatches } from "./delay-log.js";
 import { LiveRecords } from "./live-records.js";
-import { LOOKUP_BYTES, replayBatches, type ScheduleListener } from "./schedule-log.js";
 
 const REPLAY_BYTES = new Budget("delay.replay.bytes", 256 * 1024);
 const FIRST_SEARCH = new Budget("delay.search.records", 256);
 
-export class ScheduleReader {
+export class DelayReader {
   readonly #partition: Partition;
   readonly #compute: Compute;
 
@@ -47,7 +47,7 @@ export class ScheduleReader {
     isOver: () => boolean,
   ): Promise<CheckpointPage[]> {
     const pages: CheckpointPage[] = [];
-    const listener: ScheduleListener = { checkpointed: (page) => void pages.push(page) };
+    const listener: DelayListener = { checkpointed: (page) => void pages.push(page) };
     const range = { endOffset, maxBytes: REPLAY_BYTES.limit, minOneBatch: true };
     for (let offset = start; !isOver() && offset < endOffset; ) {
       const { chunks, nextOffset, release } = await this.#partition.log.read({ offset, ...range });
@@ -64,13 +64,13 @@ export class ScheduleReader {
    * @param live the records to pass on; by default, all
    * @throws MillraceError if the log cannot be read. The listener may have seen a part.
    */
-  replay(from: Offset, listener: ScheduleListener, live?: LiveRecords): Promise<Offset> {
+  replay(from: Offset, listener: DelayListener, live?: LiveRecords): Promise<Offset> {
     const end = this.#partition.lastStableOffset;
     return this.#replay({ from, end, endOffset: end }, listener, live);
   }
 
   /** As `replay`, for records that were committed, even if the high watermark has yet to show it. */
-  replayListed(from: Offset, listener: ScheduleListener, listed: LiveRecords): Promise<Offset> {
+  replayListed(from: Offset, listener: DelayListener, listed: LiveRecords): Promise<Offset> {
     const { logEndOffset: endOffset } = this.#partition.log;
     return this.#replay({ from, end: listed.endOffset, endOffset }, listener, listed);
   }
@@ -78,7 +78,7 @@ export class ScheduleReader {
   /** No read begins at `end` or later, and none goes beyond `endOffset`. */
   async #replay(
     { end, endOffset, from }: Record<"end" | "endOffset" | "from", Offset>,
-    listener: ScheduleListener,
+    listener: DelayListener,
     live: LiveRecords | undefined,
   ): Promise<Offset> {
     const { log } = this.#partition;
@@ -94,7 +94,10 @@ export class ScheduleReader {
     await replayBatches(slice.chunks, listener, this.#compute, live);
     slice.release?.();
     if (slice.nextOffset <= offset) {
-      throw new MillraceError("CORRUPT_MESSAGE", `the schedule cannot be read at offset ${offset}`);
+      throw new MillraceError(
+        "CORRUPT_MESSAGE",
+        `the delay log cannot be read at offset ${offset}`,
+      );
     }
     return slice.nextOffset;
   }

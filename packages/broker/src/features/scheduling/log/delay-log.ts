@@ -83,7 +83,7 @@ export const TOMBSTONE_RETENTION_MS = 86_400_000;
 
 export type RecordPlace = Pick<DecodedRecord, "offset" | "timestamp">;
 
-export interface ScheduleListener {
+export interface DelayListener {
   scheduled?(target: PartitionName, record: ScheduledEnvelope): void;
   finished?(offset: Offset, tombstoneOffset: Offset): void;
   /** The call has cancelled or rescheduled an envelope. */
@@ -124,7 +124,7 @@ function* batchesOf(groups: readonly (readonly NewRecord[])[]): Generator<NewRec
   yield batch;
 }
 
-export class ScheduleLog {
+export class DelayLog {
   readonly partition: Partition;
   readonly #runtime: ServerRuntime;
   readonly #leaderEpoch: number;
@@ -219,7 +219,7 @@ export class ScheduleLog {
     if (records.length === 0) {
       return;
     }
-    const isWritten = await this.retryWhileLed("writing the schedule", async () => {
+    const isWritten = await this.retryWhileLed("writing the delay log", async () => {
       const builder = new RecordBatchBuilder({
         initialBytes: RECORD_BATCH_HEADER_BYTES + bytesOf(records),
       });
@@ -274,7 +274,7 @@ export const finishedOffsetOf = ({ headers }: Pick<DecodedRecord, "headers">): O
 /** Passes the records of whole batches to the listener. */
 export async function replayBatches(
   chunks: readonly Uint8Array[],
-  listener: ScheduleListener,
+  listener: DelayListener,
   compute: Compute,
   live?: LiveRecords,
 ): Promise<void> {
@@ -295,7 +295,7 @@ export async function replayBatches(
   }
 }
 
-function replayRecord(record: RecordWalker, listener: ScheduleListener): void {
+function replayRecord(record: RecordWalker, listener: DelayListener): void {
   const { bytes, end, keyLength, keyStart, offset, valueLength, valueStart } = record;
   const value = valueLength < 0 ? null : bytes.subarray(valueStart, valueStart + valueLength);
   const key = bytes.subarray(keyStart, keyStart + keyLength);
@@ -361,7 +361,7 @@ function replayOwnRecord(
   offset: Offset,
   key: Uint8Array,
   value: Uint8Array,
-  listener: ScheduleListener,
+  listener: DelayListener,
 ): void {
   const { body, type, version } = openRecordValue(value);
   if (type === deliveryKind.type && version <= deliveryKind.version) {
@@ -370,6 +370,6 @@ function replayOwnRecord(
   } else if (type === checkpointKind.type && version <= checkpointKind.version) {
     listener.checkpointed?.(pageIn(body.as(checkpointKind.body, "checkpoint")));
   } else {
-    throw new MillraceError("UNSUPPORTED_VERSION", "a newer release wrote the schedule");
+    throw new MillraceError("UNSUPPORTED_VERSION", "a newer release wrote the delay log");
   }
 }

@@ -1,4 +1,4 @@
-// All that the log of one partition of the schedule says, up to `position`. Every replica keeps one,
+// All that the log of one partition of the delay log says, up to `position`. Every replica keeps one,
 // so a new leader has nothing to load (ADR 67).
 //
 // It changes only by committed records: those that it reads, and a leader's own tombstones, which
@@ -8,12 +8,7 @@ import type { Offset, ResponseOf, TopicId } from "@millrace/protocol";
 import { copyOriginOf, type Recurrence, tokenOf } from "@millrace/protocol";
 import type { PartitionName } from "../../../util/partition-map.js";
 import { type CheckpointPage, finishedBy } from "../log/checkpoint.js";
-import type {
-  Delivery,
-  RecordPlace,
-  ScheduledEnvelope,
-  ScheduleListener,
-} from "../log/schedule-log.js";
+import type { DelayListener, Delivery, RecordPlace, ScheduledEnvelope } from "../log/delay-log.js";
 import {
   aliasesOf,
   isCancellationNote,
@@ -68,7 +63,7 @@ const RECORDS_PER_SUM = 1_000;
 /** Reading one record takes as long as applying this many offsets of a checkpoint. */
 const OFFSETS_PER_RECORD = 16;
 
-export class ScheduleIndex implements ScheduleListener {
+export class DelayIndex implements DelayListener {
   readonly waiting = new WaitingRecords();
   /** A section's number is its index plus one. */
   readonly sections: SectionTally[] = [];

@@ -5,7 +5,7 @@ import { SCHEDULED_TOPIC } from "@millrace/protocol";
 import type { StoredCut } from "../../../cuts/stored-cut.js";
 import { demandFeature } from "../../../util/missing-feature.js";
 import type { Switch } from "../../feature-state.js";
-import type { ScheduleEnd } from "../copies/schedule-changes.js";
+import type { DelayLogEnd } from "../copies/delay-changes.js";
 import type { SchedulingShares } from "../scheduler/schedulers.js";
 
 type Request = RequestOf<"followSchedule">;
@@ -25,7 +25,7 @@ type Step =
 /** On the wire one map has the fields of all steps. */
 const wireDefaults = { cutNumber: null, records: [], tokens: [], untilMs: 0, runs: [], end: null };
 
-export class OwnSchedule {
+export class OwnDelayLog {
   readonly #services: Services;
   readonly #topicIds: readonly string[];
 
@@ -80,7 +80,7 @@ export class OwnSchedule {
   }
 
   /** As the old source: removes the records that the promoted mirror delivers. */
-  async handOver(ends: readonly ScheduleEnd[]): Promise<void> {
+  async handOver(ends: readonly DelayLogEnd[]): Promise<void> {
     for (const partition of this.partitions) {
       const end = ends[partition];
       if (end) {

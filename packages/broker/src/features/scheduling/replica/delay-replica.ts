@@ -1,4 +1,4 @@
-// Keeps the index of one partition of the schedule current on this broker, whether it leads or
+// Keeps the index of one partition of the delay log current on this broker, whether it leads or
 // follows. A start takes the saved index, or else the log's last checkpoint, and reads on from there.
 
 import type { Offset } from "@millrace/protocol";
@@ -6,12 +6,12 @@ import type { ServerRuntime, Timer } from "@millrace/runtime";
 import { Budget, Mutex, RETRY_PAUSE_MS, retry, stallReport, timeSlices } from "@millrace/runtime";
 import type { NameIndexes } from "@millrace/storage";
 import type { Partition } from "../../../partitions/partition.js";
+import type { DelayListener } from "../log/delay-log.js";
+import { DelayReader } from "../log/delay-reader.js";
 import { LiveRecords } from "../log/live-records.js";
-import type { ScheduleListener } from "../log/schedule-log.js";
-import { ScheduleReader } from "../log/schedule-reader.js";
 import { flags } from "../waiting/waiting-block.js";
+import { DelayIndex } from "./delay-index.js";
 import { IndexFiles } from "./index-files.js";
-import { ScheduleIndex } from "./schedule-index.js";
 import { SeenHashes } from "./seen-hashes.js";
 
 /** A smaller index has no files. A larger one is saved after this many records, plus a share of its size. */
@@ -35,7 +35,7 @@ export interface IndexLeader {
 
 /** One attempt to keep an index. It ends when the log loses records that the index may depend on. */
 interface Reading {
-  index: ScheduleIndex;
+  index: DelayIndex;
   isOpened: boolean;
   /** Until the index has passed it: the checkpoint from which it is built. */
   live: LiveRecords | undefined;
@@ -47,7 +47,7 @@ interface Reading {
 }
 
 const newReading = (): Reading => ({
-  index: new ScheduleIndex(),
+  index: new DelayIndex(),
   isOpened: false,
   live: undefined,
   endOffset: 0,
@@ -55,13 +55,13 @@ const newReading = (): Reading => ({
   hasFiles: false,
 });
 
-export class ScheduleReplica {
+export class DelayReplica {
   readonly partition: Partition;
   leader: IndexLeader | undefined;
   /** Settles when the present reading has reached the log's end. */
   following: Promise<void> | undefined;
   readonly #runtime: ServerRuntime;
-  readonly #reader: ScheduleReader;
+  readonly #reader: DelayReader;
   readonly #files: IndexFiles;
   readonly #fileLock = new Mutex();
   readonly #unwatch: () => void;
@@ -73,7 +73,7 @@ export class ScheduleReplica {
   constructor(partition: Partition, runtime: ServerRuntime, disk: Pick<NameIndexes, "demandRoom">) {
     this.partition = partition;
     this.#runtime = runtime;
-    this.#reader = new ScheduleReader(partition, runtime.compute);
+    this.#reader = new DelayReader(partition, runtime.compute);
     this.#files = new IndexFiles(partition, runtime, disk);
     this.#unwatch = partition.watch(() => this.#onChange());
     partition.log.attach({
@@ -87,7 +87,7 @@ export class ScheduleReplica {
   }
 
   /** It is empty until `isOpened`. From then on it stays the same object while this broker leads. */
-  get index(): ScheduleIndex {
+  get index(): DelayIndex {
     return this.#reading.index;
   }
 
@@ -170,14 +170,14 @@ export class ScheduleReplica {
     const { partition } = this;
     const nextSlice = timeSlices(this.#runtime.clock, SLICE_MS);
     if (!reading.isOpened) {
-      await this.#retry("reading the schedule", reading, () => this.#open(reading));
+      await this.#retry("reading the delay log", reading, () => this.#open(reading));
     }
     const end = partition.lastStableOffset;
     const isDone = (): boolean =>
       Math.max(reading.index.progress.position, partition.logStartOffset) >=
       Math.min(end, partition.lastStableOffset);
     while (!this.#isOver(reading) && reading.isOpened && !isDone()) {
-      await this.#retry("reading the schedule", reading, async () => {
+      await this.#retry("reading the delay log", reading, async () => {
         if (!isDone()) {
           await this.#readOn(reading);
         }
@@ -233,7 +233,7 @@ export class ScheduleReplica {
 
   /** Completes a saved index by the records of which its files have only the offsets. */
   async #readDetails(
-    index: ScheduleIndex,
+    index: DelayIndex,
     others: Float64Array,
     isOver: () => boolean,
   ): Promise<void> {
@@ -244,7 +244,7 @@ export class ScheduleReplica {
       lists.push(page.map(({ offset }) => offset));
       await nextSlice();
     }
-    const listener: ScheduleListener = {
+    const listener: DelayListener = {
       scheduled: (_, envelope) => {
         const section = index.waiting.get(envelope.offset)?.section ?? 0;
         index.noteDetails(envelope, index.sections[section - 1]?.topicId);
@@ -266,7 +266,7 @@ export class ScheduleReplica {
     }
     this.#isSaving = true;
     const save = (): Promise<void> => this.#fileLock.run(() => this.#save(reading));
-    void this.#retry("saving the schedule's index", reading, save, SAVE_RETRY_MS).then(() => {
+    void this.#retry("saving the delay log's index", reading, save, SAVE_RETRY_MS).then(() => {
       this.#isSaving = false;
       if (!this.#isOver(this.#reading) && this.#reading.live === undefined) {
         this.#saveIfDue(this.#reading);

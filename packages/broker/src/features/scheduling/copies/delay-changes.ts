@@ -1,4 +1,4 @@
-// Reads a partition of the schedule as it was at a cut, for a mirror.
+// Reads a partition of the delay log as it was at a cut, for a mirror.
 
 import {
   type BatchHeader,
@@ -20,12 +20,12 @@ import type { Compute } from "@millrace/runtime";
 import { Budget, joined } from "@millrace/runtime";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import type { Partition } from "../../../partitions/partition.js";
-import { finishedOffsetOf, isTombstoneOfDropped } from "../log/schedule-log.js";
+import { finishedOffsetOf, isTombstoneOfDropped } from "../log/delay-log.js";
 import { openEnvelope } from "../waiting/entry.js";
 
-export type ScheduleEnd = Infer<typeof scheduleEnd>;
-export type ScheduleChanges = ResponseOf<"readMirrorSchedule">;
-export type WaitingCopy = ScheduleChanges["records"][number];
+export type DelayLogEnd = Infer<typeof scheduleEnd>;
+export type DelayChanges = ResponseOf<"readMirrorSchedule">;
+export type WaitingCopy = DelayChanges["records"][number];
 
 const READ_BYTES = new Budget("delay.mirror.bytes", 1024 * 1024);
 
@@ -35,7 +35,7 @@ const READ_BYTES = new Budget("delay.mirror.bytes", 1024 * 1024);
  */
 export async function visitAtCut(
   { log }: Partition,
-  { compute, end, from }: { compute: Compute; end: ScheduleEnd; from: Offset },
+  { compute, end, from }: { compute: Compute; end: DelayLogEnd; from: Offset },
   visit: (record: DecodedRecord) => void,
 ): Promise<Offset> {
   const offset = Math.max(from, log.logStartOffset);
@@ -69,7 +69,7 @@ export async function visitAtCut(
   }
   release?.();
   if (next <= offset) {
-    throw new MillraceError("OFFSET_NOT_AVAILABLE", `the schedule ends before offset ${offset}`);
+    throw new MillraceError("OFFSET_NOT_AVAILABLE", `the delay log ends before offset ${offset}`);
   }
   return next;
 }
@@ -79,9 +79,9 @@ export async function readChanges(
   schedule: Partition,
   range: Parameters<typeof visitAtCut>[1],
   isWanted: (topicId: string) => boolean,
-): Promise<ScheduleChanges> {
+): Promise<DelayChanges> {
   const records = new Map<string, WaitingCopy>();
-  const finished: ScheduleChanges["finished"][number][] = [];
+  const finished: DelayChanges["finished"][number][] = [];
   const nextOffset = await visitAtCut(schedule, range, (record) => {
     const token = tokenOf(record.key as Uint8Array);
     const envelope = record.value && decodeEnvelope(record.value);

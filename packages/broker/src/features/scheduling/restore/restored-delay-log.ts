@@ -8,12 +8,7 @@ import { Budget } from "@millrace/runtime";
 import type { Log } from "@millrace/storage";
 import type { PartitionName } from "../../../util/partition-map.js";
 import type { RestoredCluster } from "../../feature-state.js";
-import {
-  type Delivery,
-  replayBatches,
-  type ScheduleListener,
-  tombstoneOf,
-} from "../log/schedule-log.js";
+import { type DelayListener, type Delivery, replayBatches, tombstoneOf } from "../log/delay-log.js";
 import { type EntryHead, enclose, newKey, receiptOf } from "../waiting/entry.js";
 
 const READ_BYTES = new Budget("delay.restore.bytes", 1024 * 1024);
@@ -69,7 +64,7 @@ async function deliveredTombstones(
 async function replay(
   log: Log,
   { compute }: Pick<ServerRuntime, "compute">,
-  listener: ScheduleListener,
+  listener: DelayListener,
 ): Promise<void> {
   const range = { endOffset: log.logEndOffset, maxBytes: READ_BYTES.limit, minOneBatch: true };
   for (let offset = log.logStartOffset; offset < range.endOffset; ) {

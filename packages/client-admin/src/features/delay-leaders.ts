@@ -20,7 +20,7 @@ export const ownId: Rule<string> = (value, name) => {
   return id;
 };
 
-export interface ScheduleLeader {
+export interface DelayLeader {
   readonly nodeId: NodeId;
   readonly partition: number;
 }
@@ -33,19 +33,16 @@ export async function leaderOf(
   context: AdminContext,
   place: number | string,
   attempt: Attempt,
-): Promise<ScheduleLeader | undefined> {
-  const leaders = await scheduleLeaders(context, attempt);
+): Promise<DelayLeader | undefined> {
+  const leaders = await delayLeaders(context, attempt);
   const partition =
     typeof place === "number" ? place : partitionForKey(textBytes(place), leaders.length || 1);
   const nodeId = leaders[partition];
   return nodeId === undefined ? undefined : { ...leading(nodeId), partition };
 }
 
-/** Returns the leader of each partition of the schedule; none before the first delayed record. */
-export async function scheduleLeaders(
-  { client }: AdminContext,
-  attempt: Attempt,
-): Promise<NodeId[]> {
+/** Returns the leader of each partition of the delay log; none before the first delayed record. */
+export async function delayLeaders({ client }: AdminContext, attempt: Attempt): Promise<NodeId[]> {
   const request = { topics: [SCHEDULED_TOPIC], topicIds: [] };
   const [topic] = (await client.request("any", "metadata", request, attempt)).body.topics;
   if (topic !== undefined && topic.errorCode !== 0) {
