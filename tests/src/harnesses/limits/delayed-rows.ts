@@ -1,5 +1,5 @@
 // The rows for delayed records and schedules. Their logs are written directly, so the cost of their
-// filling is that of building the schedule's index from nothing.
+// filling is that of building the delay log's index from nothing.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Envelope, labelOf } from "@millrace/protocol";
