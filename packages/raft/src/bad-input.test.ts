@@ -55,3 +55,16 @@ it("a node that has changed its log takes no input before the new log", () => {
   raft.step({ from: leader, to: self, message, batches: [batch] }, 0);
   expect(() => raft.step({ time: true }, 0)).toThrow("the next input is the log");
 });
+
+it("a leader sets no timer until it has a follower", () => {
+  const random = { float: () => 0, below: () => 0 };
+  const withVoters = (...voters) => ({ ...log, voters: [{ offset: 0, voters }] });
+  const stored = { term: 3, votedFor: null };
+  const raft = new Raft({ self, stored, log: withVoters(self), random, nowMs: 0 });
+  let output = raft.step({ time: true }, 0);
+  while (output.store !== undefined) {
+    output = raft.step({ stored: output.store }, 0);
+  }
+  expect(output.wakeAtMs).toBe(Number.POSITIVE_INFINITY);
+  expect(raft.step({ log: withVoters(self, leader) }, 60_000).wakeAtMs).toBeLessThan(61_000);
+});

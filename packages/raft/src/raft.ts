@@ -165,6 +165,10 @@ export class Raft {
   /** A node that may not stand needs the time only to give up a silent leader. */
   get #wakeAtMs(): number {
     const { leadership, following, dueAtMs, mayStand } = this.#state;
+    if (leadership?.followers.length === 0) {
+      // A leader without followers has no heartbeat to send.
+      return leadership.resignsAtMs;
+    }
     return leadership !== undefined || following !== undefined || mayStand
       ? Math.min(dueAtMs, leadership?.resignsAtMs ?? dueAtMs)
       : Number.POSITIVE_INFINITY;
