@@ -228,7 +228,7 @@ export class BatchCursor {
   }
 }
 
-const covers = ({ header }: StoredBatch, offset: Offset): boolean =>
+export const covers = ({ header }: StoredBatch, offset: Offset): boolean =>
   header.baseOffset <= offset && offset <= header.lastOffset;
 
 /** A truncation gives an offset another epoch, and compaction or an isolation level another checksum. */

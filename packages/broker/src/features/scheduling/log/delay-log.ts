@@ -44,7 +44,7 @@ import {
   timeSlices,
 } from "@millrace/runtime";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
-import { BatchCursor } from "../../../partitions/batch-cursor.js";
+import { BatchCursor, covers, type OpenBatch } from "../../../partitions/batch-cursor.js";
 import { COMMITTED, type Partition } from "../../../partitions/partition.js";
 import { InternalProducer } from "../../../partitions/producers/internal-producer.js";
 import type { PartitionName } from "../../../util/partition-map.js";
@@ -129,6 +129,8 @@ export class DelayLog {
   readonly #runtime: ServerRuntime;
   readonly #leaderEpoch: number;
   #isClosed = false;
+  /** Requests about many records mostly name neighbours. */
+  #lastRead: OpenBatch | undefined;
 
   constructor(partition: Partition, runtime: ServerRuntime) {
     this.partition = partition;
@@ -161,14 +163,18 @@ export class DelayLog {
     offsets: readonly Offset[],
     use: (envelope: DecodedRecord) => T,
   ): Promise<Map<Offset, T>> {
-    const cursor = new BatchCursor(this.partition, this.#runtime.compute, LOOKUP_BYTES.limit);
+    const readBytes = offsets.length === 1 ? "one batch" : LOOKUP_BYTES.limit;
+    const cursor = new BatchCursor(this.partition, this.#runtime.compute, readBytes);
     const found = new Map<Offset, T>();
     const nextSlice = timeSlices(this.#runtime.clock, SLICE_MS);
     for (const offset of offsets.toSorted((a, b) => a - b)) {
-      if (!cursor.has(offset)) {
+      let batch = this.#lastRead;
+      if (batch === undefined || !covers(batch, offset)) {
         await nextSlice();
+        batch = await cursor.get(offset, COMMITTED);
+        this.#lastRead = batch;
       }
-      const record = (await cursor.get(offset, COMMITTED)).record(offset);
+      const record = batch.record(offset);
       if (record !== undefined) {
         found.set(offset, use(record));
       }
