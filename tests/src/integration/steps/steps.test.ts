@@ -568,6 +568,25 @@ describe("old steps", () => {
     expect(calls).toEqual(["first", "waits", "second", "fails", "third"]);
   });
 
+  it("are not held by the note of a child whose parent's steps have gone", async () => {
+    const brief = defineQueue("agents", { steps: true, result: json(), keepMs: "1m" });
+    const { jobId, queue, worker } = await start(
+      (job) => job.children("parts", pages, [1]),
+      {},
+      brief,
+    );
+    await drain(brief);
+    await worker.close();
+    await client.admin().queues.remove("agents", { topic: "agents", jobId });
+    await broker.advance("2h");
+    await expect.poll(stored).toEqual(new Set());
+    void client.queue(pages).work(() => 1);
+    await drain(pages);
+    expect([(await stored()).size, (await queue.job(jobId)).state]).toEqual([1, "removed"]);
+    await broker.advance("2h");
+    await expect.poll(stored).toEqual(new Set());
+  });
+
   it("go with their queue", async () => {
     const { result, worker } = await start((_, step) => step("only"));
     await result();

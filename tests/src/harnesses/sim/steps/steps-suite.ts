@@ -5,6 +5,7 @@
 // A restore or a forced promotion may undo what came after its cut, and nothing else.
 
 import { loadBackups, loadMirrors } from "@millrace/broker";
+import type { MirrorDescription } from "@millrace/client-admin";
 import { silentLogger } from "@millrace/runtime";
 import { SimObjectStore, Simulation } from "@millrace/runtime/sim";
 import { Millrace, type Queue } from "millrace";
@@ -90,7 +91,13 @@ class Scene {
     await standby.admin.mirrors.create("*", { from: this.#site.address });
     const moveTo = this.#checkpoint();
     const nowMs = standby.client.runtime.clock.nowMs();
-    await standby.mirror(({ cutTimeMs = 0 }) => cutTimeMs > nowMs);
+    // A result lasts only a second here, so its source may delete it before the mirror has it.
+    const isOutrun = ({ problems }: MirrorDescription): boolean =>
+      problems.some(({ cause }) => cause === "trimmed");
+    if (isOutrun(await standby.mirror((it) => (it.cutTimeMs ?? 0) > nowMs || isOutrun(it)))) {
+      standby.retire();
+      return;
+    }
     cutLink(simulation, this.#site, standby);
     await this.#rounds(LOST_ROUNDS);
     this.#retire("a forced promotion");

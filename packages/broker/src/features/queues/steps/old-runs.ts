@@ -24,6 +24,8 @@ export interface Run {
   keepMs: number | undefined;
   /** A worker has written to it, so its job is not delayed. */
   hasStarted: boolean;
+  /** Only notes of children are left, which do not name its `keepMs`. It has passed, because their parent's records are gone. */
+  isRemainder: boolean;
 }
 
 export interface OldRuns {
@@ -38,7 +40,7 @@ const decoder = createTextDecoder();
 
 function factsOf({
   headers,
-}: DecodedRecord): { jobId: string; keepMs?: number; number?: number } | undefined {
+}: DecodedRecord): { jobId: string; keepMs?: number; number?: number; type?: string } | undefined {
   try {
     const facts = JSON.parse(
       decoder.decode(headers.findLast(({ key }) => key === STEP_HEADER)?.value ?? undefined),
@@ -49,7 +51,8 @@ function factsOf({
   }
 }
 
-export const keepMsOf = ({ keepMs = KEEP_MS_DEFAULT }: Run): number => keepMs;
+export const keepMsOf = ({ isRemainder, keepMs = KEEP_MS_DEFAULT }: Run): number =>
+  isRemainder ? 0 : keepMs;
 
 export const isYoung = (run: Run, nowMs: number): boolean =>
   !(keepMsOf(run) >= 0 && run.newestMs + keepMsOf(run) <= nowMs);
@@ -96,10 +99,12 @@ export async function oldRunsIn(
       newestMs: 0,
       keepMs: undefined,
       hasStarted: false,
+      isRemainder: true,
     };
     run.newestMs = Math.max(run.newestMs, record.timestamp);
     run.keepMs = facts?.keepMs ?? run.keepMs;
     run.hasStarted ||= facts?.number !== undefined;
+    run.isRemainder &&= facts?.type === "child";
     isOld &&=
       facts !== undefined && !isYoung(run, nowMs) && (known !== undefined || runs.size < RUNS_MAX);
     if (isOld) {
