@@ -44,6 +44,8 @@ const comparisons = new Map([
   ["streams", "a windowed count, exactly once, beside Kafka Streams"],
   ["queues", "a job queue beside BullMQ"],
   ["postgres", "jobs that are added in transactions of PostgreSQL, beside pg-boss"],
+  ["steps", "jobs with steps, beside DBOS on PostgreSQL"],
+  ["waiting-jobs", "100,000 jobs that wait for a notification, also through a failover"],
   ["idle", "many queues that are idle or lightly used, beside BullMQ"],
   ["urgent-job", "an urgent job behind 500,000 others, also after a failover"],
   ["keys", "keys as logs, beside PostgreSQL and NATS JetStream"],

@@ -3,11 +3,9 @@
 // Jobs that are added in transactions of PostgreSQL and worked off, by `millrace/postgres` and by pg-boss.
 // Each transaction has one job and nothing else. PostgreSQL and the broker sync every write.
 
-import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { startPostgres } from "@millrace/tests/postgres";
-import { cpuSeconds } from "@millrace/tests/proc";
 import { spread } from "@millrace/tests/statistics";
 import { defineQueue, Millrace } from "millrace";
 import { once, outbox, schemaSql } from "millrace/postgres";
@@ -15,6 +13,7 @@ import pg from "pg";
 import PgBoss from "pg-boss";
 import { scratchServer } from "./keys/setting.js";
 import { Medians } from "./medians.js";
+import { postgresCpuMs } from "./servers/postgres.js";
 
 const { values } = parseArgs({
   options: {
@@ -91,12 +90,7 @@ const boss =
     };
   };
 
-/** Returns the CPU time of this process, the broker and PostgreSQL's living processes. */
-function cpuMs(): number {
-  const pid = Number.parseInt(readFileSync(`${postgres.host}/postmaster.pid`, "utf8"), 10);
-  const children = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").trim().split(" ");
-  return 1_000 * cpuSeconds([process.pid, pid, ...broker.pids, ...children.map(Number)]);
-}
+const cpuMs = (): number => postgresCpuMs(postgres, [process.pid, ...broker.pids]);
 
 async function commit(side: Side): Promise<void> {
   const tx = await pool.connect();

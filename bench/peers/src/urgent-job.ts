@@ -3,7 +3,7 @@
 // The time from the `add` of an urgent job to its start, behind a backlog with ten priorities on three
 // brokers. The backlog arrives before the worker, which runs one job of a millisecond at a time.
 
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -11,7 +11,7 @@ import { parseArgs } from "node:util";
 import { processFigures } from "@millrace/tests/proc";
 import { defineQueue, Millrace } from "millrace";
 import { Medians } from "./medians.js";
-import { awaitBrokers } from "./sdk.js";
+import { awaitBrokers, leaderPid } from "./sdk.js";
 import type { RunningServer } from "./servers/server.js";
 import { startServer } from "./servers/start.js";
 
@@ -31,23 +31,6 @@ const SAMPLES = 100;
 const medians = new Medians();
 const note = (title: string, value: number): void => medians.add(title, { value });
 const residentMb = (pid: number): number => processFigures(pid).residentMegabytes;
-
-async function leaderPid(
-  client: Millrace,
-  topic: string,
-  { pids }: RunningServer,
-): Promise<number> {
-  const [partition] = (await client.admin().describeTopic(topic)).partitions;
-  const { brokers } = await client.admin().describeCluster();
-  const { port } = new URL(brokers.find(({ nodeId }) => nodeId === partition?.leaderId)?.url ?? "");
-  const pid = pids.find((it) =>
-    readFileSync(`/proc/${it}/cmdline`, "utf8").includes(`--port\0${port}\0`),
-  );
-  if (pid === undefined) {
-    throw new Error(`no broker of this run listens on port ${port}`);
-  }
-  return pid;
-}
 
 async function measure(server: RunningServer): Promise<void> {
   await using client = new Millrace(server.address);

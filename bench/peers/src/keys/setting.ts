@@ -22,7 +22,11 @@ export const TOPIC = "events";
 export const PARTITIONS = 12;
 export const VALUE: string = "v".repeat(100);
 
-export async function scratchServer(kind: "millrace" | "nats"): Promise<RunningServer> {
+export async function scratchServer(
+  kind: "millrace" | "nats",
+  flags: readonly string[] = [],
+  brokers = 1,
+): Promise<RunningServer> {
   if (kind === "nats") {
     fetchNats(console.error);
   }
@@ -31,7 +35,8 @@ export async function scratchServer(kind: "millrace" | "nats"): Promise<RunningS
   return await startServer({
     kind,
     durability: "strict",
-    flags: ["--set", "connections.max=100000"],
+    flags: ["--set", "connections.max=100000", ...flags],
+    brokers,
     directory,
     logFile: join(directory, "server.log"),
   });
