@@ -440,6 +440,19 @@ describe("children", () => {
     expect(apis.filter((api) => api === "findJob")).toHaveLength(1);
   });
 
+  it("give their result to the parent while their client closes", async () => {
+    const { result } = await start(fanOut(1));
+    const other = broker.client();
+    let closed: Promise<void> | undefined;
+    await other.queue(pages).work(async () => {
+      closed = pause(0).then(() => other.close());
+      await pause(100);
+      return "last";
+    });
+    await closed;
+    expect(await result()).toEqual(["last"]);
+  });
+
   it("fail their parent, whose retry runs the failed and the removed ones again", async () => {
     const runs = [];
     let isMended = false;
