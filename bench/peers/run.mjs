@@ -37,8 +37,8 @@ function install() {
 
 /** Each comparison has a program of its own in src/, named like its option. */
 const comparisons = new Map([
+  ["gaps", "every feature beside its baseline, sorted by the gap"],
   ["shapes", "the shapes of a Node application, beside Kafka's Node clients and NATS"],
-  ["cold-start", "the CPU time from a process' start to its first record, beside kafkajs"],
   ["sustained", "a service's load beside a warm Kafka, NATS and the floor"],
   ["consume-produce", "a service that copies a topic, beside Kafka's Java client"],
   ["streams", "a windowed count, exactly once, beside Kafka Streams"],
