@@ -5,7 +5,7 @@
 // `--rate-at 10` also finds the highest rate at which the p99 stays under 10 ms.
 
 import { spawnSync } from "node:child_process";
-import { diskMegabytesPerSecond } from "./disk.js";
+import { diskMegabytesPerSecond, exitBeforeFullDisk } from "./disk.js";
 import { fetchKafka, fetchNats, fetchNewestNode, newestNode } from "./fetch.js";
 import { optionsOrExit, say } from "./flags.js";
 import { Medians } from "./medians.js";
@@ -20,6 +20,7 @@ const options = optionsOrExit(parseOptions, usage);
 const medians = new Medians();
 // Each server and each load listens for the exit, and turns keep many of them running.
 process.setMaxListeners(0);
+exitBeforeFullDisk(options.dataDirectory);
 
 function record(title: string, figures: Readonly<Record<string, number>>): void {
   say(`  ${title}: ${JSON.stringify(figures)}`);

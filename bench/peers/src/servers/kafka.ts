@@ -57,6 +57,7 @@ function properties(directory: string, nodes: readonly Ports[], index: number): 
     `min.insync.replicas=${replicas > 2 ? 2 : 1}`,
     "group.initial.rebalance.delay.ms=0",
     "log.segment.delete.delay.ms=0",
+    "log.retention.check.interval.ms=2000",
   ];
 }
 

@@ -99,8 +99,8 @@ export class ServerProcess {
     options: { logFile: string; env?: Readonly<Record<string, string>>; directory?: string },
   ): ServerProcess {
     const log = openSync(options.logFile, "a");
-    const [program, ...parameters] = command;
-    const child = spawn(program, parameters, {
+    // The kernel ends the server even if the harness is killed.
+    const child = spawn("setpriv", ["--pdeathsig", "KILL", ...command], {
       cwd: options.directory,
       env: { ...process.env, ...options.env },
       stdio: ["ignore", log, log],

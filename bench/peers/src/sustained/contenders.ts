@@ -29,6 +29,7 @@ export const contenders: readonly Contender[] = [
     node: newestNode(),
   },
   { name: "nats", server: "nats", durability: "default", load: "nats" },
+  { name: "nats-synced", server: "nats", durability: "strict", load: "nats" },
   { name: "floor", server: "floor", durability: "sync", load: "floor" },
 ];
 /** The contenders that `--against` also runs from the other checkout. */

@@ -13,6 +13,8 @@ export interface LoadTask {
   readonly topic: string;
   readonly partitions: number;
   readonly replicas: number;
+  /** The size to which retention cuts the topic. */
+  readonly keptBytes: number;
   readonly topicConfig: Readonly<Record<string, string>>;
   readonly recordBytes: number;
   /** The values that take turns, back to back. */

@@ -18,7 +18,14 @@ const ACK_EVERY = 1_000;
 
 /** Creates the stream, and starts its consumer. */
 export async function consumeStream(
-  { address, replicas, topic, window }: Pick<LoadTask, "address" | "replicas" | "topic" | "window">,
+  {
+    address,
+    keptBytes = -1,
+    replicas,
+    topic,
+    window,
+  }: Pick<LoadTask, "address" | "replicas" | "topic" | "window"> &
+    Partial<Pick<LoadTask, "keptBytes">>,
   onValue: (value: Uint8Array) => void,
 ): Promise<JetStreamClient> {
   const connection = await connect({ servers: address });
@@ -26,7 +33,7 @@ export async function consumeStream(
   const stream = { name: topic, subjects: [`${topic}.*`], storage: StorageType.File };
   for (let attempt = 1; ; attempt++) {
     try {
-      await manager.streams.add({ ...stream, num_replicas: replicas });
+      await manager.streams.add({ ...stream, max_bytes: keptBytes, num_replicas: replicas });
       break;
     } catch (error) {
       if (attempt === CREATE_ATTEMPTS) {

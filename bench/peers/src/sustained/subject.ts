@@ -32,6 +32,11 @@ const SATURATED_LEAD_IN_SECONDS = 4;
 const SUSTAINED_NODE_FLAGS = ["--no-memory-reducer"];
 const SHORT_WARM_UP_SECONDS = { java: 60, other: 10 };
 
+/** Retention frees what a replica has beyond this. With `--apart`, it also keeps a stretch's whole backlog. */
+const KEPT_BYTES = 2 * 1024 ** 3;
+const BYTES_PER_SECOND_MAX = 1024 ** 3;
+const PARTITION_BYTES_MIN = 4 * 1024 ** 2;
+
 interface Parts {
   readonly contender: Contender;
   readonly options: Options;
@@ -52,7 +57,14 @@ export class Subject {
     const { durability, node = process.execPath, root = checkout, server: kind } = contender;
     const directory = mkdtempSync(join(options.dataDirectory, "millrace-sustained-"));
     const logFile = join(directory, "server.log");
-    const request = { durability, brokers, directory, logFile, node, root };
+    process.once("exit", () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }));
+    const flags = ["--set", "log.retention.check.interval.ms=2000"];
+    const request = { durability, brokers, directory, flags, logFile, node, root };
+    const keptBytes = Math.max(
+      KEPT_BYTES,
+      options.apart ? options.seconds * BYTES_PER_SECOND_MAX : 0,
+    );
+    const partitionBytes = Math.max(PARTITION_BYTES_MIN, Math.ceil(keptBytes / options.partitions));
     const server = await (kind === "floor"
       ? startFloor(request)
       : startServer({ kind, ...request }));
@@ -76,7 +88,12 @@ export class Subject {
         compression: options.lz4 ? "lz4" : "none",
         replicas: brokers,
         root,
-        topicConfig: server.topicConfig,
+        keptBytes,
+        topicConfig: {
+          ...server.topicConfig,
+          "retention.bytes": String(partitionBytes),
+          "segment.bytes": String(Math.ceil(partitionBytes / 2)),
+        },
       } satisfies LoadTask,
     );
     return new Subject({ contender, options, directory, server, load });
