@@ -1,7 +1,7 @@
-import { mergeSpans } from "@millrace/protocol";
+import { mergeRanges, rangesOutside } from "@millrace/protocol";
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { CountedPartitions, OpenLetters, openSpans } from "./open-letters.js";
+import { CountedPartitions, OpenLetters } from "./open-letters.js";
 
 const failureAt = (offset: number) =>
   offset % 7 === 0 ? null : { queue: offset % 2 ? "odd" : "", fingerprint: offset % 10 };
@@ -22,7 +22,7 @@ it("counts as a fresh read does, however the log and the marks have changed", ()
       ])) {
         const whole = { from: start, to: end };
         letters.keep(
-          openSpans(mergeSpans(finished.map((from) => ({ from, to: from + 1 }))), whole),
+          rangesOutside(mergeRanges(finished.map((from) => ({ from, to: from + 1 }))), whole),
         );
         for (let at = letters.nextUnread(whole); at !== undefined; at = letters.nextUnread(whole)) {
           letters.add(at, failureAt(at));

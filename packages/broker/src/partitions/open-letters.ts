@@ -2,8 +2,8 @@
 // while the marks stay, and a new letter is read once. Pure.
 
 import { setOrDelete } from "@millrace/groups";
-import type { LetterSpan, Offset } from "@millrace/protocol";
-import { Budget, firstIndexWhere } from "@millrace/runtime";
+import { hasOffset, type Offset, type OffsetRange, rangeFrom } from "@millrace/protocol";
+import { Budget } from "@millrace/runtime";
 
 /** A partition remembers this many of its open offsets. */
 const OFFSETS_MAX = 10_000;
@@ -17,26 +17,12 @@ export interface Failure {
   readonly fingerprint: number;
 }
 
-/** Returns the parts of a span that lie between finished ones. */
-export function openSpans(finished: readonly LetterSpan[], whole: LetterSpan): LetterSpan[] {
-  const open: LetterSpan[] = [];
-  let from = whole.from;
-  for (const span of [...finished, { from: whole.to, to: whole.to }]) {
-    const to = Math.min(span.from, whole.to);
-    if (from < to) {
-      open.push({ from, to });
-    }
-    from = Math.max(from, span.to);
-  }
-  return open;
-}
-
 export class OpenLetters {
   /** Null for an offset without a record, such as a transaction's marker. */
   readonly #read = new Map<Offset, Failure | null>();
   /** By queue and fingerprint, the number of letters. */
   readonly #failures = new Map<string, Map<number, number>>();
-  #open: readonly LetterSpan[] = [];
+  #open: readonly OffsetRange[] = [];
   /** All open offsets before this one are read, or lie in the tier. */
   #readTo = 0;
 
@@ -56,8 +42,8 @@ export class OpenLetters {
     this.#readTo = 0;
   }
 
-  /** Forgets the letters outside these spans. */
-  keep(open: readonly LetterSpan[]): void {
+  /** Forgets the letters outside these ranges. */
+  keep(open: readonly OffsetRange[]): void {
     const before = this.#open;
     this.#open = open;
     const hasOnlyGrown = before.every(
@@ -70,18 +56,21 @@ export class OpenLetters {
     }
     this.#readTo = 0;
     for (const [offset, failure] of this.#read) {
-      if (!this.#isOpen(offset)) {
+      if (!hasOffset(this.#open, offset)) {
         this.#read.delete(offset);
         this.#tally(failure, -1);
       }
     }
   }
 
-  /** Returns the next open offset within the span that is worth a read. */
-  nextUnread(readable: LetterSpan): Offset | undefined {
+  /** Returns the next open offset within the range that is worth a read. */
+  nextUnread(readable: OffsetRange): Offset | undefined {
     this.#readTo = Math.max(this.#readTo, readable.from);
     while (this.#read.size < OFFSETS_MAX) {
-      const offset = Math.max(this.#readTo, this.#spanFrom(this.#readTo)?.from ?? readable.to);
+      const offset = Math.max(
+        this.#readTo,
+        rangeFrom(this.#open, this.#readTo)?.from ?? readable.to,
+      );
       if (offset >= readable.to || !this.#read.has(offset)) {
         return offset < readable.to ? offset : undefined;
       }
@@ -92,7 +81,7 @@ export class OpenLetters {
 
   /** Takes the result of a read, unless the letter has been finished meanwhile. */
   add(offset: Offset, failure: Failure | null): void {
-    if (this.#isOpen(offset) && !this.#read.has(offset)) {
+    if (hasOffset(this.#open, offset) && !this.#read.has(offset)) {
       this.#read.set(offset, failure);
       this.#tally(failure, 1);
     }
@@ -101,15 +90,6 @@ export class OpenLetters {
   /** Returns the fingerprints of a queue's failures, or with "" those of all groups. */
   failuresOf(queue: string): ReadonlyMap<number, unknown>[] {
     return queue === "" ? [...this.#failures.values()] : [this.#failures.get(queue) ?? new Map()];
-  }
-
-  #spanFrom(offset: Offset): LetterSpan | undefined {
-    const open = this.#open;
-    return open[firstIndexWhere(open.length, (at) => (open[at] as LetterSpan).to > offset)];
-  }
-
-  #isOpen(offset: Offset): boolean {
-    return (this.#spanFrom(offset)?.from ?? Number.POSITIVE_INFINITY) <= offset;
   }
 
   #tally(failure: Failure | null, change: 1 | -1): void {

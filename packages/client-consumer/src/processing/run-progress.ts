@@ -1,7 +1,13 @@
 // A run's progress beyond a partition's processed position. It lets the next owner skip finished
 // records and continue the attempt counts. Pure.
 
-import type { LeaderEpoch, Offset, OffsetProgress } from "@millrace/protocol";
+import {
+  decodeRanges,
+  type LeaderEpoch,
+  type Offset,
+  type OffsetProgress,
+  type OffsetRange,
+} from "@millrace/protocol";
 import type { PartitionState } from "../partitions/partition-state.js";
 
 /**
@@ -24,7 +30,7 @@ export type RunProgress = Pick<OffsetProgress, "done" | "attempts" | "isList" | 
 
 /** Something to remember about one record, or about a range of them that are done. */
 type Fact =
-  | { readonly from: Offset; readonly to: Offset }
+  | OffsetRange
   | { readonly offset: Offset; readonly attempts: number; readonly isList: boolean | undefined };
 
 interface Task {
@@ -54,19 +60,17 @@ export class FoundProgress {
 
   constructor(committed: Offset, progress: OffsetProgress) {
     const { done, attempts, isList, isRunning } = progress;
-    let at = committed;
-    const ranges = done.map((range) => {
-      const from = at + range.open;
-      at = from + range.done;
-      return { from, to: at };
-    });
+    const ranges = decodeRanges(committed, done);
     const tried = attempts
       .filter((entry) => entry.attempts > 0)
       .map((entry) => ({ offset: committed + entry.distance, attempts: entry.attempts, isList }));
-    const mark = attempts.find((entry) => entry.attempts === 0);
-    this.suspectsTo = isRunning && mark !== undefined ? committed + mark.distance + 1 : 0;
+    const suspect = attempts.find((entry) => entry.attempts === 0);
+    this.suspectsTo = isRunning && suspect !== undefined ? committed + suspect.distance + 1 : 0;
     this.#facts = [...ranges, ...tried];
-    this.endOffset = Math.max(at, ...tried.map(({ offset }) => offset + 1));
+    this.endOffset = Math.max(
+      ranges.at(-1)?.to ?? committed,
+      ...tried.map(({ offset }) => offset + 1),
+    );
     this.wasRunning = isRunning;
     this.isList = isList;
     this.leaderEpoch = progress.leaderEpoch;

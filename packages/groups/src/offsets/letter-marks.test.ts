@@ -1,4 +1,4 @@
-import { encodeMarks, finishedLetters, HAS_RETRIES } from "@millrace/protocol";
+import { encodeMarks, finishedRanges, HAS_RETRIES } from "@millrace/protocol";
 import { expect, it } from "vitest";
 import { brokerWith, topicIdOf } from "../test-support/model-broker.js";
 
@@ -18,7 +18,7 @@ async function after(commits, { groupId = MARKS, isCopy = false } = {}) {
   }
   const request = { groupId, partitions: null, withProgress: true };
   const [stored] = (await broker.settle(broker.groups.fetchOffsets(request))).answer.partitions;
-  const spans = finishedLetters(stored).map(({ from, to }) => [from, to]);
+  const spans = finishedRanges(stored).map(({ from, to }) => [from, to]);
   return { spans: spans.join(" "), metadata: stored.metadata, refusal };
 }
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { encodeMarks, finishedLetters } from "./dead-letter-marks.js";
+import { encodeMarks, finishedRanges } from "./dead-letter-marks.js";
 
 it("marks letters that lie more than 2^31 offsets beyond the last mark", () => {
   const from = 2 ** 32 + 5;
@@ -7,7 +7,7 @@ it("marks letters that lie more than 2^31 offsets beyond the last mark", () => {
     { from: 0, to: 3 },
     { from, to: from + 2 ** 31 },
   ]);
-  expect(finishedLetters(stored).filter((span) => span.to > span.from)).toEqual([
+  expect(finishedRanges(stored).filter((span) => span.to > span.from)).toEqual([
     { from: 0, to: 3 },
     { from, to: from + 2 ** 31 - 1 },
     { from: from + 2 ** 31 - 1, to: from + 2 ** 31 },

@@ -2,19 +2,14 @@
 // forward keeps them finished. Any other move repeats them.
 
 import { checkedItem } from "../cbor/codec.js";
-import { finishedLetters, type LetterSpan, rangesFrom } from "../headers/dead-letter-marks.js";
 import { queueProgress } from "../messages/queues/queues.js";
 import { decodeOffsetProgress, encodeOffsetProgress, ifReadable } from "./offset-progress.js";
+import { commonRanges, decodeRanges, encodeRanges } from "./offset-ranges.js";
 
 interface Committed {
   readonly offset: number;
   readonly progress: Uint8Array | null;
 }
-
-const spansFrom = (offset: number, committed: Committed): LetterSpan[] =>
-  finishedLetters(committed)
-    .filter(({ to }) => to > offset)
-    .map(({ from, to }) => ({ from: Math.max(from, offset), to }));
 
 /** Returns the progress of a consumer group after its move to `offset`; null if nothing stays. */
 export function progressAfterMove(committed: Committed, offset: number): Uint8Array | null {
@@ -24,7 +19,11 @@ export function progressAfterMove(committed: Committed, offset: number): Uint8Ar
   if (!stored) {
     return null;
   }
-  const done = rangesFrom(offset, spansFrom(offset, committed));
+  const ahead = { from: offset, to: Number.POSITIVE_INFINITY };
+  const done = encodeRanges(
+    offset,
+    commonRanges(decodeRanges(committed.offset, stored.done), [ahead]),
+  );
   const attempts = stored.attempts
     .filter((entry) => entry.distance >= by && entry.attempts > 0)
     .map((entry) => ({ ...entry, distance: entry.distance - by }));

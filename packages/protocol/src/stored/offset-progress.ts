@@ -3,6 +3,7 @@
 import { checkedItem, encodeCbor } from "../cbor/codec.js";
 import { offsetProgress } from "../messages/groups/groups.js";
 import type { Infer } from "../schema.js";
+import { decodeRanges, type OffsetRange } from "./offset-ranges.js";
 
 export type OffsetProgress = Infer<typeof offsetProgress>;
 
@@ -14,6 +15,18 @@ export function encodeOffsetProgress(progress: OffsetProgress): Uint8Array {
 /** @throws ProtocolError `INVALID_REQUEST` when the bytes hold something else. */
 export function decodeOffsetProgress(bytes: Uint8Array): OffsetProgress {
   return checkedItem(bytes).as(offsetProgress, "progress");
+}
+
+/** Returns the offsets that a commit has finished, in order. */
+export function finishedRanges({
+  offset,
+  progress,
+}: {
+  readonly offset: number;
+  readonly progress: Uint8Array | null;
+}): OffsetRange[] {
+  const done = progress === null ? [] : decodeOffsetProgress(progress).done;
+  return [{ from: 0, to: offset }, ...decodeRanges(offset, done)];
 }
 
 /** Any client can have committed a progress, so one that cannot be read counts as none. */

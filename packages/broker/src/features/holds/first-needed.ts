@@ -1,7 +1,7 @@
 // Finds the first record that a position needs. Markers and aborted records reach no reader, so a
 // group that has read everything else holds nothing.
 
-import type { LetterSpan, Offset } from "@millrace/protocol";
+import type { Offset, OffsetRange } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
 import { firstRecordFrom } from "../../handlers/records/first-record.js";
 import type { Partition } from "../../partitions/partition.js";
@@ -14,7 +14,7 @@ export async function firstNeeded(
   partition: Partition,
   compute: Compute,
   from: Offset,
-  finished: readonly LetterSpan[] = [],
+  finished: readonly OffsetRange[] = [],
 ): Promise<Offset> {
   let offset = Math.max(from, partition.logStartOffset);
   const advance = async (): Promise<void> => {

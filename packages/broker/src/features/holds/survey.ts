@@ -3,10 +3,10 @@
 import { CONSUMER_OFFSETS_TOPIC, endedHolds } from "@millrace/controller";
 import {
   deadLetterMarksGroup,
-  finishedLetters,
+  finishedRanges,
   type HoldKind,
-  type LetterSpan,
   type Offset,
+  type OffsetRange,
   type ResponseOf,
 } from "@millrace/protocol";
 import { groupBy } from "@millrace/runtime";
@@ -151,9 +151,9 @@ export class HoldSurvey {
 }
 
 /** Any client can have committed the marks. Unreadable ones count as none. */
-function finishedOf(marks: Position, end: Offset): LetterSpan[] {
+function finishedOf(marks: Position, end: Offset): OffsetRange[] {
   try {
-    return finishedLetters(marks).map(({ from, to }) => ({ from, to: Math.min(to, end) }));
+    return finishedRanges(marks).map(({ from, to }) => ({ from, to: Math.min(to, end) }));
   } catch {
     return [];
   }

@@ -11,6 +11,7 @@ import {
   RECORD_COPY_HEADER,
   RECORD_ID_HEADER,
   REPLAY_FIRST_HEADER,
+  rangesAt,
   replayGroupIn,
   replayOriginIn,
 } from "@millrace/protocol";
@@ -20,7 +21,7 @@ import { headerText } from "../../../util/header-text.js";
 import { askNode, delayLogTopic, leaderOf } from "../answers/job/peer-requests.js";
 import type { QueueReader } from "../answers/job/queue-reader.js";
 import { countDelayed } from "../requests/jobs/sweep-jobs.js";
-import { PeerLog, spansOf } from "./peer-log.js";
+import { PeerLog } from "./peer-log.js";
 
 export interface JobPlace extends Omit<JobRecord, "topic"> {
   /** The log has lost the record, so newer ones can have its offset, or a lower one. */
@@ -167,7 +168,7 @@ export class JobHistory {
       const isAlone = this.#logs.length === 1 && !this.delayed.has(jobId) && own.length === 1;
       return isAlone && found.every((offset) => offset === own[0]?.place.offset) ? [] : found;
     });
-    for await (const record of log.records(spansOf(wanted))) {
+    for await (const record of log.records(rangesAt(wanted))) {
       const { headers } = record;
       for (const jobId of [RECORD_ID_HEADER, JOB_TOKEN_HEADER].map(
         (name) => headerText(headers, name) ?? "",

@@ -2,17 +2,19 @@
 // Letters depend on others of the same record or job id, which the index of names finds on any page.
 
 import {
-  type LetterSpan,
-  mergeSpans,
+  commonRanges,
+  mergeRanges,
   type Offset,
+  type OffsetRange,
   parseJobRecord,
   type ResponseOf,
+  rangesAt,
   recordIdProblem,
 } from "@millrace/protocol";
 import { Budget, groupBy } from "@millrace/runtime";
 import { type LetterFilter, matcherOf } from "./letter-filter.js";
 import { type LetterTopic, StoredLetter } from "./letter-topic.js";
-import { type FoundBatch, type FoundRecord, spansOf } from "./peer-log.js";
+import type { FoundBatch, FoundRecord } from "./peer-log.js";
 
 export type Cursor = ResponseOf<"settleLetters">["start"];
 
@@ -58,12 +60,12 @@ const byPlace = (one: StoredLetter, other: StoredLetter): number =>
 async function candidatesOf(
   topic: LetterTopic,
   { failed, filter }: PageQuery,
-): Promise<LetterSpan[][] | undefined> {
+): Promise<OffsetRange[][] | undefined> {
   const { jobIds, places, source } = filter;
   if (places !== undefined) {
     const byPartition = groupBy(places, ({ partition }) => partition);
     return topic.logs.map(({ partition }) =>
-      mergeSpans(
+      mergeRanges(
         (byPartition.get(partition) ?? []).map(({ from, offset }) => ({
           from: Math.min(from, offset),
           to: offset + 1,
@@ -72,28 +74,14 @@ async function candidatesOf(
     );
   }
   if (failed !== undefined) {
-    return (await topic.find({ failedOffsets: [failed.offset] })).map(spansOf);
+    return (await topic.find({ failedOffsets: [failed.offset] })).map(rangesAt);
   }
   if (jobIds === undefined || source === undefined) {
     return undefined;
   }
   // Only the letter of a retry carries a generated id.
   const failedOffsets = jobIds.flatMap((jobId) => parseJobRecord(source, jobId)?.offset ?? []);
-  return (await topic.find({ jobIds, failedOffsets })).map(spansOf);
-}
-
-/** Returns the offsets that both lists have. Each is in order. */
-function intersection(some: readonly LetterSpan[], others: readonly LetterSpan[]): LetterSpan[] {
-  const common: LetterSpan[] = [];
-  for (let [at, otherAt] = [0, 0]; at < some.length && otherAt < others.length; ) {
-    const [one, other] = [some[at], others[otherAt]] as [LetterSpan, LetterSpan];
-    const span = { from: Math.max(one.from, other.from), to: Math.min(one.to, other.to) };
-    if (span.from < span.to) {
-      common.push(span);
-    }
-    [at, otherAt] = one.to < other.to ? [at + 1, otherAt] : [at, otherAt + 1];
-  }
-  return common;
+  return (await topic.find({ jobIds, failedOffsets })).map(rangesAt);
 }
 
 export class LetterPage {
@@ -215,7 +203,7 @@ export class LetterPage {
 
   /** Merges the partitions by the time of failure, and resolves to the letters that meet the filter. */
   async #scan(
-    candidates: LetterSpan[][] | undefined,
+    candidates: OffsetRange[][] | undefined,
     { limit = PAGE_LETTERS.limit, maxBytes = Number.POSITIVE_INFINITY }: PageQuery,
   ): Promise<StoredLetter[]> {
     const { start } = this;
@@ -241,8 +229,8 @@ export class LetterPage {
         from: start.from[partition] ?? 0,
         to: start.to[partition] ?? 0,
       });
-      const spans = candidates ? intersection(open, candidates[partition] ?? []) : open;
-      return { partition, batches: log.read(spans), rest: [].values() };
+      const ranges = candidates ? commonRanges(open, candidates[partition] ?? []) : open;
+      return { partition, batches: log.read(ranges), rest: [].values() };
     });
     await Promise.all(columns.map(refill));
     const timeOf = ({ head }: Column): number => head?.failedAtMs ?? Number.POSITIVE_INFINITY;

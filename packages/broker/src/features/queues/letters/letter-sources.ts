@@ -3,12 +3,12 @@
 // writers have, so the header alone must not choose the target.
 
 import { aclPrincipals, type TopicImage, tokens } from "@millrace/controller";
-import { type DecodedRecord, originalHeaders } from "@millrace/protocol";
+import { type DecodedRecord, originalHeaders, rangesAt } from "@millrace/protocol";
 import { groupBy } from "@millrace/runtime";
 import { narrowed } from "../../../security/permissions.js";
 import { sameBytes } from "../../../util/same-bytes.js";
 import type { LetterTopic, StoredLetter } from "./letter-topic.js";
-import { PeerLog, spansOf } from "./peer-log.js";
+import { PeerLog } from "./peer-log.js";
 
 const MARK = "(?:dead|dlq|dlt)";
 const MARK_AFTER = new RegExp(`^[._-]${MARK}(?:$|[._-])`, "i");
@@ -76,7 +76,7 @@ export async function findProven(
     if (source.partitions[partition] !== undefined) {
       const claims = groupBy(own, ({ place }) => place?.offset ?? 0);
       const log = await PeerLog.open(topic.broker, source, partition);
-      for await (const record of log.records(spansOf([...claims.keys()]))) {
+      for await (const record of log.records(rangesAt([...claims.keys()]))) {
         for (const letter of claims.get(record.offset)?.filter((it) => isCopyOf(it, record)) ??
           []) {
           proven.add(letter);

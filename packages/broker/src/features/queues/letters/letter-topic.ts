@@ -9,31 +9,33 @@ import {
   deadLetterMarksGroup,
   encodeMarks,
   HAS_RETRIES,
+  hasOffset,
   kindOfFailure,
   LETTER_TEXT_MAX,
   Letter,
-  type LetterSpan,
   MillraceError,
-  mergeSpans,
+  mergeRanges,
   type Offset,
+  type OffsetRange,
   type RequestOf,
+  rangesAt,
+  rangesOutside,
   supersededMarksGroup,
   TOO_MANY_MARKS,
 } from "@millrace/protocol";
-import { firstIndexWhere, groupBy } from "@millrace/runtime";
-import { openSpans } from "../../../partitions/open-letters.js";
+import { groupBy } from "@millrace/runtime";
 import type { Steps } from "../../../requests/caller.js";
 import type { Call } from "../../../requests/operation.js";
 import { cut } from "../../../util/cut.js";
 import { marksOf } from "../answers/job/open-letters.js";
 import { askNode } from "../answers/job/peer-requests.js";
 import type { QueueBroker } from "../services.js";
-import { type FoundRecord, PeerLog, spansOf } from "./peer-log.js";
+import { type FoundRecord, PeerLog } from "./peer-log.js";
 
-type Marks = Map<number, LetterSpan[]>;
+type Marks = Map<number, OffsetRange[]>;
 
 /** The offsets whose letters are finished together. */
-interface Marked extends LetterSpan {
+interface Marked extends OffsetRange {
   readonly partition: number;
 }
 
@@ -102,11 +104,6 @@ const briefOf = ({ headers, key, timestamp }: DecodedRecord): Omit<DecodedRecord
     .map((header) => ({ key: header.key, value: header.value && new Uint8Array(header.value) })),
 });
 
-function covers(spans: readonly LetterSpan[] = [], offset: Offset): boolean {
-  const index = firstIndexWhere(spans.length, (at) => (spans[at] as LetterSpan).to > offset);
-  return (spans[index]?.from ?? Number.POSITIVE_INFINITY) <= offset;
-}
-
 export class LetterTopic {
   readonly broker: QueueBroker;
   readonly image: TopicImage;
@@ -144,15 +141,15 @@ export class LetterTopic {
 
   /** Whether a letter behind an open one is finished. */
   get hasLaterMarks(): boolean {
-    return [...this.#finished.values()].some((spans) => spans.some(({ from }) => from > 0));
+    return [...this.#finished.values()].some((ranges) => ranges.some(({ from }) => from > 0));
   }
 
-  openIn(partition: number, span: LetterSpan): LetterSpan[] {
-    return openSpans(this.#finished.get(partition) ?? [], span);
+  openIn(partition: number, range: OffsetRange): OffsetRange[] {
+    return rangesOutside(this.#finished.get(partition) ?? [], range);
   }
 
   isOpen({ offset, partition }: Pick<StoredLetter, "offset" | "partition">): boolean {
-    return !covers(this.#finished.get(partition), offset);
+    return !hasOffset(this.#finished.get(partition), offset);
   }
 
   /** Resolves to the open offsets of each partition whose letters may have one of the names. */
@@ -171,7 +168,7 @@ export class LetterTopic {
   ): Promise<StoredLetter[]> {
     const letters: StoredLetter[] = [];
     for (const log of this.logs) {
-      for await (const { found } of log.read(spansOf(offsets[log.partition] ?? []))) {
+      for await (const { found } of log.read(rangesAt(offsets[log.partition] ?? []))) {
         for (const each of found) {
           letters.push(new StoredLetter(log.partition, each, form));
         }
@@ -184,7 +181,7 @@ export class LetterTopic {
   /** @throws MillraceError `OFFSET_METADATA_TOO_LARGE` if the marks of these letters would not fit */
   checkFinish(letters: readonly Marked[]): void {
     for (const [partition, own] of groupBy(letters, (it) => it.partition)) {
-      const all = mergeSpans([...(this.#finished.get(partition) ?? []), ...own]);
+      const all = mergeRanges([...(this.#finished.get(partition) ?? []), ...own]);
       if (encodeMarks(all) === undefined) {
         const message = `${this.image.name}-${partition}: finished and open letters would alternate ${all.length} times, and ${TOO_MANY_MARKS}`;
         throw new MillraceError("OFFSET_METADATA_TOO_LARGE", message);
@@ -207,13 +204,15 @@ export class LetterTopic {
 
   /** Resolves to whether an earlier request has found the letter's job superseded. */
   async wasSuperseded({ offset, partition }: StoredLetter): Promise<boolean> {
-    return covers((await this.#supersededMarks()).get(partition), offset);
+    return hasOffset((await this.#supersededMarks()).get(partition), offset);
   }
 
   /** Stores that judgement, because retention may delete its evidence. Without it, such a letter still stays open. */
   async noteSuperseded(letters: readonly StoredLetter[]): Promise<void> {
     const marks = letters.length > 0 ? await this.#supersededMarks() : new Map();
-    const added = letters.filter(({ offset, partition }) => !covers(marks.get(partition), offset));
+    const added = letters.filter(
+      ({ offset, partition }) => !hasOffset(marks.get(partition), offset),
+    );
     // The finished letters before all open ones join them, so that old marks take no room.
     const heads = [...new Set(added.map(({ partition }) => partition))].flatMap((partition) => {
       const [head] = this.#finished.get(partition) ?? [];
@@ -245,7 +244,7 @@ export class LetterTopic {
   ): Promise<void> {
     const { broker, image } = this;
     const commit = async ([partition, own]: [number, Marked[]]): Promise<void> => {
-      const all = mergeSpans([
+      const all = mergeRanges([
         ...(marks.get(partition) ?? []),
         ...own.map(({ from, to }) => ({ from, to })),
       ]);

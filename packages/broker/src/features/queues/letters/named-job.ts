@@ -5,6 +5,7 @@ import {
   REPLAY_REQUEST_HEADER,
   type ReplayHeader,
   type RequestOf,
+  rangesAt,
   replayOriginIn,
 } from "@millrace/protocol";
 import type { Access } from "../../../security/access.js";
@@ -13,7 +14,7 @@ import { answerForId } from "../answers/job/job-answer.js";
 import { FAILED, placeOf, type RecordPlace } from "../answers/job/job-rules.js";
 import { QueueReader } from "../answers/job/queue-reader.js";
 import type { QueueBroker } from "../services.js";
-import { PeerLog, spansOf } from "./peer-log.js";
+import { PeerLog } from "./peer-log.js";
 
 type Request = RequestOf<"settleLetters">;
 
@@ -40,7 +41,7 @@ async function retriedBy(
     return undefined;
   }
   const log = await PeerLog.open(broker, topic, partition);
-  const { headers = [] } = (await log.records(spansOf([offset])).next()).value ?? {};
+  const { headers = [] } = (await log.records(rangesAt([offset])).next()).value ?? {};
   const origin = /^(\d{1,9})@(\d{1,15})$/.exec(replayOriginIn(headers, topic.name) ?? "");
   if (!origin || headerText(headers, REPLAY_REQUEST_HEADER) !== requestHeader(request).value) {
     return undefined;

@@ -4,10 +4,9 @@ import type { TopicImage } from "@millrace/controller";
 import {
   batchHeaders,
   type DecodedRecord,
-  type LetterSpan,
   MillraceError,
-  mergeSpans,
   type Offset,
+  type OffsetRange,
   type RequestOf,
   type ResponseOf,
   readBatch,
@@ -19,7 +18,7 @@ import type { QueueBroker } from "../services.js";
 const READ_BYTES_MAX = 1024 * 1024;
 /** The size of a read for each wanted offset. */
 const RECORD_BYTES = 2048;
-/** Reading through a smaller gap between two spans costs less than a new request. */
+/** Reading through a smaller gap between two ranges costs less than a new request. */
 const GAP_MAX = 64;
 
 export interface FoundRecord {
@@ -33,9 +32,6 @@ export interface FoundBatch {
   readonly found: readonly FoundRecord[];
   readonly bytes: number;
 }
-
-export const spansOf = (offsets: readonly Offset[]): LetterSpan[] =>
-  mergeSpans(offsets.map((from) => ({ from, to: from + 1 })));
 
 export class PeerLog {
   readonly partition: number;
@@ -80,29 +76,29 @@ export class PeerLog {
     return askNode(this.#broker, this.#leader, "findNames", request);
   }
 
-  /** Yields the committed records within the spans, which are in order. */
-  async *read(spans: readonly LetterSpan[]): AsyncGenerator<FoundBatch> {
+  /** Yields the committed records within the ranges, which are in order. */
+  async *read(ranges: readonly OffsetRange[]): AsyncGenerator<FoundBatch> {
     const { compute } = this.#broker.runtime;
     const options = { compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX };
     let [at, readTo, from] = [0, 0, 0];
-    const spanFor = (offset: Offset): LetterSpan | undefined => {
-      while ((spans[at]?.to ?? Number.POSITIVE_INFINITY) <= offset) {
+    const rangeFor = (offset: Offset): OffsetRange | undefined => {
+      while ((ranges[at]?.to ?? Number.POSITIVE_INFINITY) <= offset) {
         at++;
       }
-      return spans[at];
+      return ranges[at];
     };
-    for (let span = spanFor(readTo); span !== undefined; span = spanFor(readTo)) {
-      const batches = await this.#batchesFrom(Math.max(span.from, readTo), spans, at);
+    for (let range = rangeFor(readTo); range !== undefined; range = rangeFor(readTo)) {
+      const batches = await this.#batchesFrom(Math.max(range.from, readTo), ranges, at);
       if (batches.length === 0) {
         return;
       }
       for (const { header, position } of batchHeaders(batches)) {
         readTo = header.lastOffset + 1;
-        if (!header.isControl && (spanFor(header.baseOffset)?.from ?? readTo) < readTo) {
+        if (!header.isControl && (rangeFor(header.baseOffset)?.from ?? readTo) < readTo) {
           const batch = await readBatch(batches, position, options);
           const found: FoundRecord[] = [];
           for (const record of batch) {
-            const own = spanFor(record.offset);
+            const own = rangeFor(record.offset);
             if (own !== undefined && own.from <= record.offset) {
               found.push({ record, from: Math.max(from, own.from) });
               from = record.offset + 1;
@@ -114,8 +110,8 @@ export class PeerLog {
     }
   }
 
-  async *records(spans: readonly LetterSpan[]): AsyncGenerator<DecodedRecord> {
-    for await (const { found } of this.read(spans)) {
+  async *records(ranges: readonly OffsetRange[]): AsyncGenerator<DecodedRecord> {
+    for await (const { found } of this.read(ranges)) {
       yield* found.map(({ record }) => record);
     }
   }
@@ -126,12 +122,12 @@ export class PeerLog {
 
   async #batchesFrom(
     offset: Offset,
-    spans: readonly LetterSpan[],
+    ranges: readonly OffsetRange[],
     first: number,
   ): Promise<Uint8Array> {
     let to = offset;
-    for (let at = first; (spans[at]?.from ?? Number.POSITIVE_INFINITY) <= to + GAP_MAX; at++) {
-      to = (spans[at] as LetterSpan).to;
+    for (let at = first; (ranges[at]?.from ?? Number.POSITIVE_INFINITY) <= to + GAP_MAX; at++) {
+      to = (ranges[at] as OffsetRange).to;
       if ((to - offset) * RECORD_BYTES >= READ_BYTES_MAX) {
         break;
       }

@@ -4,9 +4,9 @@ import { textBytes } from "@millrace/client-core";
 import { partitionsAddedAtMs, type TopicImage } from "@millrace/controller";
 import {
   isMillraceError,
-  type LetterSpan,
   murmur2,
   type Offset,
+  type OffsetRange,
   partitionForKey,
   RecordBatchBuilder,
   type ReplayHeader,
@@ -37,7 +37,7 @@ export interface Replay {
 }
 
 /** A batch of replays in the log. */
-interface Written extends LetterSpan {
+interface Written extends OffsetRange {
   readonly jobIds: ReadonlySet<string>;
 }
 

@@ -3,8 +3,11 @@
 
 import {
   checkedItem,
+  commonRanges,
   decodeOffsetProgress,
+  decodeRanges,
   encodeOffsetProgress,
+  encodeRanges,
   isMillraceError,
   type Offset,
   queueProgress,
@@ -88,17 +91,11 @@ function truncateQueue(
 function truncateGroup(progress: Uint8Array, length: number): Truncated {
   const stored = decodeOffsetProgress(progress);
   const attempts = stored.attempts.filter(({ distance }) => distance < length);
-  const done: { open: number; done: number }[] = [];
-  let left = length;
-  for (const pair of stored.done) {
-    if (left > pair.open) {
-      done.push({ open: pair.open, done: Math.min(pair.done, left - pair.open) });
-    }
-    left -= pair.open + pair.done;
-  }
-  if (left >= 0 && attempts.length === stored.attempts.length) {
+  const finished = decodeRanges(0, stored.done);
+  if ((finished.at(-1)?.to ?? 0) <= length && attempts.length === stored.attempts.length) {
     return undefined;
   }
+  const done = encodeRanges(0, commonRanges(finished, [{ from: 0, to: length }]));
   const isEmpty = done.length + attempts.length === 0;
   return { progress: isEmpty ? null : encodeOffsetProgress({ ...stored, done, attempts }) };
 }

@@ -6,9 +6,9 @@ import { demandUpgradedBrokers, topicConfig, visibleTopic } from "@millrace/cont
 import {
   deadLetterMarksGroup,
   deadLetterTopicOf,
-  finishedLetters,
+  finishedRanges,
   HAS_RETRIES,
-  type LetterSpan,
+  type OffsetRange,
 } from "@millrace/protocol";
 import type { NativeOperation } from "../../../../handlers/base/handler.js";
 import { topicResource } from "../../../../requests/authorization.js";
@@ -23,7 +23,7 @@ const COUNT_TIMEOUT_MS = 2_000;
 
 interface Marks {
   /** The finished offsets of each partition. */
-  readonly finished: ReadonlyMap<number, LetterSpan[]>;
+  readonly finished: ReadonlyMap<number, OffsetRange[]>;
   readonly hasRetries: boolean;
 }
 
@@ -47,7 +47,7 @@ export async function marksOf(
     throw errorFromItem(refused);
   }
   return {
-    finished: new Map(own.map((marks) => [marks.partition, finishedLetters(marks)])),
+    finished: new Map(own.map((marks) => [marks.partition, finishedRanges(marks)])),
     hasRetries: own.some(({ metadata }) => metadata === HAS_RETRIES),
   };
 }

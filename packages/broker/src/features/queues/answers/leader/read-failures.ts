@@ -2,14 +2,13 @@
 // of other groups, and two letters of one failure. Its result is kept, so an open letter is read once.
 
 import { textBytes } from "@millrace/client-core";
-import { type DecodedRecord, deadLetterHeaders, murmur2 } from "@millrace/protocol";
+import { type DecodedRecord, deadLetterHeaders, murmur2, rangesOutside } from "@millrace/protocol";
 import type { NativeOperation } from "../../../../handlers/base/handler.js";
 import { BatchCursor } from "../../../../partitions/batch-cursor.js";
 import {
   type CountedPartitions,
   type Failure,
   OpenLetters,
-  openSpans,
 } from "../../../../partitions/open-letters.js";
 import { COMMITTED, type Partition } from "../../../../partitions/partition.js";
 import { headerText } from "../../../../util/header-text.js";
@@ -58,7 +57,7 @@ export const readFailures: NativeOperation<
     const partition = caughtUp(partitions.led(request.topicId, request.partition));
     const { highWatermark, logStartOffset, wholeLog } = partition;
     const letters = lettersOf(partition);
-    letters.keep(openSpans(request.finished, { from: logStartOffset, to: highWatermark }));
+    letters.keep(rangesOutside(request.finished, { from: logStartOffset, to: highWatermark }));
     const readable = { from: wholeLog.localStartOffset, to: partition.readableEnd(COMMITTED) };
     const readMissing = async (): Promise<void> => {
       const cursor = new BatchCursor(partition, compute, READ_BYTES);
