@@ -322,10 +322,25 @@ export class GroupCoordinator {
   }
 
   /**
-   * Deletes what was committed for some partitions. False: the group is not as it was at `epoch`
-   * any more; look again whether its members read them.
+   * Deletes what was committed for the partitions that `choose` returns. It chooses again if the group
+   * has changed meanwhile, because a new member may read them.
+   * @throws MillraceError `GROUP_ID_NOT_FOUND`, and what `choose` throws
    */
-  async deleteOffsets({
+  async deleteOffsets(
+    groupId: string,
+    choose: (group: GroupDescription) => CommandOf<"deleteOffsets">["partitions"],
+  ): Promise<void> {
+    for (let isDone = false; !isDone; ) {
+      const group = this.#withShares(await this.#submit({ kind: "describe", groupId }));
+      isDone = await this.#deleteOffsets({
+        groupId,
+        epoch: group.epoch,
+        partitions: choose(group),
+      });
+    }
+  }
+
+  async #deleteOffsets({
     partitions,
     ...group
   }: Omit<CommandOf<"deleteOffsets">, "kind">): Promise<boolean> {

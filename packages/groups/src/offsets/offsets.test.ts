@@ -179,18 +179,20 @@ describe("offsets go", () => {
     expect((await broker.settle(broker.groups.delete("g"))).answer?.errorCode).toBe(69);
   });
 
-  it("alone, unless the group has changed since somebody looked", async () => {
+  it("alone, and chosen again if a member has joined meanwhile", async () => {
     const broker = await brokerWith({ a: 3 });
     await commit(broker, entry("a", 0), entry("a", 1));
-    const { answer: before } = await broker.settle(broker.groups.describe("g"));
-    const partitions = [1, 2].map((partition) => ({ topicId: topicIdOf("a"), partition }));
-    const some = { groupId: "g", epoch: before?.epoch ?? -1, partitions };
-    expect((await broker.settle(broker.groups.deleteOffsets(some))).answer).toBe(true);
+    const partitionsAt = (...all: number[]) => all.map((partition) => ({ topicId: topicIdOf("a"), partition }));
+    await broker.settle(broker.groups.deleteOffsets("g", () => partitionsAt(1, 2)));
     expect(await committed(broker)).toEqual({ a0: 5 });
+    const memberCounts: number[] = [];
+    const deleting = broker.groups.deleteOffsets("g", ({ members }) => {
+      memberCounts.push(members.length);
+      return members.length === 0 ? partitionsAt(0) : [];
+    });
     await converge(new TestMember(broker, "x"));
-    const all = { ...some, partitions: [{ topicId: topicIdOf("a"), partition: 0 }] };
-    expect((await broker.settle(broker.groups.deleteOffsets(all))).answer).toBe(false);
-    expect(await committed(broker)).toEqual({ a0: 5 });
+    await broker.settle(deleting);
+    expect([memberCounts, await committed(broker)]).toEqual([[0, 1], { a0: 5 }]);
   });
 
   it("with their topic", async () => {

@@ -1,7 +1,7 @@
 // Deletes a group's offsets in one topic, which ends its hold on that topic.
 
 import { definedTopicOf } from "@millrace/controller";
-import { errorName, MillraceError, pasteable } from "@millrace/protocol";
+import { MillraceError, pasteable } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { groupText, topicText } from "../../requests/audit-texts.js";
 import { groupResource, topicResource } from "../../requests/authorization.js";
@@ -28,22 +28,14 @@ export const deleteGroupOffsets: NativeOperation<
       throw new MillraceError("POLICY_VIOLATION", message);
     }
     const coordinator = groups.of(groupId);
-    for (let isDone = false; !isDone; ) {
-      const { epoch, errorCode, errorMessage } = await coordinator.describe(groupId);
-      if (errorCode !== 0) {
-        throw new MillraceError(errorName(errorCode), errorMessage ?? undefined);
-      }
+    await coordinator.deleteOffsets(groupId, () => {
       const [positions] = coordinator.positions((id) => id === topicId, groupId);
       if (positions?.isRead) {
         const message = `members of ${groupId} read ${topic}; stop them first`;
         throw new MillraceError("NON_EMPTY_GROUP", message);
       }
-      const partitions = Array.from(positions?.offsets.keys() ?? [], (partition) => ({
-        topicId,
-        partition,
-      }));
-      isDone = await coordinator.deleteOffsets({ groupId, epoch, partitions });
-    }
+      return Array.from(positions?.offsets.keys() ?? [], (partition) => ({ topicId, partition }));
+    });
     return { body: {} };
   },
 };

@@ -5,6 +5,7 @@ import type { ClassicDescription, GroupDescription } from "@millrace/groups";
 import { encodeConsumerAssignment, type ResponseInput } from "@millrace/kafka-protocol";
 import { errorCode, MillraceError } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
+import { withClassicPartitions } from "../../handlers/groups/classic-partitions.js";
 import {
   type DeletionServices,
   deleteGroups as deleteNatively,
@@ -15,7 +16,7 @@ import { groupResource, namedTopic } from "../../requests/authorization.js";
 import { authorizedOperations } from "../translation/authorized-operations.js";
 import { GROUP_SUBSCRIBED_TO_TOPIC, kafkaCode } from "../translation/errors.js";
 import type { KafkaCall, KafkaOperation } from "../translation/handler.js";
-import { forAllPartitions, translated, UNKNOWN_TOPIC } from "../translation/topics.js";
+import { forAllPartitions, topicOf, UNKNOWN_TOPIC } from "../translation/topics.js";
 import {
   type Described,
   type DescribedMember,
@@ -227,9 +228,9 @@ export const deleteGroups: KafkaOperation<"deleteGroups", DeletionServices> = {
  * The topics that the members read.
  * @throws MillraceError when the topics cannot be determined
  */
-function topicsInUse(broker: Services, group: Described): ReadonlySet<string> {
+function topicsInUse(broker: Services, group: GroupDescription): ReadonlySet<string> {
   const { groupId, members, state, type } = group;
-  const protocolType = classicOf(group)?.protocolType ?? "consumer";
+  const protocolType = group.classic?.protocolType ?? "consumer";
   if (members.length > 0 && protocolType !== "consumer") {
     throw new MillraceError(
       "NON_EMPTY_GROUP",
@@ -258,34 +259,24 @@ export const offsetDelete: KafkaOperation<"offsetDelete", Services> = {
     ...topics.map(({ name }) => topicText(name)),
   ],
   quota: "time",
-  async handle(broker, { groupId, topics }, call) {
-    for (;;) {
-      const [group] = await describeAll(broker, [groupId], call, (described) => described);
-      if (group === undefined || group.errorCode !== 0 || group.type === "share") {
-        return { errorCode: kafkaCode(group?.errorCode || NOT_FOUND), topics: [] };
+  async handle(broker, { groupId, topics }) {
+    let inUse: ReadonlySet<string> = new Set();
+    await broker.groups.of(groupId).deleteOffsets(groupId, (group) => {
+      if (group.type === "share") {
+        throw new MillraceError("GROUP_ID_NOT_FOUND");
       }
-      const inUse = topicsInUse(broker, group);
-      let isDone = true;
-      const deleted = await translated(
-        broker,
-        topics.filter(({ name }) => !inUse.has(name)),
-        {
-          ask: (topicId, { partitionIndex }) => ({ topicId, partition: partitionIndex }),
-          request: async (partitions) => {
-            const { epoch } = group;
-            isDone = await broker.groups.of(groupId).deleteOffsets({ groupId, epoch, partitions });
-            return partitions;
-          },
-          answer: ({ partition }) => ({ partitionIndex: partition, errorCode: 0 }),
-          unknown: ({ partitionIndex }) => ({ partitionIndex, errorCode: UNKNOWN_TOPIC }),
-        },
-      );
-      if (isDone) {
-        const subscribed = topics.filter(({ name }) => inUse.has(name));
-        const refused = forAllPartitions(subscribed, { errorCode: GROUP_SUBSCRIBED_TO_TOPIC });
-        return { errorCode: 0, topics: [...deleted, ...refused] };
-      }
-    }
+      inUse = topicsInUse(broker, withClassicPartitions(broker, group));
+      return topics.flatMap(({ name, partitions }) => {
+        const topicId = inUse.has(name) ? undefined : topicOf(broker, name)?.topicId;
+        return topicId ? partitions.map((it) => ({ topicId, partition: it.partitionIndex })) : [];
+      });
+    });
+    const codeOf = (name: string): number =>
+      inUse.has(name) ? GROUP_SUBSCRIBED_TO_TOPIC : topicOf(broker, name) ? 0 : UNKNOWN_TOPIC;
+    return {
+      errorCode: 0,
+      topics: topics.flatMap((it) => forAllPartitions([it], { errorCode: codeOf(it.name) })),
+    };
   },
   refuse: (_, problem) => ({ errorCode: problem.errorCode, topics: [] }),
 };
