@@ -1,6 +1,7 @@
 // Topics and their replicas: retries for logs that could not be created, and their metrics.
 
 import { minInsyncReplicas, type TopicImage } from "@millrace/controller";
+import { hasLetterSuffix } from "@millrace/protocol";
 import { deletionTime } from "@millrace/runtime";
 import { logFaultReporter } from "../monitoring/log-faults.js";
 import type { MetricsText } from "../monitoring/metrics-text.js";
@@ -65,12 +66,10 @@ function addTopics(text: MetricsText, { config, controller, partitions }: PartCo
   }
 }
 
-const DEAD_LETTER_TOPIC = /[-._](dead|dlq|dlt)$/i;
-
 /** A counter would hide the letters before its first scrape. Only topics with letters have a series, so it needs no limit. */
 function addDeadLetters(text: MetricsText, { controller, partitions, runtime }: PartContext): void {
   for (const { name, partitions: images, topicId } of controller.image.topicsById.values()) {
-    const newestMs = (DEAD_LETTER_TOPIC.test(name) ? images : [])
+    const newestMs = (hasLetterSuffix(name) ? images : [])
       .map(({ partition }) => partitions.hosted(topicId, partition))
       .reduce((most, it) => Math.max(most, it?.isLeading ? it.log.newestTimestamp : -1), -1);
     if (newestMs >= 0) {

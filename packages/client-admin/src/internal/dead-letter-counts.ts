@@ -1,6 +1,6 @@
 // Asks the brokers for the open letters of each dead-letter topic.
 
-import { DEAD_LETTER_MARKS_PREFIX, reasonOf } from "@millrace/protocol";
+import { DEAD_LETTER_MARKS_PREFIX, isLikelyLetterTopic, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { type AdminContext, call } from "../calls/call.js";
 import { mapBounded } from "../calls/map-bounded.js";
@@ -20,9 +20,6 @@ export interface DeadLetterCount {
   readonly failure: string | null;
 }
 
-/** A topic with such a name is reported if a leader that could tell more is down, or not upgraded yet. */
-const likelyName = /dead|dlq|dlt/i;
-
 export function countDeadLetters(
   context: AdminContext,
   { groups, nodes, topics }: ClusterTraffic,
@@ -34,7 +31,8 @@ export function countDeadLetters(
   const names = topics.flatMap(({ ledCount, name, partitionCount, records }) => {
     const isKnown = found.has(name) || groupIds.has(DEAD_LETTER_MARKS_PREFIX + name);
     const isLed = ledCount >= partitionCount;
-    const isLikely = (hasOldNode || !isLed) && likelyName.test(name);
+    // The name decides if a leader that could tell more is down, or not upgraded yet.
+    const isLikely = (hasOldNode || !isLed) && isLikelyLetterTopic(name);
     return (isKnown || isLikely) && (records > 0 || !isLed) ? name : [];
   });
   return mapBounded(names.sort(), async (topic) => {

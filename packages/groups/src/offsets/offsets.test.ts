@@ -182,7 +182,8 @@ describe("offsets go", () => {
   it("alone, and chosen again if a member has joined meanwhile", async () => {
     const broker = await brokerWith({ a: 3 });
     await commit(broker, entry("a", 0), entry("a", 1));
-    const partitionsAt = (...all: number[]) => all.map((partition) => ({ topicId: topicIdOf("a"), partition }));
+    const partitionsAt = (...all: number[]) =>
+      all.map((partition) => ({ topicId: topicIdOf("a"), partition }));
     await broker.settle(broker.groups.deleteOffsets("g", () => partitionsAt(1, 2)));
     expect(await committed(broker)).toEqual({ a0: 5 });
     const memberCounts: number[] = [];

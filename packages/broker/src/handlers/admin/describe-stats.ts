@@ -1,7 +1,13 @@
 // This node's statistics, which `millrace top` and the dashboard share.
 
 import type { TopicImage } from "@millrace/controller";
-import { encodeCbor, MillraceError, type ResponseOf, topicStats } from "@millrace/protocol";
+import {
+  encodeCbor,
+  isLikelyLetterTopic,
+  MillraceError,
+  type ResponseOf,
+  topicStats,
+} from "@millrace/protocol";
 import type { LogStatus } from "@millrace/storage";
 import type { Needs } from "../../broker-services.js";
 import { idleMsOf, lagOf } from "../../coordinators/group-lags.js";
@@ -111,7 +117,7 @@ async function letterTopicsOf(
   const own = led.filter(({ topic }) => !topic.startsWith("__"));
   const unknown = own.filter((partition) => letters?.known(partition) === undefined);
   const rank = ({ log, topic }: Partition): number =>
-    /dead|dlq|dlt/i.test(topic) ? -1 : log.sizeBytes;
+    isLikelyLetterTopic(topic) ? -1 : log.sizeBytes;
   const endMs = clock.monotonicMs() + COUNTING_MS_MAX;
   await inParallel(
     unknown.sort((one, other) => rank(one) - rank(other)),

@@ -2,11 +2,11 @@
 
 import { base64Of } from "@millrace/client-core";
 import { ANONYMOUS, KEY_INDEX_KEY, type TopicImage, topicConfig } from "@millrace/controller";
-import { contentChecksum, isSealed, type ResponseOf } from "@millrace/protocol";
+import { contentChecksum, isNamedAfter, isSealed, type ResponseOf } from "@millrace/protocol";
 import type { Access } from "../../../security/access.js";
 import type { QueueBroker } from "../services.js";
 import type { GroupKinds } from "./group-kinds.js";
-import { findProven, isNamedAfter } from "./letter-sources.js";
+import { findProven } from "./letter-sources.js";
 import type { LetterTopic, StoredLetter } from "./letter-topic.js";
 import { PeerLog } from "./peer-log.js";
 

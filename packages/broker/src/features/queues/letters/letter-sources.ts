@@ -10,22 +10,6 @@ import { sameBytes } from "../../../util/same-bytes.js";
 import type { LetterTopic, StoredLetter } from "./letter-topic.js";
 import { PeerLog } from "./peer-log.js";
 
-const MARK = "(?:dead|dlq|dlt)";
-const MARK_AFTER = new RegExp(`^[._-]${MARK}(?:$|[._-])`, "i");
-const MARK_BEFORE = new RegExp(`^${MARK}[._-]$`, "i");
-
-/**
- * Whether a dead-letter topic is named after the source, as `orders-dead`, `orders-dead-billing`,
- * `orders.DLT` and `dlq.orders` are after `orders`. The ACLs decide who may write under that name.
- */
-export function isNamedAfter(deadLetterTopic: string, source: string): boolean {
-  const restLength = deadLetterTopic.length - source.length;
-  return (
-    (deadLetterTopic.startsWith(source) && MARK_AFTER.test(deadLetterTopic.slice(source.length))) ||
-    (deadLetterTopic.endsWith(source) && MARK_BEFORE.test(deadLetterTopic.slice(0, restLength)))
-  );
-}
-
 export const isSame = (one: Uint8Array | null, other: Uint8Array | null): boolean =>
   one === null || other === null ? one === other : sameBytes(one, other);
 

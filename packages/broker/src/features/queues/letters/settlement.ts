@@ -9,7 +9,13 @@
 //      The other partitions are checked just before it.
 
 import { holdRefusalOf, readOnlyReason, type TopicImage, visibleTopic } from "@millrace/controller";
-import { MillraceError, parseJobRecord, type RequestOf, recordIdProblem } from "@millrace/protocol";
+import {
+  isNamedAfter,
+  MillraceError,
+  parseJobRecord,
+  type RequestOf,
+  recordIdProblem,
+} from "@millrace/protocol";
 import { Budget, groupBy } from "@millrace/runtime";
 import type { Access } from "../../../security/access.js";
 import { itemError } from "../../../util/wire-error.js";
@@ -19,7 +25,6 @@ import { type Audience, audienceOf, hasKeyIndex, type Outcome } from "./audience
 import { EarlierAttempt } from "./earlier-attempt.js";
 import { GroupKinds } from "./group-kinds.js";
 import type { LetterPage } from "./letter-page.js";
-import { isNamedAfter } from "./letter-sources.js";
 import { type LetterTopic, type StoredLetter, shown } from "./letter-topic.js";
 import { requestHeader } from "./named-job.js";
 import { type Replay, ReplaySender } from "./replay-sender.js";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { isNamedAfter } from "./letter-sources.js";
+import { isNamedAfter } from "./letter-topic-name.js";
 
 it.each(["orders-dead", "orders-dead-billing", "orders.DLT", "orders_dlq", "dlq.orders"])(
   "%s is named after orders",
