@@ -118,7 +118,6 @@ const clientApis = {
   describeTopics: forClients(75, topics.describeTopicsRequest, topics.describeTopicsResponse),
   /** Millrace's own: Kafka has no such API. */
   schemaRegistry: forClients(1030, registry.schemaRegistryRequest, registry.schemaRegistryResponse),
-  rebalance: forClients(1131, balance.rebalanceRequest, balance.rebalanceResponse),
   listLosses: forClients(1136, replicas.listLossesRequest, replicas.listLossesResponse),
   clearLosses: forClients(1137, replicas.clearLossesRequest, replicas.clearLossesResponse),
   checkAccess: forClients(1013, acls.checkAccessRequest, acls.checkAccessResponse),
@@ -186,6 +185,7 @@ const clientApis = {
 // biome-ignore lint/complexity/noExcessiveLinesPerFunction: it is a table, which a bundler can drop as a function.
 const adminApis = () =>
   ({
+    rebalance: forClients(1131, balance.rebalanceRequest, balance.rebalanceResponse),
     listGroups: forClients(16, groups.listGroupsRequest, groups.listGroupsResponse),
     createTopics: forClients(19, topics.createTopicsRequest, topics.createTopicsResponse),
     deleteTopics: forClients(20, topics.deleteTopicsRequest, topics.deleteTopicsResponse),
