@@ -2,27 +2,19 @@
 // not fit.
 
 import type {
-  CommittedPosition,
   Consumer,
-  ConsumerEvents,
-  ConsumerHealth,
   ConsumerIterationOptions,
   ConsumerOptions,
   ConsumerRecord,
-  EndOffset,
   KeyedRecordTransaction,
   ListHandler,
-  PartitionLag,
   PollOptions,
-  ReaderCloseOptions,
   RecordContext,
   RunBatchesOptions,
   RunOptions,
-  SavedPosition,
-  StartPosition,
   TransactionalRunOptions,
 } from "@millrace/client-consumer";
-import { LoopConsumer } from "@millrace/client-consumer";
+import { ConsumerControls } from "@millrace/client-consumer";
 import {
   copyOptions,
   integerFrom,
@@ -33,7 +25,6 @@ import {
   watchCallback,
   withDefault,
 } from "@millrace/client-core";
-import type { Offset, TopicPartition } from "@millrace/protocol";
 import type { ClientRuntime } from "@millrace/runtime";
 import { SchemaNeeded } from "./registered-serde.js";
 import type { Issue } from "./standard-schema.js";
@@ -107,7 +98,8 @@ export interface Decoding<Key, Value> {
 
 /** Reads records as the topic's types. It has every method of a `Consumer`. */
 export class TypedConsumer<Key, Value>
-  implements AsyncIterable<TypedRecord<Key, Value>>, AsyncDisposable
+  extends ConsumerControls
+  implements AsyncIterable<TypedRecord<Key, Value>>
 {
   /** The consumer it stands on. */
   readonly untyped: Consumer;
@@ -119,6 +111,7 @@ export class TypedConsumer<Key, Value>
     consumer: Consumer,
     onInvalid: OnInvalid,
   ) {
+    super(() => ConsumerControls.coreOf(consumer));
     this.untyped = consumer;
     this.#how = { serdes, onInvalid };
   }
@@ -162,7 +155,7 @@ export class TypedConsumer<Key, Value>
    *   one, and what `Consumer.poll` throws
    */
   poll(options: PollOptions = {}): Promise<TypedRecord<Key, Value>[]> {
-    return LoopConsumer.coreOf(this.untyped).poller.poll(options, (record) =>
+    return ConsumerControls.coreOf(this).poller.poll(options, (record) =>
       readTyped(record, this.#how),
     );
   }
@@ -230,145 +223,6 @@ export class TypedConsumer<Key, Value>
       }
     };
     return this.untyped.runBatches(work, options);
-  }
-
-  /**
-   * Resolves when every partition's start is known: with `from: "latest"`, records sent after that
-   * are read.
-   * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION` and other fatal errors; `CLOSED`
-   */
-  ready(): Promise<void> {
-    return this.untyped.ready();
-  }
-
-  /** The number of records that this consumer found expired. */
-  get expiredCount(): number {
-    return this.untyped.expiredCount;
-  }
-
-  /** Returns the assigned partitions. The list is complete once `ready()` has resolved. */
-  partitions(): TopicPartition[] {
-    return this.untyped.partitions();
-  }
-
-  /**
-   * Returns the offset of the next record to deliver; undefined while the start is unknown or
-   * another member owns the partition.
-   */
-  position(topic: string, partition: number): Offset | undefined {
-    return this.untyped.position(topic, partition);
-  }
-
-  /**
-   * Returns the offset after the last processed record; undefined while the start is unknown or
-   * another member owns the partition.
-   */
-  processedPosition(topic: string, partition: number): Offset | undefined {
-    return this.untyped.processedPosition(topic, partition);
-  }
-
-  /** Returns the offset of the next record to deliver, for each partition whose start is known. */
-  positions(): SavedPosition[] {
-    return this.untyped.positions();
-  }
-
-  /**
-   * Returns the positions at which to resume without loss or repetition. Pass them as `partitions`,
-   * or each to `seek`.
-   */
-  processedPositions(): SavedPosition[] {
-    return this.untyped.processedPositions();
-  }
-
-  /**
-   * Moves the position in a partition, and drops its prefetched records. The current record does
-   * not affect the new position.
-   * @throws MillraceError `INVALID_ARGUMENT` for a partition that is not read,
-   *   `INVALID_CONFIG_VALUE`
-   */
-  seek(topic: string, partition: number, to: Offset | StartPosition): void {
-    this.untyped.seek(topic, partition, to);
-  }
-
-  /**
-   * Pauses these partitions until `resume`, and keeps their prefetched records. Without an argument
-   * it pauses all partitions, including those assigned later. In a group, a pause outlasts
-   * rebalances.
-   * @throws MillraceError `INVALID_ARGUMENT` for a partition that the consumer never reads
-   */
-  pause(partitions?: readonly TopicPartition[]): void {
-    this.untyped.pause(partitions);
-  }
-
-  /**
-   * Resumes these partitions, or all without an argument.
-   * @throws MillraceError `INVALID_ARGUMENT` for a partition that the consumer never reads
-   */
-  resume(partitions?: readonly TopicPartition[]): void {
-    this.untyped.resume(partitions);
-  }
-
-  /** Returns the paused partitions. */
-  paused(): TopicPartition[] {
-    return this.untyped.paused();
-  }
-
-  /**
-   * Commits the processed offsets, or these positions, and resolves when the broker has stored
-   * them. In a loop, the current record counts as processed from this call on. The consumer also
-   * commits in the background, unless `autoCommit` is false.
-   * @throws MillraceError `INVALID_ARGUMENT` without a group, or for a partition that is not read;
-   *   `FENCED_MEMBER_EPOCH` when another member has a partition by now; what the last attempt threw
-   */
-  commit(positions?: readonly (TopicPartition & CommittedPosition)[]): Promise<void> {
-    return this.untyped.commit(positions);
-  }
-
-  /**
-   * Asks the brokers for each partition's end offset, which is the offset after the last readable
-   * record.
-   * @throws MillraceError if a partition's leader cannot be asked
-   */
-  endOffsets(): Promise<EndOffset[]> {
-    return this.untyped.endOffsets();
-  }
-
-  /**
-   * Asks the brokers for the end offsets, and returns how far this consumer is behind in each
-   * partition.
-   * @throws MillraceError if a partition's leader cannot be asked
-   */
-  lag(): Promise<PartitionLag[]> {
-    return this.untyped.lag();
-  }
-
-  /**
-   * Reports whether each partition is fetching, paused or stalled, and why. The call sends no
-   * request. Alert on `stalledMs > 30_000`, and on a `busyMs` that no handler needs.
-   */
-  health(): ConsumerHealth {
-    return this.untyped.health();
-  }
-
-  /** Subscribes to one of `ConsumerEvents`. Returns the unsubscribe function. */
-  on<Name extends keyof ConsumerEvents>(
-    name: Name,
-    listener: (event: ConsumerEvents[Name]) => void,
-  ): () => void {
-    return this.untyped.on(name, listener);
-  }
-
-  /**
-   * Stops fetching, and waits for running handlers, up to `timeoutMs` (default: no limit). A group's
-   * member also waits for a loop's body, up to `loopTimeoutMs`. It then commits and leaves the group,
-   * which get two seconds even after the timeout. Calling it again is harmless.
-   */
-  close(options: ReaderCloseOptions = {}): Promise<void> {
-    return this.untyped.close(options);
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
   }
 }
 
