@@ -38,7 +38,7 @@ export const takeMirrorCutResponse = map({
       topicId,
       isInternal: boolean,
       partitions: array(
-        withOptional<"leaderEpoch">()(
+        /* @__PURE__ */ withOptional<"leaderEpoch">()(
           tuple({
             leaderId: int32,
             startOffset: integer(0),
@@ -55,7 +55,7 @@ export const takeMirrorCutResponse = map({
   ),
 });
 
-export const readMirrorCutRequest = withOptional<"knowsFailures">()(
+export const readMirrorCutRequest = /* @__PURE__ */ withOptional<"knowsFailures">()(
   map({
     cutId,
     /** Ends the cut on this broker. Only `intactPartitions` is filled in. */
@@ -66,7 +66,7 @@ export const readMirrorCutRequest = withOptional<"knowsFailures">()(
 );
 
 /** A group's position in a partition. */
-export const sourceCutPosition = withOptional<"pages">()(
+export const sourceCutPosition = /* @__PURE__ */ withOptional<"pages">()(
   tuple({
     groupId: text(32_767),
     isQueue: boolean,
@@ -88,7 +88,7 @@ const deliveryFields = {
   baseSequence: integer(0),
 };
 
-export const readMirrorCutResponse = withOptional<"shortenedQueues">()(
+export const readMirrorCutResponse = /* @__PURE__ */ withOptional<"shortenedQueues">()(
   map({
     /** The number of partitions that this broker led at the cut, and that have kept its records. */
     intactPartitions: count,

@@ -80,9 +80,11 @@ const mirrorChange = map({
   groups: sparse<boolean | undefined>(boolean, undefined),
 });
 
-export const alterMirrorRequest = withOptional<"schemas" | "groups">()(mirrorChange);
+export const alterMirrorRequest = /* @__PURE__ */ withOptional<"schemas" | "groups">()(
+  mirrorChange,
+);
 
-export const alterMirrorResponse = withOptional<"warnings">()(
+export const alterMirrorResponse = /* @__PURE__ */ withOptional<"warnings">()(
   map({
     /** The differences of a new single copy from its source, or the topics that a reversal leaves. */
     warnings: sparse<readonly string[] | undefined>(array(text()), undefined),
@@ -164,7 +166,7 @@ const sourceQuestion = map({
   withKeySettings: sparse<boolean | undefined>(boolean, undefined),
 });
 
-export const describeMirrorSourceRequest = withOptional<
+export const describeMirrorSourceRequest = /* @__PURE__ */ withOptional<
   "knowsKeptJobs" | "knowsPriorities" | "withGroups" | "withKeySettings"
 >()(sourceQuestion);
 
@@ -176,7 +178,9 @@ const queueObject = map({
   expiresUnfinished: optional(boolean, false),
 });
 
-export const describeMirrorSourceResponse = withOptional<"keptRetention" | "queues">()(
+export const describeMirrorSourceResponse = /* @__PURE__ */ withOptional<
+  "keptRetention" | "queues"
+>()(
   map({
     /** With `withGroups`: the queues that the caller may describe. */
     queues: sparse<readonly Infer<typeof queueObject>[] | undefined>(array(queueObject), undefined),
@@ -273,7 +277,7 @@ export const mirrorProgressResponse = map({
       problems: array(problem),
       /** The mirror's partitions that this broker leads. */
       partitions: array(
-        withOptional<"comparedEpoch">()(
+        /* @__PURE__ */ withOptional<"comparedEpoch">()(
           tuple({
             topicId,
             partition: int32,
