@@ -41,6 +41,20 @@ export const stepCases: Cases = {
     await scene.loses("The job waits at");
   },
 
+  async "removing a parent also removes its children"(scene) {
+    const client = await scene.start();
+    const pages = client.queue(defineQueue("pages", { result: json() }));
+    const books = client.queue(defineQueue("books", { steps: true }));
+    void books.work((job) => job.children("write", pages, [1, 2]));
+    await books.add({}, { id: "book" });
+    await until("the wait", async () => (await books.job("book")).state === "retrying");
+    assert.equal((await pages.counts()).waiting, 2);
+    await scene.open("queues/books/books?id=book");
+    await scene.press("Remove book");
+    await scene.press("Remove");
+    await until("the children's end", async () => (await pages.counts()).waiting === 0);
+  },
+
   async "a delayed job does not show the steps of the older job of its id"(scene) {
     const books = await startBook(await scene.start());
     await books.add({}, { id: "book", replace: true, delayMs: "1h" });
