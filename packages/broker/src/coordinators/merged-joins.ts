@@ -4,20 +4,16 @@
 
 import { isMillraceError, type TopicId } from "@millrace/protocol";
 import type { CommandOf } from "@millrace/transactions";
+import { MergedCalls } from "../util/merged-calls.js";
 import type { PartitionName } from "../util/partition-map.js";
 
 export type JoiningProducer = Pick<CommandOf<"join">, "epoch" | "owner" | "producerId">;
 
 type Submit = (command: CommandOf<"join">) => Promise<unknown>;
 
-interface UnsentJoin {
-  readonly partitions: PartitionName[];
-  readonly answer: Promise<unknown>;
-}
-
 export class MergedJoins {
   readonly #submit: Submit;
-  readonly #unsent = new Map<string, UnsentJoin>();
+  readonly #calls = new MergedCalls<PartitionName, unknown>();
 
   constructor(submit: Submit) {
     this.#submit = submit;
@@ -25,33 +21,20 @@ export class MergedJoins {
 
   /** @throws MillraceError the coordinator's reason for refusing this partition */
   async join(producer: JoiningProducer, partition: PartitionName): Promise<void> {
-    const { answer, partitions } = this.#unsentOf(producer);
-    partitions.push(partition);
+    const key = `${producer.producerId} ${producer.epoch} ${producer.owner}`;
+    const { items, result } = this.#calls.add(key, partition, (partitions) =>
+      this.#submit(commandOf(producer, partitions)),
+    );
     try {
-      await answer;
+      await result;
     } catch (error) {
       // A Kafka client may have announced only some of the partitions, so each needs its own answer.
       const mayConcernOthers = isMillraceError(error) && error.code === "INVALID_TXN_STATE";
-      if (!mayConcernOthers || partitions.length === 1) {
+      if (!mayConcernOthers || items.length === 1) {
         throw error;
       }
       await this.#submit(commandOf(producer, [partition]));
     }
-  }
-
-  #unsentOf(producer: JoiningProducer): UnsentJoin {
-    const key = `${producer.producerId} ${producer.epoch} ${producer.owner}`;
-    let unsent = this.#unsent.get(key);
-    if (unsent === undefined) {
-      const partitions: PartitionName[] = [];
-      const answer = Promise.resolve().then(() => {
-        this.#unsent.delete(key);
-        return this.#submit(commandOf(producer, partitions));
-      });
-      unsent = { answer, partitions };
-      this.#unsent.set(key, unsent);
-    }
-    return unsent;
   }
 }
 
