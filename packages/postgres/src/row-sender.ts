@@ -1,6 +1,6 @@
 // Sends the rows of one round, so that no row overtakes a failed one of its key.
 
-import { groupBy } from "@millrace/runtime";
+import { groupBy, settlesWithin } from "@millrace/runtime";
 import { defineQueue, type Millrace, type Producer } from "millrace";
 import { Client, Queue } from "millrace/internal";
 import type { OutgoingRow } from "./outbox-row.js";
@@ -13,6 +13,8 @@ export interface Outcome {
 
 /** The round's transaction stays open meanwhile, so an outage must end it. */
 const SEND_TIMEOUT_MS = 10_000;
+/** A round ends when no row was stored for this long, so that an offline partition stops no other. */
+const PATIENCE_MS = 1_000;
 /** A key's rows go one at a time. With more than these, one transaction of Millrace is quicker. */
 const CHAIN_MAX = 4;
 /** A failed transaction, as for lack of a right, is not tried again for this long. */
@@ -22,6 +24,8 @@ export class RowSender implements AsyncDisposable {
   readonly #client: Millrace;
   readonly #producer: Producer;
   readonly #createdQueues = new Map<string, Promise<void>>();
+  /** It doubles while no row is stored, because the brokers may just be slow. */
+  #patienceMs = PATIENCE_MS;
   #transactsFromMs = Number.NEGATIVE_INFINITY;
 
   constructor(client: Millrace) {
@@ -39,11 +43,10 @@ export class RowSender implements AsyncDisposable {
         key === null ? position : `${record.topic} ${key}`,
       ).values(),
     ];
-    const outcome: Outcome = { sent: [], failed: new Map() };
     if (chains.some(({ length }) => length > CHAIN_MAX) && (await this.#sendTogether(rows))) {
-      return { ...outcome, sent: [...rows] };
+      return { sent: [...rows], failed: new Map() };
     }
-    await Promise.all(chains.map((chain) => this.#sendChain(chain, outcome)));
+    const outcome = await this.#sendChains(chains);
     for (const { record } of outcome.failed.keys()) {
       // The queue may have been deleted.
       this.#createdQueues.delete(record.topic);
@@ -55,17 +58,44 @@ export class RowSender implements AsyncDisposable {
     return this.#producer.close({ timeoutMs: 0 });
   }
 
-  async #sendChain(chain: readonly OutgoingRow[], { failed, sent }: Outcome): Promise<void> {
-    for (const row of chain) {
-      try {
-        await this.#createQueueOf(row);
-        await this.#producer.send(row.record);
-        sent.push(row);
-      } catch (error) {
-        failed.set(row, error);
-        return;
-      }
+  /** A send that is given up may still arrive. The topic then drops its repeat by the row's id. */
+  async #sendChains(chains: readonly (readonly OutgoingRow[])[]): Promise<Outcome> {
+    const { clock } = Client.clusterOf(this.#client).runtime;
+    const { failed, sent }: Outcome = { sent: [], failed: new Map() };
+    const late = new Error(`no broker has stored the row within ${this.#patienceMs} ms`);
+    let isOver = false;
+    const sending = Promise.all(
+      chains.map(async (chain) => {
+        for (const row of chain) {
+          failed.set(row, late);
+          try {
+            await this.#createQueueOf(row);
+            await this.#producer.send(row.record);
+          } catch (error) {
+            failed.set(row, error);
+            return;
+          }
+          if (isOver) {
+            return;
+          }
+          failed.delete(row);
+          sent.push(row);
+        }
+      }),
+    );
+    for (let count = -1; !isOver && count < sent.length; ) {
+      count = sent.length;
+      isOver = await settlesWithin(sending, clock, this.#patienceMs);
     }
+    if (!isOver) {
+      this.#transactsFromMs = clock.monotonicMs() + AFTER_FAILED_TRANSACTION_MS;
+    }
+    this.#patienceMs =
+      sent.length > 0
+        ? PATIENCE_MS
+        : Math.min((isOver ? 1 : 2) * this.#patienceMs, 2 * SEND_TIMEOUT_MS);
+    isOver = true;
+    return { sent, failed: new Map(failed) };
   }
 
   /** Resolves to false if the rows must go one at a time, which finds the refused ones. */
@@ -76,11 +106,14 @@ export class RowSender implements AsyncDisposable {
     }
     try {
       await Promise.all(rows.map((row) => this.#createQueueOf(row)));
-      await this.#client.transaction((tx) => {
-        for (const { record } of rows) {
-          tx.send(record);
-        }
-      });
+      await this.#client.transaction(
+        (tx) => {
+          for (const { record } of rows) {
+            tx.send(record);
+          }
+        },
+        { signal: AbortSignal.timeout(SEND_TIMEOUT_MS) },
+      );
       return true;
     } catch {
       this.#transactsFromMs = clock.monotonicMs() + AFTER_FAILED_TRANSACTION_MS;

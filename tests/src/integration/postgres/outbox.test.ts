@@ -3,7 +3,7 @@
 import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { once, outbox } from "@millrace/postgres";
-import { createTestBroker } from "@millrace/testing";
+import { createTestBroker, createTestCluster } from "@millrace/testing";
 import { sql } from "drizzle-orm";
 import { drizzle } from "drizzle-orm/node-postgres";
 import createKnex from "knex";
@@ -165,6 +165,42 @@ describe.skipIf(lacksPostgres())("an outbox", () => {
     await sent();
     expect((await values()).slice(3)).toEqual([large, ...range(5), "last"]);
   });
+
+  it("sends other rows while a partition is offline, and names a missing topic", async () => {
+    const pool = await connect();
+    await using cluster = await createTestCluster();
+    const client = cluster.client();
+    await client.admin().createTopic("lonely", { partitions: 1, replicationFactor: 1 });
+    await client.admin().createTopic("orders");
+    const box = outbox(client, pool);
+    const leader = await cluster.leader("lonely");
+    await leader.kill();
+    await client.producer().send(order("first"));
+    await transaction(pool, async (tx) => {
+      for (const topic of ["missing", "lonely", "orders"]) {
+        await box.send(tx, { ...order("a"), topic });
+      }
+    });
+    const stop = new AbortController();
+    const relay = box.relay({ signal: stop.signal });
+    const errors = async () =>
+      (
+        await pool.query(
+          "select error from millrace_outbox where sent_at is null order by position",
+        )
+      ).rows;
+    await expect
+      .poll(errors, { timeout: 30_000 })
+      .toEqual([
+        { error: expect.stringMatching(/missing/) },
+        { error: expect.stringMatching(/within 1000 ms/) },
+      ]);
+    await leader.restart();
+    await expect.poll(errors, { timeout: 40_000 }).toHaveLength(1);
+    stop.abort();
+    await relay;
+    expect(await cluster.records("lonely")).toHaveLength(1);
+  }, 90_000);
 
   it("adds jobs with their options, and creates their queue", async () => {
     const pool = await connect();
