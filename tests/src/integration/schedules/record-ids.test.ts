@@ -178,7 +178,9 @@ it(
   "reschedules a record of the largest size with the longest id",
   scenario(async ({ prod, scheduled, send, simulation }) => {
     const recordId = "x".repeat(256);
-    await send(new Uint8Array(1_048_150), { recordId });
+    // Its send id takes 65 bytes.
+    await expect(send(new Uint8Array(1_048_128), { recordId })).rejects.toThrow("RECORD_TOO_LARGE");
+    await send(new Uint8Array(1_048_127), { recordId });
     expect(await scheduled.reschedule({ topic, recordId }, { delayMs: 0 })).toBe(true);
     await simulation.sleep(1_000);
     expect(await prod.endOffsets(topic)).toEqual([1]);
