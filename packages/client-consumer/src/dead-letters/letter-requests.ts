@@ -52,8 +52,8 @@ export interface SettleOptions
   readonly filter?: LetterFilter | undefined;
   /** Only these letters, which `listLetters` has returned. */
   readonly letters?: readonly FailedRecord[] | undefined;
-  /** The `start` of a dry run. Letters that have arrived since then stay open. */
-  readonly start?: LetterCursor | undefined;
+  /** The result of a dry run. Letters that have arrived since then stay open. */
+  readonly plan?: Settled | undefined;
   /** Gets the number of letters that are sent or dropped so far. */
   readonly onProgress?: ((count: number) => void) | undefined;
 }
@@ -234,6 +234,8 @@ class Settling {
   readonly #outcomes = new Map<string, LetterOutcome>();
   #isForeign: boolean | null = null;
   #start: LetterCursor | undefined;
+  /** Whether a page has needed another attempt, so that a response may be lost. */
+  hasRepeated = false;
 
   constructor(source: LetterSource) {
     this.#source = source;
@@ -256,6 +258,7 @@ class Settling {
     const attempt: Parameters<typeof atOwner<LetterCursor | null>>[1] = async (owner, topicId) => {
       const repeatAgeMs =
         firstAtMs === undefined ? undefined : Math.ceil(clock.monotonicMs() - firstAtMs);
+      this.hasRepeated ||= repeatAgeMs !== undefined;
       firstAtMs ??= clock.monotonicMs();
       requestId ??= base64Of(random.fill(new Uint8Array(12)));
       const request = { ...query, topicId, cursor, requestId, repeatAgeMs };
@@ -306,18 +309,36 @@ function filtersOf({
 }
 
 /**
+ * Fixes the letters of a call before it changes any. A repeated first request would otherwise include the
+ * letters of its own replays. A drop leaves no record, so only this count outlasts a lost response.
+ */
+async function planOf(source: LetterSource, options: SettleOptions): Promise<Settled | undefined> {
+  const { action, filter, isDryRun, jobId, letters } = options;
+  if (isDryRun || jobId !== undefined || letters !== undefined) {
+    return undefined;
+  }
+  if (action === "drop") {
+    return await settleLetters(source, { action, filter, isDryRun: true });
+  }
+  const probe = new Settling(source);
+  await probe.page({ action, filter: { places: [] }, cursor: null, isDryRun: true });
+  return probe.result;
+}
+
+/**
  * Replays or drops the letters that are open at its start. A letter that cannot be sent stays open, and has
  * an outcome with the reason.
  * @throws MillraceError with the number of the letters that are finished so far in `details.changed`
  */
 export async function settleLetters(
   source: LetterSource,
-  { filter, letters, onProgress, start, ...options }: SettleOptions,
+  { filter, letters, onProgress, plan: given, ...options }: SettleOptions,
 ): Promise<Settled> {
+  const plan = given ?? (await planOf(source, { ...options, filter, letters }));
   const settling = new Settling(source);
   try {
     for (const part of filtersOf({ filter, letters })) {
-      let cursor = start ?? null;
+      let cursor = (letters ? undefined : plan?.start) ?? null;
       do {
         cursor = await settling.page({
           ...options,
@@ -327,7 +348,9 @@ export async function settleLetters(
         onProgress?.(settling.result.count);
       } while (cursor !== null);
     }
-    return settling.result;
+    const { hasRepeated, result } = settling;
+    const isShort = hasRepeated && options.action === "drop" && result.count < (plan?.count ?? 0);
+    return plan && isShort ? plan : result;
   } catch (cause) {
     const changed = options.isDryRun ? 0 : settling.result.count;
     if (changed === 0 || !isMillraceError(cause)) {

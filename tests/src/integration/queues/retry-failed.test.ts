@@ -203,9 +203,11 @@ it("counts a retry whose broker has died before its response", () =>
 function loseFirstResponse({ client, world }) {
   const cluster = Client.clusterOf(client);
   const request = cluster.request.bind(cluster);
+  let isLost = false;
   cluster.request = async (target, api, body, options) => {
     const response = await request(target, api, body, options);
-    if (api === "settleLetters" && body.repeatAgeMs === undefined) {
+    if (api === "settleLetters" && !body.isDryRun && !isLost) {
+      isLost = true;
       await world.simulation.sleep(3_000);
       world.prod.host.hosts[0].crash({}, 1_000);
       throw new MillraceError("NETWORK_EXCEPTION");
@@ -228,6 +230,23 @@ it.each([
     expect(await queue.retryFailed()).toBe(3);
     expect(await scene.world.prod.endOffsets("charges")).toEqual([6]);
   }),
+);
+
+it.each([
+  ["retryFailed", undefined, 10],
+  ["clear", { states: ["failed"] }, 5],
+])("%s takes each job of several pages once, although the broker dies", (call, options, end) =>
+  withBudgets(budget("dead.page.letters", 2), () =>
+    simulated(async (scene) => {
+      const { add, queue } = working(scene);
+      for (let count = 0; count < 5; count++) {
+        await add(count);
+      }
+      loseFirstResponse(scene);
+      expect(await queue[call](options)).toBe(5);
+      expect(await scene.world.prod.endOffsets("charges")).toEqual([end]);
+    }),
+  ),
 );
 
 it("counts the replays for a group, whose broker has died after its marks", () =>

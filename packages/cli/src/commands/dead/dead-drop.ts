@@ -29,16 +29,13 @@ async function drop(context: CommandContext, topic: string, options: DropOptions
       action: options.onlySuperseded ? "dropSuperseded" : "drop",
       filter: filterOf(options),
     } as const;
-    const { count: planned, start } = await ofLetters(
-      source,
-      settleLetters(source, { ...query, isDryRun: true }),
-    );
+    const plan = await ofLetters(source, settleLetters(source, { ...query, isDryRun: true }));
     noteSince(context, options);
-    const question = `Drop ${counted(planned, "record")} of ${topic}?`;
-    if (planned > 0 && !(await isConfirmed(context, options, question, "dropped"))) {
+    const question = `Drop ${counted(plan.count, "record")} of ${topic}?`;
+    if (plan.count > 0 && !(await isConfirmed(context, options, question, "dropped"))) {
       return;
     }
-    const count = planned > 0 ? (await settleLetters(source, { ...query, start })).count : 0;
+    const count = plan.count > 0 ? (await settleLetters(source, { ...query, plan })).count : 0;
     terminal.out(
       options.json ? jsonText({ topic, dropped: count }) : `Dropped ${counted(count, "record")}.`,
     );

@@ -116,7 +116,7 @@ async function replay(
     // The broker decides again, because keys and ids may have got new values while the question was open.
     const settled = await settleLetters(source, {
       ...query,
-      start: plan.start,
+      plan,
       onProgress: (sent) => progress.update(sent, "records"),
     }).finally(() => progress.stop());
     printNotes(settled);

@@ -114,7 +114,7 @@ export const settleLettersRequest = withOptional<
     /** `dropSuperseded` drops only the letters of superseded jobs. */
     action: oneOf("replay", "drop", "dropSuperseded"),
     filter: letterFilter,
-    /** The `next` of the previous response, or the `start` of a dry run; null at first. */
+    /** The `next` of the previous response, or the `start` of a dry run. With null, a repeated replay also takes the letters of its own records. */
     cursor: nullable(letterCursor),
     /** A random text, which stays the same until the client gets a response with outcomes. */
     requestId: text(16),

@@ -43,9 +43,7 @@ export class EarlierAttempt {
   readonly #name: string;
   /** By partition and identity, the offset of the last replay. */
   readonly #offsets = new Map<string, Offset>();
-  /** The records that name the request, as `PARTITION@OFFSET`. */
-  readonly #own = new Set<string>();
-  /** By identity, the group of each such record that this attempt has not counted. */
+  /** By identity, the group of each record that names the request, and that this attempt has not counted. */
   readonly #uncounted = new Map<string, (string | null)[]>();
 
   private constructor(name: string) {
@@ -74,7 +72,6 @@ export class EarlierAttempt {
               const groups = attempt.#uncounted.get(identity) ?? [];
               groups.push(replayGroupIn(headers, target.name) ?? null);
               attempt.#uncounted.set(identity, groups);
-              attempt.#own.add(`${partition}@${offset}`);
             }
           }
         }
@@ -87,11 +84,6 @@ export class EarlierAttempt {
   /** The group of each record whose letter is finished already; null for a record for all readers. */
   get uncounted(): (string | null)[] {
     return [...this.#uncounted.values()].flat();
-  }
-
-  /** Whether the letter is about one of the request's own replays, which has failed since. */
-  hasCaused({ place }: StoredLetter): boolean {
-    return place?.topic === this.#name && this.#own.has(`${place.partition}@${place.offset}`);
   }
 
   /** Whether the partition has the replay. */

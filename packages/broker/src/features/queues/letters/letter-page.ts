@@ -119,7 +119,11 @@ export class LetterPage {
     const page = new LetterPage(topic, query);
     const candidates = await candidatesOf(topic, query);
     const matching = await page.#scan(candidates, query);
-    page.#isWhole = candidates === undefined && query.cursor === null && page.next === null;
+    const { from, to } = page.start;
+    page.#isWhole =
+      candidates === undefined &&
+      page.next === null &&
+      topic.logs.every(({ bounds }, at) => from[at] === 0 && (to[at] ?? 0) >= bounds.end);
     if (query.failed === undefined && !page.#isWhole) {
       await page.#addRelatives({
         failedOffsets: [...new Set(matching.flatMap(({ place }) => place?.offset ?? []))],

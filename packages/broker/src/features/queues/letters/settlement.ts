@@ -158,12 +158,7 @@ export class Settlement {
       this.isRepeated && request.jobId === undefined
         ? await EarlierAttempt.read(this.#topic, target, request)
         : undefined;
-    const due = await this.#plan(target, letters);
-    await this.#send(
-      target,
-      due.filter(({ letter }) => !earlier?.hasCaused(letter)),
-      earlier,
-    );
+    await this.#send(target, await this.#plan(target, letters), earlier);
     for (const group of earlier?.uncounted ?? []) {
       this.#outcomeOf(group, target.name, { fate: group === null ? "all" : "group" }).count += 1;
     }

@@ -53,11 +53,11 @@ function usePlan(choose: Choose, query: Query): Polled<Plan> {
       { ...source, signal },
       { ...query, ...chosen, isDryRun: true },
     );
-    const start = chosen.letters ? undefined : planned.start;
     return {
       topic,
       planned,
-      carryOut: (onProgress) => settleLetters(source, { ...query, ...chosen, start, onProgress }),
+      carryOut: (onProgress) =>
+        settleLetters(source, { ...query, ...chosen, plan: planned, onProgress }),
     };
   }, query);
 }
