@@ -51,12 +51,28 @@ const WARNING_INTERVAL_MS = 60_000;
 /** The search passes all rows that are held back. It rests this many times as long as it has taken. */
 const REST_FACTOR = 4;
 
-/** A failed row holds back itself and the later rows of its key, until its backoff has ended. */
-const IS_DUE = `sent_at is null and (retry_at is null or retry_at <= now()) and not exists (
-  select from millrace_outbox failed
-  where failed.retry_at > now() and failed.topic = box.topic and failed.key = box.key and failed.position < box.position)`;
+interface Choice {
+  readonly first: string;
+  readonly round: string;
+}
 
-const FIRST_DUE = `select position from millrace_outbox box where ${IS_DUE} order by position limit 1`;
+/** A failed row holds back itself and the later rows of its key, unless its backoff has ended by this time. */
+function dueAt(time: string): Choice {
+  const due = `from millrace_outbox box where sent_at is null and (retry_at is null or retry_at <= ${time}) and not exists (
+    select from millrace_outbox failed
+    where failed.retry_at > ${time} and failed.topic = box.topic and failed.key = box.key and failed.position < box.position
+  ) order by position`;
+  return {
+    first: `select position ${due} limit 1`,
+    round: `select ${COLUMNS} from (
+      select *, sum(coalesce(octet_length(value), 0)) over (order by position rows between unbounded preceding and 1 preceding) as bytes_before
+      from (select * ${due} limit ${ROUND_ROWS_MAX}) due
+    ) sized where coalesce(bytes_before, 0) < ${ROUND_BYTES_MAX} order by sized.position`,
+  };
+}
+
+const ALL_DUE = dueAt("now()");
+const WITHOUT_FAILED = dueAt("'-infinity'");
 
 const BEGIN = [
   "begin isolation level read committed",
@@ -64,11 +80,6 @@ const BEGIN = [
   "set local idle_in_transaction_session_timeout = '2min'",
   `select 1 where pg_try_advisory_xact_lock(${RELAY_LOCK})`,
 ];
-
-const SELECT = `select ${COLUMNS} from (
-  select *, sum(coalesce(octet_length(value), 0)) over (order by position rows between unbounded preceding and 1 preceding) as bytes_before
-  from (select * from millrace_outbox box where ${IS_DUE} order by position limit ${ROUND_ROWS_MAX}) due
-) sized where coalesce(bytes_before, 0) < ${ROUND_BYTES_MAX} order by sized.position`;
 
 const MARK_SENT = `update millrace_outbox set sent_at = clock_timestamp(), error = null, attempts = 0, retry_at = null
 where position = any($1::bigint[])`;
@@ -98,6 +109,8 @@ class Relay {
   readonly #runtime: ClientRuntime;
   readonly #warnedAtMs = new Map<string, number>();
   #sweepAtMs = Number.NEGATIVE_INFINITY;
+  /** After a round with failures, the other rows come first for as long. Failed rows could otherwise fill every round. */
+  #othersFirstUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(client: Millrace, pool: PgPool, sender: RowSender) {
     this.#client = client;
@@ -112,9 +125,9 @@ class Relay {
     try {
       await this.#sweep(keepMs);
       const startMs = clock.monotonicMs();
-      const { rowCount } = await this.#pool.query(FIRST_DUE).catch(throwExplained);
+      const choice = await this.#choose();
       const restMs = Math.min(REST_FACTOR * (clock.monotonicMs() - startMs), AFTER_ERROR_MS);
-      return rowCount !== 0 && (await this.#round()) ? 0 : Math.max(pollMs, restMs);
+      return choice && (await this.#round(choice)) ? 0 : Math.max(pollMs, restMs);
     } catch (error) {
       if (isMillraceError(error) && error.code === "INVALID_CONFIG") {
         throw error;
@@ -124,14 +137,27 @@ class Relay {
     }
   }
 
+  /** Resolves to undefined if no row is due. */
+  async #choose(): Promise<Choice | undefined> {
+    const areOthersFirst = this.#runtime.clock.monotonicMs() < this.#othersFirstUntilMs;
+    for (const choice of areOthersFirst ? [WITHOUT_FAILED, ALL_DUE] : [ALL_DUE]) {
+      if ((await this.#pool.query(choice.first).catch(throwExplained)).rowCount !== 0) {
+        return choice;
+      }
+    }
+    return undefined;
+  }
+
   /** Resolves to false if another relay has the lock, or no row is due. */
-  #round(): Promise<boolean> {
+  #round(choice: Choice): Promise<boolean> {
+    const { clock } = this.#runtime;
+    const startMs = clock.monotonicMs();
     return withConnection(this.#pool, async (tx, commit) => {
       if ((await resultsOf(tx, BEGIN)).at(-1)?.rowCount === 0) {
         return false;
       }
-      const { rows } = await tx.query(SELECT);
-      const nowMs = this.#runtime.clock.nowMs();
+      const { rows } = await tx.query(choice.round);
+      const nowMs = clock.nowMs();
       const outcome = await this.#sender.send(rows.map((row: Row) => outgoingOf(row, nowMs)));
       if (this.#client.isClosed) {
         // The close has ended those sends, and the next relay need not wait for a backoff.
@@ -139,6 +165,9 @@ class Relay {
       }
       await mark(tx, outcome);
       await commit();
+      if (choice === ALL_DUE && outcome.failed.size > 0) {
+        this.#othersFirstUntilMs = 2 * clock.monotonicMs() - startMs;
+      }
       for (const [{ position, record }, error] of outcome.failed) {
         const message = `the outbox's relay cannot send a row to ${record.topic}, and holds back the later rows of its key`;
         this.#warn(message, error, { position });

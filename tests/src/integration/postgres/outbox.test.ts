@@ -202,6 +202,28 @@ describe.skipIf(lacksPostgres())("an outbox", () => {
     expect(await cluster.records("lonely")).toHaveLength(1);
   }, 90_000);
 
+  it("sends a new row behind thousands that wait for an offline partition", async () => {
+    const pool = await connect();
+    await using cluster = await createTestCluster();
+    const client = cluster.client();
+    await client.admin().createTopic("lonely", { partitions: 1, replicationFactor: 1 });
+    await client.admin().createTopic("orders");
+    const box = outbox(client, pool);
+    await (await cluster.leader("lonely")).kill();
+    await client.producer().send(order("first"));
+    await pool.query(`insert into millrace_outbox (id, topic, headers, options, attempts, retry_at)
+      select gen_random_uuid(), 'lonely', '[]', '{}', 4, now() from generate_series(1, 5000)`);
+    await transaction(pool, (tx) => box.send(tx, order("new")));
+    const stop = new AbortController();
+    const relay = box.relay({ signal: stop.signal });
+    try {
+      await expect.poll(async () => (await box.backlog()).count, { timeout: 30_000 }).toBe(5_000);
+    } finally {
+      stop.abort();
+      await relay;
+    }
+  }, 90_000);
+
   it("adds jobs with their options, and creates their queue", async () => {
     const pool = await connect();
     const { box, client, relay, sent } = await open(pool);
