@@ -1,6 +1,7 @@
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import {
+  firstRecordHeader,
   formatIdMark,
   RECORD_MARK_HEADER,
   RecordBatchBuilder,
@@ -191,6 +192,20 @@ it("stores every unique job of an id again, as the topic did at first", async ()
   const { stdout } = await run("log", "resend", copy, "--yes", "--json");
   expect(JSON.parse(stdout)).toMatchObject({ records: 2, duplicates: 0 });
   expect((await read("prices")).map((line) => line.split(" ")[1])).toEqual(["11", "12"]);
+});
+
+it("keeps the identity of a replay, by which its steps and its writes are known", async () => {
+  const { topicId } = await client.admin().createTopic("agents", { partitions: 1 });
+  const first = firstRecordHeader({ topic: "agents", partition: 0, offset: 7, timestamp: 1 });
+  const builder = new RecordBatchBuilder();
+  builder.append({ key: null, value: "retry", timestamp: Date.now(), headers: [first] });
+  const copy = join(root, "copy", "agents.log");
+  writeFileSync(copy, builder.build({ compute: createNodeRuntime().compute }));
+  writeNote({ topic: "agents", partition: 0, topicId });
+  await run("log", "resend", copy, "--yes");
+  await using consumer = client.consumer({ topics: "agents", from: "earliest" });
+  const { value: record } = await consumer[Symbol.asyncIterator]().next();
+  expect(record.header(first.key)).toBe(Buffer.from(first.value).toString());
 });
 
 it("lists and clears no loss on a sound broker", async () => {

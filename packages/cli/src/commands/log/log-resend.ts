@@ -4,7 +4,7 @@ import { stat } from "node:fs/promises";
 import type { ClusterClient } from "@millrace/client-core";
 import { IMPORTED, Producer } from "@millrace/client-producer";
 import type { DecodedRecord } from "@millrace/protocol";
-import { RECORD_COPY_HEADER, RECORD_ID_HEADER } from "@millrace/protocol";
+import { RECORD_COPY_HEADER, RECORD_ID_HEADER, withCopiedAppendId } from "@millrace/protocol";
 import { counted } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { CopyCheck, type DumpedBatch, dumpSegment } from "@millrace/storage";
@@ -88,10 +88,10 @@ async function targetOf(path: string, { topic }: ResendOptions): Promise<Target>
 }
 
 /** Returns the id that the record's sender chose, which keeps its rule for duplicates. A forwarded record has only inherited one. */
-function ownIdOf({ headers }: DecodedRecord): { recordId?: string; [IMPORTED]?: true } {
+function ownIdOf({ headers }: DecodedRecord): string | undefined {
   const id = headers.findLast(({ key }) => key === RECORD_ID_HEADER)?.value;
   const isOwn = id != null && !headers.some(({ key }) => key === RECORD_COPY_HEADER);
-  return isOwn ? { recordId: Buffer.from(id).toString(), [IMPORTED]: true } : {};
+  return isOwn ? Buffer.from(id).toString() : undefined;
 }
 
 /** Compares the copy with its own partition. With `--topic`, every record counts as missing. */
@@ -146,16 +146,14 @@ async function send(
   await eachBatch(path, async ({ header, records }) => {
     const missing = records.filter((record) => wanted.includes(check.stateOf(header, record)));
     const copies = (header.isControl ? [] : missing).map((record) => {
-      const { headers, key, timestamp, value } = record;
-      const copy = { topic, key, value, headers, timestamp };
-      return partition === undefined
-        ? copy
-        : {
-            ...copy,
-            partition,
-            headers: check.headersOf(header, record),
-            ...ownIdOf(record),
-          };
+      const { key, timestamp, value } = record;
+      const [given, recordId] =
+        partition === undefined
+          ? [record.headers]
+          : [check.headersOf(header, record), ownIdOf(record)];
+      const headers = recordId === undefined ? withCopiedAppendId(given) : given;
+      // It is the same record, so a replay keeps the identity of its first one.
+      return { topic, partition, key, value, headers, timestamp, recordId, [IMPORTED]: true };
     });
     const results = await producer.send(copies, { signal }).catch((error: unknown) => {
       if (sent > 0) {
