@@ -74,21 +74,36 @@ export function throwExplained(error: unknown): never {
 export const resultsOf = async (tx: PgClient, statements: readonly string[]): Promise<PgResult[]> =>
   [await tx.query(statements.join(";\n")).catch(throwExplained)].flat();
 
-/** Calls `work` with a connection. A transaction that `work` has not committed is rolled back. */
+/**
+ * Calls `work` with a connection. A transaction that `work` has not committed is rolled back.
+ * `end` closes the connection and frees its place in the pool, also if `work` never returns.
+ */
 export async function withConnection<T, Tx extends PgClient>(
   pool: PgPool<Tx>,
-  work: (tx: Tx, commit: (...before: string[]) => Promise<void>) => Promise<T>,
+  work: (
+    tx: Tx,
+    commit: (...before: string[]) => Promise<void>,
+    end: () => Promise<void>,
+  ) => Promise<T>,
 ): Promise<T> {
   const tx = await pool.connect();
   let isCommitted = false;
   // Without a listener, a broken connection would end the process. Its next statement fails too.
   const ignore = (): void => undefined;
   tx.on("error", ignore);
+  let isReleased = false;
+  const release = (isBroken: boolean): void => {
+    if (!isReleased) {
+      isReleased = true;
+      tx.release(isBroken);
+    }
+  };
+  const commit = async (...before: string[]): Promise<void> => {
+    await resultsOf(tx, [...before, "commit"]);
+    isCommitted = true;
+  };
   try {
-    return await work(tx, async (...before) => {
-      await resultsOf(tx, [...before, "commit"]);
-      isCommitted = true;
-    });
+    return await work(tx, commit, () => tx.end().finally(() => release(true)));
   } finally {
     const isClean =
       isCommitted ||
@@ -96,7 +111,7 @@ export async function withConnection<T, Tx extends PgClient>(
         () => true,
         () => false,
       ));
-    tx.release(!isClean);
+    release(!isClean);
     if (isClean) {
       tx.off("error", ignore);
     }

@@ -47,10 +47,14 @@ const CANCEL = "select pg_cancel_backend(pid) from pg_stat_activity where backen
 
 const ENDED =
   "the handler has ended the transaction of once; return to commit it, or throw to roll it back";
-/** The codes with which PostgreSQL refuses to release the savepoint. */
+/**
+ * A commit evaluates this cursor, whose cast fails. A handler's own commit therefore stores nothing. Otherwise it
+ * would store the identity with half of the writes, and the retry would skip the rest.
+ */
+const GUARD = `declare millrace_once cursor with hold for select concat('${ENDED}')::int`;
+/** The codes with which PostgreSQL refuses to close that cursor. */
 const COMMIT_FAILURES: Readonly<Record<string, string>> = {
-  "25P01": ENDED,
-  "3B001": ENDED,
+  "34000": ENDED,
   "25P02":
     "PostgreSQL has rolled the transaction back, because a statement in it failed; let that error reach the handler's caller, or use a savepoint",
 };
@@ -148,6 +152,14 @@ async function untilAborted<T>(
   }
 }
 
+/** Replaces the error of the guard's cast. */
+function throwOfHandler(error: unknown): never {
+  const { code, message } = Object(error);
+  throw code === "22P02" && String(message).includes(ENDED)
+    ? new Error(ENDED, { cause: error })
+    : error;
+}
+
 function throwAtCommit(error: unknown): never {
   const reason = COMMIT_FAILURES[Object(error).code];
   throw reason === undefined ? error : new Error(reason, { cause: error });
@@ -196,12 +208,12 @@ export function once<Item extends Handled, Result, Tx extends PgClient>(
     const hash = `decode('${hashOf(item, id)}', 'hex')`;
     const isOwn = `name = '${name}' and hash = ${hash}`;
     const codec = codecOf(item);
-    const result = await withConnection(pool, async (tx, commit): Promise<unknown> => {
+    const result = await withConnection(pool, async (tx, commit, end): Promise<unknown> => {
       let transactionId: string | undefined;
       const inTime = <T>(work: () => Promise<T>): Promise<T> =>
         untilAborted(
           context?.signal,
-          () => tx.end().then(() => pool.query(CANCEL, [transactionId])),
+          () => end().then(() => pool.query(CANCEL, [transactionId])),
           work,
         );
       // A delivery that runs at the same time waits here for the other's end.
@@ -209,8 +221,7 @@ export function once<Item extends Handled, Result, Tx extends PgClient>(
         resultsOf(tx, [
           "begin",
           `insert into millrace_once (name, hash) values ('${name}', ${hash}) on conflict do nothing returning xmin::text`,
-          // Its release shows that the handler has left this transaction open.
-          "savepoint millrace_once",
+          GUARD,
         ]),
       );
       transactionId = inserted?.rows[0]?.xmin;
@@ -222,13 +233,13 @@ export function once<Item extends Handled, Result, Tx extends PgClient>(
       }
       const { isDone, value } = await inTime(() =>
         watchingJob(item, () => withoutSteps(item, () => handler(item, tx, context))),
-      );
+      ).catch(throwOfHandler);
       if (!isDone) {
         return value;
       }
       const encoded = codec ? base64Of(codec.encode(value)) : null;
       const store = `update millrace_once set result = decode('${encoded}', 'base64') where ${isOwn}`;
-      await commit("release millrace_once", ...(encoded === null ? [] : [store])).catch(
+      await commit("close millrace_once", ...(encoded === null ? [] : [store])).catch(
         throwAtCommit,
       );
       return codec ? codec.first(value, encoded) : value;

@@ -232,7 +232,7 @@ describe.skipIf(lacksPostgres())("once", () => {
       await expect(
         run(() => undefined, { signal: AbortSignal.abort(new Error("late")) }),
       ).rejects.toThrow("late");
-      for (const ending of ["rollback", "rollback; begin"]) {
+      for (const ending of ["rollback", "rollback; begin", "commit", "begin; select 1; commit"]) {
         await expect(run((tx) => tx.query(ending))).rejects.toThrow("has ended the transaction");
       }
       const timeout = new AbortController();
@@ -241,6 +241,11 @@ describe.skipIf(lacksPostgres())("once", () => {
         return tx.query("select pg_sleep(3600)");
       };
       await expect(run(hang, { signal: timeout.signal })).rejects.toThrow("too slow");
+      // A handler that never returns must not keep its place in the pool.
+      const stuck = new AbortController();
+      const stick = () => new Promise(() => stuck.abort());
+      void run(stick, { signal: stuck.signal });
+      await expect.poll(() => stuck.signal.aborted && pool.totalCount - pool.idleCount).toBe(0);
       await expect(
         run((tx) => tx.query("select pg_terminate_backend(pg_backend_pid())")),
       ).rejects.toThrow(/terminat/);
