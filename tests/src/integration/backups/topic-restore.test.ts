@@ -227,6 +227,38 @@ describe("a restored topic", () => {
       ]);
     }));
 
+  it("names the topics of a deleted queue's steps, with which no step runs again", () =>
+    World.run(async (world) => {
+      const { admin } = world.prod;
+      const definition = defineQueue("agents", { steps: true });
+      const sideTopics = ["agents-steps", "agents-dead", "agents-wakes"];
+      const calls = [];
+      const serve = async (call) => {
+        await using client = clientOf(world);
+        const queue = client.queue(definition);
+        void queue.work(async (job) => {
+          await job.step("plan", () => void calls.push("plan"));
+          calls.push(await job.waitFor("approval"));
+        });
+        await call(queue);
+        await world.simulation.sleep(10_000);
+      };
+      await serve((queue) => queue.add({}, { id: "one" }));
+      await backUpAndDelete(world, "agents");
+      for (const topic of sideTopics) {
+        await admin.deleteTopic(topic);
+      }
+
+      expect((await admin.restoreTopic("agents")).warnings).toEqual(
+        sideTopics.map((topic) => expect.stringContaining(`millrace topics restore ${topic}`)),
+      );
+      for (const topic of sideTopics) {
+        await admin.restoreTopic(topic);
+      }
+      await serve((queue) => queue.notify("one", "approval", "yes"));
+      expect(calls).toEqual(["plan", "yes"]);
+    }));
+
   it("has committed transactions, and neither aborted nor open ones", () =>
     World.run(async (world) => {
       const { prod } = world;
