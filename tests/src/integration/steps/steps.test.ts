@@ -75,6 +75,18 @@ describe("a step", () => {
     expect([calls, ends]).toEqual([["plan", "nothing"], 1]);
   });
 
+  it("sleeps until a time, also if that has passed or has a fraction", async () => {
+    let nowMs = 0;
+    const { result } = await start(async (job) => {
+      await job.sleep("until", 60_000.5 - nowMs);
+      return (await job.waitFor("late", { timeoutMs: 60_000 - nowMs })) ?? "over";
+    });
+    await drain();
+    nowMs = 61_000;
+    await broker.advance(nowMs);
+    expect(await result()).toBe("over");
+  });
+
   it("has its own tries, and a retry of the job resumes at it", async () => {
     let isMended = false;
     const ids = new Set();
@@ -191,7 +203,7 @@ describe("a step", () => {
     [
       "a value that is no JSON",
       (job) => job.step("a", () => new Map([[1, 2]])),
-      /cannot be stored/,
+      /cannot be stored as JSON: JSON cannot hold a Map; convert it$/,
     ],
     ["a large value", (job) => job.step("a", () => "x".repeat(2 ** 20)), /limit is 1 MiB/],
     ["a wrong duration", (job) => job.sleep("a", "soon"), /durationMs/],
@@ -200,7 +212,8 @@ describe("a step", () => {
       (job) => job.children("a", defineQueue("plain"), [1]),
       /stores no results/,
     ],
-    ["too many children", (job) => job.children("a", pages, range(1_001)), /up to 1000/],
+    ["too many children", (job) => job.children("a", pages, range(1_001)), /up to 1000.*1001/],
+    ["options of a step", (job) => job.step("a", () => 1, { retry: 0 }), /takes no options/],
     [
       "an endless loop",
       async (job) => {

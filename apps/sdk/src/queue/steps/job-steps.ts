@@ -40,12 +40,23 @@ const aFunction = rule<(context: StepContext) => unknown>(
   "a function",
   (it) => typeof it === "function",
 );
-const waitLength = duration(integerFrom(0, 2 ** 50));
-const childOptions = { key: passed, priority: passed };
-const itemList = rule<readonly unknown[]>(
-  `a list of up to ${CHILDREN_MAX} items; split a longer one among several calls`,
-  (items) => Array.isArray(items) && items.length <= CHILDREN_MAX,
+const wholeMs = integerFrom(0, 2 ** 50);
+/** A handler that waits until a time computes a negative length in the delivery after that time. */
+const waitLength = duration((ms, name) =>
+  wholeMs(Number.isFinite(ms) ? Math.max(0, Math.ceil(ms as number)) : ms, name),
 );
+const childOptions = { key: passed, priority: passed };
+const aList = rule<readonly unknown[]>("a list", Array.isArray);
+
+function itemsOf(given: unknown): unknown[] {
+  const items = readArgument(given, "items", aList);
+  if (items.length > CHILDREN_MAX) {
+    throw refusal(
+      `items: expected up to ${CHILDREN_MAX} items, got ${items.length}; split them among several calls`,
+    );
+  }
+  return [...items];
+}
 
 function withoutSteps(): never {
   throw refusal(
@@ -195,9 +206,12 @@ function stepsOf(host: Host, delivery: Delivery, childJobs: StepOptions["childJo
     return new Promise(() => {});
   };
   return {
-    step: (name, work) =>
+    step: (name, work, options?: unknown) =>
       call("step", name, () => {
         readArgument(work, "work", aFunction);
+        if (options !== undefined) {
+          throw refusal("it takes no options; the queue's retry applies to each step");
+        }
         return () => new Step(host, name, work);
       }),
     sleep: (name, durationMs) =>
@@ -221,7 +235,7 @@ function stepsOf(host: Host, delivery: Delivery, childJobs: StepOptions["childJo
           host,
           name,
           childJobs(queue, readOptions(options, childOptions, {}, refuseUnknown) as ChildOptions),
-          [...readArgument(items, "items", itemList)],
+          itemsOf(items),
         );
         return () => children;
       }),

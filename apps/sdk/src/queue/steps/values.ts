@@ -33,7 +33,9 @@ export function encodeValue(value: unknown, subject: string): Uint8Array | null 
   try {
     bytes = value === undefined ? null : bytesOf(serde.serialize(value));
   } catch (error) {
-    throw failure("INVALID_RECORD", `${subject} cannot be stored as JSON: ${reasonOf(error)}`);
+    // Steps have no other codec.
+    const reason = reasonOf(error).replace(", or use cbor()", "");
+    throw failure("INVALID_RECORD", `${subject} cannot be stored as JSON: ${reason}`);
   }
   if (bytes !== null && bytes.length > VALUE_BYTES_MAX) {
     throw failure(
