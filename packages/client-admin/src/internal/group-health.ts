@@ -138,7 +138,8 @@ export function healthOf(work: GroupWork, nowMs: number, isAdvancing: boolean): 
   const { missingTopics, offsetExpiry, state, topics } = work;
   const offline = work.partitions.find(({ isOffline }) => isOffline);
   if (offline !== undefined) {
-    return uncheckedGroup(work, `${nameOf(offline)} has no leader`);
+    const causes = "is missing, does not respond, or runs an older release";
+    return uncheckedGroup(work, `the leader of ${nameOf(offline)} ${causes}`);
   }
   const isQueue = work.type === "share";
   const rows = work.partitions

@@ -22,12 +22,12 @@ function deletionAdvice({ groupId, topics }: GroupHealth, all: readonly GroupHea
   if (!topics.includes(groupId)) {
     return `If the queue is no longer needed: ${pasteable`millrace groups delete ${groupId}`}`;
   }
-  // A group that could not be checked may read it too.
-  const isShared = all.some(
-    (it) => it.groupId !== groupId && (it.failure !== null || it.topics.includes(groupId)),
-  );
-  return isShared
-    ? `If the queue is no longer needed, keep its topic for other groups: ${pasteable`millrace groups delete ${groupId} --keep-topic`}`
+  if (all.some((it) => it.groupId !== groupId && it.topics.includes(groupId))) {
+    return `If the queue is no longer needed, keep its topic for other groups: ${pasteable`millrace groups delete ${groupId} --keep-topic`}`;
+  }
+  // A group that could not be checked may read it too, so either command could be wrong.
+  return all.some(({ failure }) => failure !== null)
+    ? ""
     : `If the queue is no longer needed: ${pasteable`millrace queues delete ${groupId}`}`;
 }
 
@@ -35,7 +35,7 @@ function memberlessMessage(group: GroupHealth, all: readonly GroupHealth[]): str
   const { failed, groupId, isQueue, lag, lagMs, verdict } = group;
   const behind = `${counted(lag ?? 0, "record")}${lagMs === null ? "" : ` (${ageText(lagMs)})`}`;
   if (isQueue) {
-    return `Queue ${groupId} has no workers and is ${behind} behind. ${startWorkersText(groupId, verdict)} ${deletionAdvice(group, all)}`;
+    return `Queue ${groupId} has no workers and is ${behind} behind. ${startWorkersText(groupId, verdict)} ${deletionAdvice(group, all)}`.trimEnd();
   }
   // A group that was not checked may be a queue.
   const otherwise = isQueue === false ? ", or delete the group if it is no longer needed" : "";

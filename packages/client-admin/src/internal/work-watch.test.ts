@@ -2,6 +2,7 @@ import { silentLogger } from "@millrace/runtime";
 import { describe, expect, test } from "vitest";
 import type { ClusterTraffic } from "../cluster-watch.js";
 import { clusterFigures, topicState } from "./cluster-figures.js";
+import { problemsOf } from "./work-problems.js";
 import { WorkWatch } from "./work-watch.js";
 
 const HOUR = 3_600_000;
@@ -86,14 +87,31 @@ describe("a group", () => {
     expect((await read(1)).problems).toMatchObject([{ kind: "unchecked", name: "billing" }]);
   });
 
-  test("has no lag while a partition has no leader", async () => {
+  test("has no lag while a partition's leader gives no answer, which may have several causes", async () => {
     expect(
       (
         await setUp({
           work: { partitions: [{ topic: "orders", partition: 0, isOffline: true }] },
         }).read(1)
       ).groups,
-    ).toMatchObject([{ lag: null, failure: expect.stringContaining("orders-0") }]);
+    ).toMatchObject([
+      {
+        lag: null,
+        failure: "the leader of orders-0 is missing, does not respond, or runs an older release",
+      },
+    ]);
+  });
+
+  test("that is a queue gets no advice to delete it while its topic's readers are unknown", async () => {
+    const { watch } = setUp({ work: { type: "share", topics: ["billing"] } });
+    const adviceBeside = async (...others: string[]) => {
+      const groups = ["billing", ...others].map(
+        (groupId) => ({ groupId, state: "empty", memberCount: 0 }) as const,
+      );
+      return problemsOf(await watch.groups(groups), [])[0]?.message;
+    };
+    expect(await adviceBeside()).toMatch(/millrace queues delete billing$/);
+    expect(await adviceBeside("unchecked")).toMatch(/Start its workers\.$/);
   });
 
   test("that cannot be read has no lag, and is reported", async () => {
