@@ -2,7 +2,7 @@
 
 import { settleLetters } from "@millrace/client-consumer";
 import { GroupCoordinator } from "@millrace/groups";
-import { firstRecordHeader } from "@millrace/protocol";
+import { firstRecordHeader, jobIdAt } from "@millrace/protocol";
 import { withBudgets } from "@millrace/runtime";
 import { defineQueue, MillraceError, originalOf } from "millrace";
 import { Client } from "millrace/internal";
@@ -319,6 +319,21 @@ it("repeats a request without losing a record that has forwarded a replay's head
     );
     await sleep(5_000);
     expect(seen).toEqual(["a", "b", "a", "b"]);
+  }));
+
+it("retries a job under its own id, although it has the headers of a delayed job", () =>
+  simulated(async (scene) => {
+    const { add, doneWith, mend, queue, state } = working(scene);
+    mend();
+    await add(1, { delayMs: 1 });
+    const [headers] = await doneWith("headers");
+    state.fails = () => true;
+    const record = { topic: "charges", value: "2", headers };
+    const id = jobIdAt(await scene.client.producer().send(record));
+    await scene.sleep(5_000);
+    mend();
+    expect(await queue.retry(id)).toBe(true);
+    expect([(await doneWith("jobId")).at(-1), (await queue.job(id)).state]).toEqual([id, "done"]);
   }));
 
 it("retries one job with one request", () =>

@@ -7,7 +7,7 @@
 // - A letter can outlive the records of newer jobs. Its job may then be superseded, so it stays failed too.
 // - A stored judgement counts once the history has a gap. Until then the newer job may still fail or be removed.
 
-import { isMillraceError } from "@millrace/protocol";
+import { isMillraceError, parseDelayedJobId } from "@millrace/protocol";
 import { groupBy } from "@millrace/runtime";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import { answerForId, answerForPlace, type FindJobResponse } from "../answers/job/job-answer.js";
@@ -81,7 +81,10 @@ async function rightfulAmong(
   all: readonly Failure[],
 ): Promise<Failure[]> {
   // A retry is a copy too, and keeps its id even after retention has deleted its original.
-  const copies = history.recordsOf(jobId).filter((it) => it.isCopy && it.replayOf === undefined);
+  const firsts = history.recordsOf(jobId).filter(({ replayOf }) => replayOf === undefined);
+  // The copy of a delayed job's token has no mark.
+  const isSharedToken = firsts.length > 1 && parseDelayedJobId(jobId) !== undefined;
+  const copies = firsts.filter(({ isCopy }) => isCopy || isSharedToken);
   const places = new Set(copies.map(({ place }) => placeName(place)));
   for (const failure of all.filter(({ place }) => !place.isLost && places.has(placeName(place)))) {
     failure.jobId = (await jobAt(history, failure.place)).jobId || jobId;
