@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
-import { encodeMarks, finishedRanges } from "./dead-letter-marks.js";
+import { finishedRanges } from "../stored/offset-progress.js";
+import { encodeMarks } from "./dead-letter-marks.js";
 
 it("marks letters that lie more than 2^31 offsets beyond the last mark", () => {
   const from = 2 ** 32 + 5;

@@ -121,7 +121,7 @@ async function list(
           errorCode: 0,
           errorMessage: null,
           ...found,
-          ...(futureTimestamp !== undefined && { isUnconfirmed: false, futureTimestamp }),
+          ...(futureTimestamp !== undefined && { futureTimestamp }),
           ...(standing === "unconfirmed" && { isUnconfirmed: true }),
           leaderEpoch:
             wanted.timestamp === LATEST_TIMESTAMP

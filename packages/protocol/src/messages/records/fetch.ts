@@ -160,7 +160,7 @@ export const listOffsetsResponse = map({
         leaderEpoch: int32,
         errorMessage,
         /** The broker cannot confirm that it still leads, so another one may have newer records. */
-        isUnconfirmed: sparse<boolean | undefined>(boolean, undefined),
+        isUnconfirmed: sparse(boolean, false),
         /** The log's newest timestamp, if that is ahead of the broker's clock. */
         futureTimestamp: sparse<number | undefined>(safeInteger, undefined),
       }),
