@@ -10,15 +10,17 @@ let commits = 0;
 
 pool.on("connect", (connection) => {
   const query = connection.query.bind(connection) as (...args: unknown[]) => Promise<unknown>;
-  const commitAndDie = async (): Promise<void> => {
+  const commitAndDie = async (text: unknown): Promise<void> => {
     if (when === "after") {
-      await query("commit");
+      await query(text);
     }
     process.kill(process.pid, "SIGKILL");
   };
   Object.assign(connection, {
     query: (...args: unknown[]) =>
-      args[0] === "commit" && ++commits === Number(nth) ? commitAndDie() : query(...args),
+      String(args[0]).endsWith("commit") && ++commits === Number(nth)
+        ? commitAndDie(args[0])
+        : query(...args),
   });
 });
 
