@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
+import { silentLogger } from "@millrace/runtime";
 import { Millrace, type ProducerRecord } from "millrace";
 import type { RunningServer, ServerKind } from "../servers/server.js";
 import { startServer } from "../servers/start.js";
@@ -132,7 +133,7 @@ export class Rig {
     const flags = settings.flatMap((setting) => ["--set", setting]);
     rig.url = (await rig.server("millrace", flags)).address;
     rig.redis.port = Number((await rig.server("redis")).address.split(":")[1]);
-    rig.client = new Millrace(rig.url);
+    rig.client = new Millrace({ bootstrap: rig.url, logger: silentLogger });
     return rig;
   }
 
