@@ -239,9 +239,9 @@ row("how long a job is kept", {
     return [await b.state("a"), await b.state("b")];
   },
   async m(m) {
-    const kept = m.client.queue(defineQueue("kept", { keepUnfinished: true }));
+    const kept = m.client.queue(defineQueue("kept"));
     await kept.add(1, id);
-    await m.add(1, id);
+    await run(m, [1], undefined, id);
     await m.broker.advance("6d");
     const before = await m.state("a");
     await m.broker.advance("9d");
@@ -249,7 +249,7 @@ row("how long a job is kept", {
   },
   differs: [
     ["completed", "unknown"],
-    ["waiting", "unknown", "waiting"],
+    ["done", "unknown", "waiting"],
   ],
 });
 
@@ -365,10 +365,7 @@ row("run again after a running job", {
       return [whileRunning, await side.drained()];
     },
   ),
-  differs: [
-    [[1], [1, 3]],
-    [[1], [1, 2, 3]],
-  ],
+  same: [[1], [1, 3]],
 });
 
 // Adding jobs
