@@ -162,8 +162,11 @@ const brokerOfCheckout = [
 function packagesOf(root: string): Plugin {
   const { resolve } = createRequire(`${root}/`);
   const entriesOf = (name: string): string[] => {
-    const second = `${root}/node_modules/${name}/dist/internal/index.mjs`;
-    return [resolve(name), ...(existsSync(second) ? [realpathSync(second)] : [])];
+    const folder = `${root}/node_modules/${name}`;
+    const second = `${folder}/dist/internal/index.mjs`;
+    // The build of an earlier commit may have left that file behind.
+    const hasSecond = existsSync(second) && existsSync(`${folder}/src/internal`);
+    return [resolve(name), ...(hasSecond ? [realpathSync(second)] : [])];
   };
   return {
     name: "packages-of-checkout",
