@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { type ApiName, apis } from "../apis.js";
 import { ProtocolError } from "../errors.js";
-import { array, integer, map, type Schema } from "../schema.js";
+import { array, integer, map, type Schema, sparse, tuple } from "../schema.js";
 import { fromHex, toHex } from "../test-support/fixtures.js";
 import { anyValueOf, referenceDecode, referenceEncode } from "../test-support/reference.js";
 import { checkedItem, decodeCbor, encodeCbor } from "./codec.js";
@@ -70,6 +70,28 @@ describe("schemas, and the direct and sliced paths derived from them, agree with
       { numRuns: 30 },
     );
   });
+});
+
+it.each([
+  [{ list: [], usual: 0 }, "828000"],
+  [{ list: [], usual: 0, first: 1 }, "83800001"],
+  [{ list: [], usual: 0, first: 1, second: 2 }, "8480000102"],
+])("all encoders leave out the same last fields of a tuple: %j", (value, hex) => {
+  const ifAny = sparse<number | undefined>(integer(), undefined);
+  const shape = {
+    list: array(integer()),
+    usual: sparse(integer(), 0),
+    first: ifAny,
+    second: ifAny,
+  };
+  const schema = tuple(shape) as Schema<unknown>;
+  const encoded = [
+    encodeCbor(value, schema),
+    encodeCbor(value, direct(schema)),
+    encodeSliced(schema, value),
+    referenceEncode(schema, value),
+  ];
+  expect(encoded.map(toHex)).toEqual([hex, hex, hex, hex]);
 });
 
 it("a sliced read names the entry that does not fit, as a read in one piece does", () => {

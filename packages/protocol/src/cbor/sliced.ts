@@ -4,7 +4,7 @@
 // Only the parts of a schema that contain a list are taken apart here. Every other part, such as
 // one partition's entry, is read or written as a whole by its own codec.
 
-import type { Schema } from "../schema.js";
+import { type Schema, tupleLength } from "../schema.js";
 import { below, mismatch, unwritable } from "../schema-mismatch.js";
 import { absentValue, direct } from "./direct.js";
 import type { CborReader } from "./reader.js";
@@ -209,11 +209,9 @@ function* writeFields(
   progress: Progress,
 ): Sliced<void> {
   const isMap = schema.node.kind === "map";
-  // A tuple can leave out only its last field.
-  const written = fields.filter(
-    (field) =>
-      (!isMap && field !== fields.at(-1)) || field.schema.isLeftOut?.(value[field.name]) !== true,
-  );
+  const written = isMap
+    ? fields.filter((field) => field.schema.isLeftOut?.(value[field.name]) !== true)
+    : fields.slice(0, tupleLength(fields, value));
   writer[isMap ? "map" : "array"](written.length);
   for (const field of written) {
     if (isMap) {

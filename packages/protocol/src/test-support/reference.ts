@@ -1,5 +1,6 @@
 // A reference implementation of the schemas. It converts values to and from the plain data that
 // another CBOR library (cbor-x) encodes. Tests compare `schema.ts` and the direct path with it.
+// It calls none of their code, not even `tupleLength`, so that a mistake there cannot pass.
 
 import { Encoder } from "cbor-x/index-no-eval";
 import fc from "fast-check";
@@ -28,13 +29,16 @@ function toWire(schema: AnySchema, value: unknown): unknown {
       return value === null ? null : toWire(node.inner, value);
     case "array":
       return (value as readonly unknown[]).map((item) => toWire(node.element, item));
-    case "tuple":
+    case "tuple": {
+      const last = node.fields.findLastIndex(
+        ([name, field], index) =>
+          field.isLeftOut?.((value as Values)[name]) !== true ||
+          (index < node.fields.length - 1 && field.absent !== undefined),
+      );
       return node.fields
-        .filter(
-          ([name, field], index) =>
-            index < node.fields.length - 1 || field.isLeftOut?.((value as Values)[name]) !== true,
-        )
+        .slice(0, last + 1)
         .map(([name, field]) => toWire(field, (value as Values)[name]));
+    }
     case "map":
       return Object.fromEntries(
         node.fields
