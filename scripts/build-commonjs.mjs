@@ -9,7 +9,7 @@
 import { readdirSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, isAbsolute, resolve } from "node:path";
 import { build } from "rolldown";
-import { manifestOf, writeCommonJs } from "./commonjs.js";
+import { asciiOnly, manifestOf, writeCommonJs } from "./commonjs.js";
 
 /** @param {string} id */
 const isOwn = (id) => id.startsWith(".") || isAbsolute(id);
@@ -58,6 +58,7 @@ if (modules.length > 0) {
       chunkFileNames: "[name].chunk.mjs",
       ...(commonFolders.length > 0 && { codeSplitting: { groups: [common] } }),
       comments: { jsdoc: false },
+      minify: asciiOnly,
     },
   });
 }

@@ -6,7 +6,7 @@
 import { copyFileSync, readdirSync, writeFileSync } from "node:fs";
 import { basename, isAbsolute, join } from "node:path";
 import { build } from "rolldown";
-import { manifestOf, writeCommonJs } from "./commonjs.js";
+import { asciiOnly, manifestOf, writeCommonJs } from "./commonjs.js";
 import { shrinkModule, targetsOf } from "./embedded-packages.js";
 import { licenceOf } from "./licence.js";
 import { root } from "./packing.js";
@@ -53,12 +53,7 @@ await build({
     dir,
     chunkFileNames: "[name].chunk.js",
     comments: { jsdoc: false },
-    // One character outside ASCII makes Node decode the whole file, and keep two bytes for each.
-    minify: {
-      compress: false,
-      mangle: false,
-      codegen: { asciiOnly: true, removeWhitespace: false },
-    },
+    minify: asciiOnly,
   },
 });
 

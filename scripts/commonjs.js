@@ -10,6 +10,16 @@ import { licenceOf } from "./licence.js";
 export const manifestOf = (folder) =>
   JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
 
+/**
+ * Rolldown's `minify` for ES bundles, which keeps names and lines readable. One character outside ASCII
+ * makes Node decode the whole file, and keep two bytes for each.
+ */
+export const asciiOnly = {
+  compress: false,
+  mangle: false,
+  codegen: { asciiOnly: true, removeWhitespace: false },
+};
+
 /** @param {string} file */
 function isModule(file) {
   let folder = dirname(file);

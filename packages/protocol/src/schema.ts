@@ -2,6 +2,9 @@
 // that cbor-x encodes, and back, and names the path of the first field that does not fit. Unknown
 // keys and trailing elements are ignored, so an optional field needs no new version. The same
 // schemas print the CDDL.
+//
+// Every program builds thousands of schemas when it starts, and uses a few. So a constructor here
+// only creates closures: it builds no text, and copies no object.
 
 import { uuidFromBytes, uuidToBytes } from "./bytes/uuid.js";
 import { type CborCodec, plain } from "./cbor/codec.js";
@@ -37,8 +40,6 @@ export interface Schema<T> extends CborCodec<T> {
   fromWire(wire: unknown, path: string): T;
   /** Whether `write` and `read` bypass cbor-x, as those of produce and fetch do. */
   readonly isDirect?: boolean;
-  /** The type in CDDL (RFC 8610). */
-  readonly cddl: string;
   readonly isOptional: boolean;
   /** The value of an absent optional field. */
   readonly absent?: T | undefined;
@@ -52,16 +53,23 @@ export const usualLengths = { text: 32_767, bytes: 65_536, array: 100_000 } as c
 
 export type Infer<S> = S extends Schema<infer T> ? T : never;
 
-type Conversion<T> = Pick<Schema<T>, "toWire" | "fromWire" | "cddl" | "node">;
+type Conversion<T> = Pick<Schema<T>, "toWire" | "fromWire" | "node">;
 
-/** Completes a conversion to a required schema whose bytes cbor-x writes and reads. */
-export function schemaOf<T>(conversion: Conversion<T>): Schema<T> {
+/** Completes a conversion to a schema whose bytes cbor-x writes and reads. */
+export function schemaOf<T>(
+  { fromWire, node, toWire }: Conversion<T>,
+  ifMissing?: Pick<Schema<T>, "absent" | "isLeftOut">,
+): Schema<T> {
   return {
-    ...conversion,
-    isOptional: false,
-    write: (writer, value) => writeWire(writer, conversion.toWire(value)),
-    read: (reader) => conversion.fromWire(readWire(reader), ""),
-  };
+    toWire,
+    fromWire,
+    node,
+    isOptional: ifMissing !== undefined,
+    absent: ifMissing?.absent,
+    isLeftOut: ifMissing?.isLeftOut,
+    write: (writer, value) => writeWire(writer, toWire(value)),
+    read: (reader) => fromWire(readWire(reader), ""),
+  } as Schema<T>;
 }
 
 /** An integer within `min` and `max`, inclusive (default: all safe integers). */
@@ -88,7 +96,6 @@ export function integer(
       }
       return value;
     },
-    cddl: `${min}..${max}`,
     node: { kind: "integer", min, max },
   });
 }
@@ -96,22 +103,22 @@ export function integer(
 /** A schema whose values are their own wire values. */
 function verbatim<T>(
   isValid: (value: unknown) => value is T,
-  { expected, cddl, node }: { readonly expected: string } & Pick<Schema<T>, "cddl" | "node">,
+  expected: () => string,
+  node: SchemaNode,
 ): Conversion<T> {
   return {
     toWire(value) {
       if (!isValid(value)) {
-        throw unwritable("", expected);
+        throw unwritable("", expected());
       }
       return value;
     },
     fromWire(wire, path) {
       if (!isValid(wire)) {
-        throw mismatch(path, expected);
+        throw mismatch(path, expected());
       }
       return wire;
     },
-    cddl,
     node,
   };
 }
@@ -122,18 +129,16 @@ const loneSurrogate = /\p{Surrogate}/u;
 /** UTF-8 text of at most `maxLength` UTF-16 units. */
 // @__NO_SIDE_EFFECTS__
 export function text(maxLength: number = usualLengths.text): Schema<string> {
-  const conversion = verbatim(
+  const { fromWire, node, toWire } = verbatim(
     (value): value is string => typeof value === "string" && value.length <= maxLength,
-    {
-      expected: `text of at most ${maxLength} characters`,
-      cddl: "tstr",
-      node: { kind: "text", maxLength },
-    },
+    () => `text of at most ${maxLength} characters`,
+    { kind: "text", maxLength },
   );
   return schemaOf({
-    ...conversion,
+    fromWire,
+    node,
     toWire(value: string) {
-      conversion.toWire(value);
+      toWire(value);
       if (loneSurrogate.test(value)) {
         throw unwritable("", "text without lone surrogates");
       }
@@ -143,11 +148,11 @@ export function text(maxLength: number = usualLengths.text): Schema<string> {
 }
 
 export const boolean: Schema<boolean> = schemaOf(
-  verbatim((value) => typeof value === "boolean", {
-    expected: "true or false",
-    cddl: "bool",
-    node: { kind: "boolean" },
-  }),
+  verbatim(
+    (value) => typeof value === "boolean",
+    () => "true or false",
+    { kind: "boolean" },
+  ),
 );
 
 /** The decoded value is a view of the message. */
@@ -155,9 +160,8 @@ export const boolean: Schema<boolean> = schemaOf(
 export function bytes(maxLength: number = usualLengths.bytes): Schema<Uint8Array> {
   const isValid = (value: unknown): value is Uint8Array =>
     value instanceof Uint8Array && value.length <= maxLength;
-  const expected = `at most ${maxLength} bytes`;
   return schemaOf(
-    verbatim(isValid, { expected, cddl: "bstr", node: { kind: "bytes", maxLength } }),
+    verbatim(isValid, () => `at most ${maxLength} bytes`, { kind: "bytes", maxLength }),
   );
 }
 
@@ -165,11 +169,11 @@ export function bytes(maxLength: number = usualLengths.bytes): Schema<Uint8Array
 // @__NO_SIDE_EFFECTS__
 export function oneOf<const T extends string>(...values: readonly T[]): Schema<T> {
   return schemaOf(
-    verbatim((value): value is T => values.includes(value as T), {
-      expected: `one of ${values.join(", ")}`,
-      cddl: values.map((value) => `"${value}"`).join(" / "),
-      node: { kind: "oneOf", values },
-    }),
+    verbatim(
+      (value): value is T => values.includes(value as T),
+      () => `one of ${values.join(", ")}`,
+      { kind: "oneOf", values },
+    ),
   );
 }
 
@@ -182,7 +186,6 @@ export const uuid: Schema<TopicId> = schemaOf({
     }
     return uuidFromBytes(wire);
   },
-  cddl: "uuid",
   node: { kind: "uuid" },
 });
 
@@ -192,22 +195,20 @@ export function nullable<T>(inner: Schema<T>): Schema<T | null> {
     toWire: (value) => (value === null || value === undefined ? null : inner.toWire(value)),
     fromWire: (wire, path) =>
       wire === null || wire === undefined ? null : inner.fromWire(wire, path),
-    cddl: `(${inner.cddl}) / null`,
     node: { kind: "nullable", inner: inner as Schema<unknown> },
   });
 }
 
+const withDefault = <T>(inner: Schema<T>, absent: T): Conversion<T> => ({
+  toWire: (value) => inner.toWire(value === undefined ? absent : value),
+  fromWire: (wire, path) => (wire === undefined ? absent : inner.fromWire(wire, path)),
+  node: inner.node,
+});
+
 /** A field that may be missing, and then reads as `absent`. Always written. */
 // @__NO_SIDE_EFFECTS__
 export function optional<T>(inner: Schema<T>, absent: T): Schema<T> {
-  const { cddl, node } = inner;
-  const required = schemaOf<T>({
-    toWire: (value) => inner.toWire(value === undefined ? absent : value),
-    fromWire: (wire, path) => (wire === undefined ? absent : inner.fromWire(wire, path)),
-    cddl,
-    node,
-  });
-  return { ...required, isOptional: true, absent };
+  return schemaOf(withDefault(inner, absent), { absent });
 }
 
 /**
@@ -229,11 +230,11 @@ export const withOptional =
 // @__NO_SIDE_EFFECTS__
 export function sparse<T>(inner: Schema<T>, absent: T): Schema<T> {
   const isEmpty = (value: unknown): boolean => Array.isArray(value) && value.length === 0;
-  return {
-    ...optional(inner, absent),
+  return schemaOf(withDefault(inner, absent), {
+    absent,
     isLeftOut: (value) =>
       value === undefined || value === absent || (isEmpty(absent) && isEmpty(value)),
-  };
+  });
 }
 
 // @__NO_SIDE_EFFECTS__
@@ -241,21 +242,19 @@ export function array<T>(
   element: Schema<T>,
   maxLength: number = usualLengths.array,
 ): Schema<readonly T[]> {
-  const expected = `a list of at most ${maxLength}`;
   return schemaOf({
     toWire(value: readonly T[]) {
       if (!Array.isArray(value) || value.length > maxLength) {
-        throw unwritable("", expected);
+        throw unwritable("", `a list of at most ${maxLength}`);
       }
       return convertEach(value, "", (item: T) => element.toWire(item));
     },
     fromWire(wire, path) {
       if (!Array.isArray(wire) || wire.length > maxLength) {
-        throw mismatch(path, expected);
+        throw mismatch(path, `a list of at most ${maxLength}`);
       }
       return convertEach(wire, path, (item) => element.fromWire(item, ""));
     },
-    cddl: `[* ${element.cddl}]`,
     node: { kind: "array", element: element as Schema<unknown>, maxLength },
   });
 }
@@ -301,24 +300,30 @@ export function tupleLength(
   return length;
 }
 
+interface Field {
+  readonly name: string;
+  readonly schema: Schema<unknown>;
+  /** Its key in the wire value: its name in a map, and its index in a tuple. */
+  readonly key: string | number;
+}
+
 function composite<S extends AnyShape>(kind: "map" | "tuple", shape: S): Schema<ShapeOf<S>> {
   const entries = Object.entries(shape);
   const isMap = kind === "map";
-  // The key of a field in the wire value is its name in a map, and its index in a tuple.
-  const fields = entries.map(([name, schema], index) => ({
-    name,
-    schema,
-    key: isMap ? name : index,
-  }));
-  const cddl = entries
-    .map(([name, field]) => `${field.isOptional ? "? " : ""}${name}: ${field.cddl}`)
-    .join(", ");
+  let known: Field[] | undefined;
+  const fieldsOf = (): Field[] =>
+    (known ??= entries.map(([name, schema], index) => ({
+      name,
+      schema,
+      key: isMap ? name : index,
+    })));
   return schemaOf<ShapeOf<S>>({
     toWire(value: Values) {
       if (typeof value !== "object" || value === null) {
         throw unwritable("", "an object");
       }
       const wire = (isMap ? {} : []) as Values;
+      const fields = fieldsOf();
       const length = isMap ? 0 : tupleLength(fields, value);
       for (const { name, schema, key } of fields) {
         try {
@@ -339,7 +344,7 @@ function composite<S extends AnyShape>(kind: "map" | "tuple", shape: S): Schema<
       }
       const value: Values = {};
       try {
-        for (const { name, schema, key } of fields) {
+        for (const { name, schema, key } of fieldsOf()) {
           value[name] = schema.fromWire((wire as Values)[key], name);
         }
       } catch (error) {
@@ -347,7 +352,6 @@ function composite<S extends AnyShape>(kind: "map" | "tuple", shape: S): Schema<
       }
       return value as ShapeOf<S>;
     },
-    cddl: isMap ? `{ ${cddl}, * tstr => any }` : `[ ${cddl}, * any ]`,
     node: { kind, fields: entries },
   });
 }
@@ -370,9 +374,6 @@ export function variant<S extends AnyShape>(tag: string, cases: S): Schema<Infer
   return schemaOf({
     toWire: (value) => caseOf(value, "").toWire(value),
     fromWire: (wire, path) => caseOf(wire, path).fromWire(wire, path),
-    cddl: Object.values(cases)
-      .map(({ cddl }) => cddl)
-      .join(" / "),
     node: tagged.node,
   });
 }

@@ -37,6 +37,5 @@ export const textMap: Schema<TextMap> = schemaOf({
     }
     return wire as TextMap;
   },
-  cddl: "{ * tstr => tstr }",
   node: { kind: "textMap" },
 });

@@ -1,7 +1,7 @@
 // The error for data that does not match its schema.
 
 import { kindOf } from "@millrace/client-core";
-import { JsonNumber, SchemaError } from "@millrace/schema-formats";
+import { JsonNumber, SchemaError } from "@millrace/schema-formats/json";
 
 /** A longer path is shown without its middle. */
 const SHOWN_STEPS_MAX = 20;

@@ -1,6 +1,6 @@
 // Decimal numbers, converted between text and digits without rounding.
 
-import { JsonNumber } from "@millrace/schema-formats";
+import { JsonNumber } from "@millrace/schema-formats/json";
 import { DataError } from "./data-error.js";
 
 /** The number `unscaled` × 10^-`scale`. */

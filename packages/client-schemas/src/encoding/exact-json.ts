@@ -1,7 +1,7 @@
 // JSON in which numbers keep all their digits.
 
 import { base64Of, isBytes } from "@millrace/client-core";
-import { finish, type Json, JsonNumber, parseJson } from "@millrace/schema-formats";
+import { finish, type Json, JsonNumber, parseJson } from "@millrace/schema-formats/json";
 import { DEPTH_MAX, parsing } from "./data-error.js";
 
 /** A double holds any 15 digits, unless the exponent is extreme. */

@@ -1,7 +1,7 @@
 // Checks the JavaScript values of the scalar types that Avro and Protobuf share.
 
 import { fromBase64, isBytes } from "@millrace/client-core";
-import { JsonNumber } from "@millrace/schema-formats";
+import { JsonNumber } from "@millrace/schema-formats/json";
 import { DataError, mismatch } from "./data-error.js";
 
 /** `json`: the value was parsed from JSON, where bytes are base64 and numbers may be strings. */

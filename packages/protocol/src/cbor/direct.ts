@@ -30,13 +30,14 @@ interface Plan {
   readonly Blank: new () => Values;
 }
 
-/** Returns the schema with a `write` and a `read` that bypass cbor-x. */
+/** Returns the schema with a `write` and a `read` that bypass cbor-x. Their first call makes the plan. */
 export function direct<T>(schema: Schema<T>): Schema<T> {
-  const plan = planOf(schema as Schema<unknown>);
+  let known: Plan | undefined;
+  const plan = (): Plan => (known ??= planOf(schema as Schema<unknown>));
   return {
     ...schema,
-    write: (writer, value) => write(writer, plan, value),
-    read: (reader) => read(reader, plan) as T,
+    write: (writer, value) => write(writer, plan(), value),
+    read: (reader) => read(reader, plan()) as T,
     isDirect: true,
   };
 }
