@@ -35,6 +35,10 @@ export interface BatchFacts {
   readonly aborted: readonly (AbortedBatches | undefined)[];
 }
 
+/** Returns whether a record belongs to its key's history. */
+export const isEvent = (record: PlacedRecord, topic: string): boolean =>
+  countsFor(readers.history, record, topic);
+
 export class KeyRecords {
   readonly batch: BatchFacts;
   readonly records: PlacedRecord[];
@@ -57,7 +61,7 @@ export class KeyRecords {
   /** Returns the records that belong to their keys' histories. Readers of the same key share the result. */
   events(topic: string): KeyRecords {
     if (this.#events === undefined) {
-      const events = this.records.filter((record) => countsFor(readers.history, record, topic));
+      const events = this.records.filter((record) => isEvent(record, topic));
       this.#events =
         events.length === this.records.length ? this : new KeyRecords(this.batch, events);
     }

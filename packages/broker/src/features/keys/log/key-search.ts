@@ -1,7 +1,7 @@
 // Finds the records of keys. The name index gives offsets, and each is confirmed in the log, because
 // hashes collide and compaction removes records. Without `key.index` the log is scanned.
 
-import type { Offset } from "@millrace/protocol";
+import type { Offset, RecordBatch } from "@millrace/protocol";
 import { appendName, lacksRecords, nameKinds } from "@millrace/protocol";
 import { Budget } from "@millrace/runtime";
 import { KeyedSemaphore } from "../../../util/keyed-semaphore.js";
@@ -9,6 +9,7 @@ import { sameBytes } from "../../../util/same-bytes.js";
 import {
   appendIdOf,
   type BatchFacts,
+  isEvent,
   KeyRecords,
   type KeySet,
   type PlacedRecord,
@@ -48,15 +49,12 @@ export interface Head {
 }
 
 export interface LastBatch extends Head {
-  /** The key's events in the batch, up to and including `record`. */
+  /** The key's events in the batch, up to and including `record`. Those that are not `wanted` may be missing. */
   readonly events: PlacedRecord[];
 }
 
-/** All offsets below `end` whose records a reader needs, in ascending order. */
-interface WantedOffsets {
-  readonly offsets: readonly Offset[];
-  readonly end: Offset;
-}
+/** Takes the records that a reader needs from a batch. */
+type Picker = (batch: RecordBatch) => PlacedRecord[];
 
 interface BackwardOptions {
   readonly isSkipped?: (batch: BatchFacts) => boolean;
@@ -107,7 +105,8 @@ export class KeySearch {
       if (wanted > 1 && partition.wholeLog.isRemote(offset) && !this.#readAhead?.has(offset)) {
         await this.#readBackFrom(offset, hash, Math.min(wanted, DOWNLOADS_AT_ONCE));
       }
-      const found = this.#readAhead?.get(offset) ?? (await this.#at(offset));
+      const pick = wanted === 1 ? this.#eventAt(offset) : undefined;
+      const found = this.#readAhead?.get(offset) ?? (await this.#at(offset, pick));
       const { batch, records } = found.events(partition.topic);
       const events = records.filter(
         (each) => each.offset < end && each.offset >= partition.logStartOffset,
@@ -134,7 +133,7 @@ export class KeySearch {
       }
       from = offset;
       if (offset <= span.lastOffset) {
-        const { batch, records } = (await this.#at(offset)).events(topic);
+        const { batch, records } = (await this.#at(offset, this.#eventAt(offset))).events(topic);
         if (records.length > 0 && this.#log.isOpen(batch.header, open)) {
           return batch;
         }
@@ -163,15 +162,23 @@ export class KeySearch {
 
   /** Resolves to the key's record at the offset, if it has one, and to that batch. */
   async recordAt(offset: Offset): Promise<{ batch: BatchFacts; record: PlacedRecord | undefined }> {
-    const { batch, records } = await this.#at(offset, {
-      offsets: [offset],
-      end: Number.POSITIVE_INFINITY,
-    });
+    const { batch, records } = await this.#at(offset, (whole) => this.#keys.pick(whole, [offset]));
     return { batch, record: records.find((each) => each.offset === offset) };
   }
 
+  /** Picks the key's event at the offset. If the record there is none, it picks all of the key's records. */
+  #eventAt(offset: Offset): Picker {
+    const { topic } = this.#log.partition;
+    const isIt = (record: PlacedRecord): boolean =>
+      record.offset === offset && isEvent(record, topic);
+    return (batch) => {
+      const records = this.#keys.pick(batch, [offset]);
+      return records.some(isIt) ? records : this.#keys.pick(batch);
+    };
+  }
+
   /** Resolves to the keys' records in the batch that has the offset. */
-  async #at(offset: Offset, wanted?: WantedOffsets): Promise<KeyRecords> {
+  async #at(offset: Offset, pick: Picker = (batch) => this.#keys.pick(batch)): Promise<KeyRecords> {
     let found: KeyRecords | undefined;
     const { partition } = this.#log;
     partition.reads.keySlots ??= new KeyedSemaphore(BATCHES_AT_ONCE.limit);
@@ -182,9 +189,7 @@ export class KeySearch {
           if (lacksRecords(facts.header)) {
             this.#lastGapOffset = Math.max(this.#lastGapOffset, facts.header.lastOffset);
           }
-          const offsets =
-            wanted && facts.header.lastOffset < wanted.end ? wanted.offsets : undefined;
-          found = new KeyRecords(facts, batch === undefined ? [] : this.#keys.pick(batch, offsets));
+          found = new KeyRecords(facts, batch === undefined ? [] : pick(batch));
         }),
     );
     return found as KeyRecords;
@@ -257,9 +262,9 @@ export class KeySearch {
       const together = isRemote
         ? oneOfEachBatch(offsets, this.#batchOffsets)
         : inSeparateBatches(offsets.slice(0, READS_AT_ONCE), this.#batchOffsets);
-      const batches = await Promise.all(
-        together.map((offset) => this.#at(offset, { offsets, end })),
-      );
+      const pick: Picker = (batch) =>
+        this.#keys.pick(batch, batch.header.lastOffset < end ? offsets : undefined);
+      const batches = await Promise.all(together.map((offset) => this.#at(offset, pick)));
       for (const [at, records] of batches.entries()) {
         const { baseOffset, lastOffset, sizeBytes } = records.batch.header;
         if (at > 0 && (offsets.find((offset) => offset >= readTo) ?? baseOffset) < baseOffset) {

@@ -1,0 +1,31 @@
+// The records that a broker parses to find a key's last event. The test broker runs in this process.
+
+import { RecordWalker } from "@millrace/protocol";
+import { expect, it, vi } from "vitest";
+import { useKeyedTopics } from "./keyed-topics.js";
+
+const keyed = useKeyedTopics();
+
+const rowsOf = (topic) =>
+  Array.from({ length: 1_000 }, (_, at) => ({ topic, key: `key-${at}`, value: `${at}` }));
+
+async function parsedBy(work) {
+  const next = vi.spyOn(RecordWalker.prototype, "next");
+  await work();
+  const count = next.mock.calls.length;
+  next.mockRestore();
+  expect(count).toBeGreaterThan(0);
+  return count;
+}
+
+it("a table's update parses no neighbours of a row that was written in a list", async () => {
+  const topic = await keyed.create({ "cleanup.policy": "compact" }, 1);
+  await using producer = keyed.client.producer();
+  await producer.send(rowsOf(topic));
+  await using table = keyed.client.table(topic);
+  await table.ready();
+  const update = async (row) =>
+    expect(await table.update(`key-${row}`, (old) => old + 1)).toBe(row + 1);
+  await update(1);
+  expect(await parsedBy(() => update(700))).toBeLessThan(30);
+});
