@@ -7,6 +7,7 @@
 import { parseArgs } from "node:util";
 import { round, spread } from "@millrace/tests/statistics";
 import { commandRows } from "./gaps/commands.js";
+import { copyRows } from "./gaps/copies.js";
 import { httpRows } from "./gaps/http.js";
 import { jobRows } from "./gaps/jobs.js";
 import { keyRows } from "./gaps/keys.js";
@@ -68,7 +69,7 @@ async function measure(row: Row): Promise<{ ratio: number; cells: object }> {
 }
 
 const wanted = new RegExp(values.only, "i");
-const rows = [jobRows, recordRows, keyRows, processingRows, httpRows, commandRows]
+const rows = [jobRows, recordRows, keyRows, processingRows, httpRows, commandRows, copyRows]
   .flatMap((rowsOf) => rowsOf(rig))
   .filter(({ name }) => wanted.test(name));
 const results = [];

@@ -7,7 +7,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { checkout } from "../places.js";
 import { avroOrder } from "./records.js";
-import { callers, inLists, type Rig, type Row, range, type Step } from "./rig.js";
+import { callers, type Rig, type Row, range, type Step } from "./rig.js";
 
 const CLI = join(checkout, "packages/cli/dist/main.cjs");
 
@@ -77,16 +77,6 @@ export function commandRows(rig: Rig): Row[] {
     (...more: string[]) =>
     (topic: string, count: number) =>
       cli("consume", topic, "--from", "earliest", "--max", String(count), ...more);
-  const writing: Step = async (count) => {
-    const topic = await rig.topic();
-    const producer = rig.closing(rig.client.producer());
-    return () =>
-      inLists(count, (all) => producer.send(all.map((index) => rig.record(topic, index))));
-  };
-  const backup: Step = async (count) => {
-    await rig.topic(count);
-    return () => rig.client.admin().backups.create();
-  };
   const empty = ["an empty Node process", starts(() => script(""))] as const;
   const rows: [string, number, Step, Row["baseline"]][] = [
     ["start: import of the SDK", 5, importOf("millrace"), ["kafkajs", importOf("kafkajs")]],
@@ -117,7 +107,6 @@ export function commandRows(rig: Rig): Row[] {
     ["CLI: consume", 60_000, consumes(consume()), ["a script", printLines]],
     ["CLI: consume --json", 60_000, consumes(consume("--json")), ["a script", printLines]],
     ["CLI: consume Avro", 60_000, consumes(consume(), withAvro), ["a script", printLines]],
-    ["a backup", 100_000, backup, ["writing the records", writing]],
   ];
   return rows.map(([name, items, step, baseline]) => ({ name, items, step, baseline }));
 }

@@ -33,10 +33,14 @@ interface Jobs {
   job(id: string): Promise<unknown>;
   retry(id: string): Promise<unknown>;
   remove(id: string): Promise<unknown>;
+  /** Its first job is due at once, and its second in an hour. */
+  schedule(index: number): Promise<unknown>;
+  unschedule(index: number): Promise<unknown>;
 }
 
 const CONCURRENCY = 100;
 const PAGE = 100;
+const HOUR_MS = 3_600_000;
 const idOf = (index: number): string => `id-${index}`;
 
 async function millrace(rig: Rig, kind: Kind): Promise<Jobs> {
@@ -98,6 +102,9 @@ async function millrace(rig: Rig, kind: Kind): Promise<Jobs> {
     job: (id) => queue.job(id),
     retry: (id) => queue.retry(id),
     remove: (id) => queue.remove(id),
+    schedule: (index) =>
+      queue.schedule(idOf(index), { everyMs: HOUR_MS, immediately: true }, rig.order(index)),
+    unschedule: (index) => queue.unschedule(idOf(index)),
   };
 }
 
@@ -141,6 +148,9 @@ async function bullmq(rig: Rig, kind: Kind): Promise<Jobs> {
     job: (id) => Promise.all([queue.getJob(id), queue.getJobState(id)]),
     retry: async (id) => (await queue.getJob(id))?.retry(),
     remove: (id) => queue.remove(id),
+    schedule: (index) =>
+      queue.upsertJobScheduler(idOf(index), { every: HOUR_MS }, { data: rig.order(index) }),
+    unschedule: (index) => queue.removeJobScheduler(idOf(index)),
   };
 }
 
@@ -173,7 +183,7 @@ export function jobRows(rig: Rig): Row[] {
     work: (jobs: Jobs, count: number) => Promise<unknown>,
     stored = (count: number): number => count,
   ): Row =>
-    row(name, items, state === "delayed" ? { delayMs: 3_600_000 } : {}, async (jobs, count) => {
+    row(name, items, state === "delayed" ? { delayMs: HOUR_MS } : {}, async (jobs, count) => {
       await callers(stored(count), 500, jobs.add);
       if (state === "failed" || state === "retried") {
         await jobs.work(stored(count), fail);
@@ -206,6 +216,11 @@ export function jobRows(rig: Rig): Row[] {
     run("keys that take turns", { settings: { maxRunningPerKey: 1 } }),
     run("limitPerKey", { settings: { limitPerKey: "1000/s" } }),
     run("with a step", { hasSteps: true }, 3_000),
+    row("schedules that are set, run once and removed", 2_000, {}, (jobs, count) => async () => {
+      await callers(count, CONCURRENCY, jobs.schedule);
+      await jobs.work(count, () => undefined);
+      await callers(count, CONCURRENCY, jobs.unschedule);
+    }),
     ...[...states, "retried" as const].map((state) =>
       operate([`list of ${state} jobs`, state], 3_000, async (jobs, count) =>
         assert.equal(await jobs.list(state === "retried" ? "done" : state), count),

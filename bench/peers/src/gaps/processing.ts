@@ -1,8 +1,25 @@
-// Transactions and streams, beside the same work without their guarantees.
+// Transactions, tracing and streams, beside the same work without them.
 
-import { json } from "millrace";
+import { silentLogger } from "@millrace/runtime";
+import { context, propagation, trace } from "@opentelemetry/api";
+import { NodeTracerProvider } from "@opentelemetry/sdk-trace-node";
+import { json, Millrace } from "millrace";
+import { openTelemetry } from "millrace/opentelemetry";
 import { Streams, tumbling } from "millrace/streams";
 import { callers, counted, type Order, type Rig, type Row, type Step } from "./rig.js";
+
+/** Records spans for one turn, and exports none. A context manager that stayed would slow all other rows. */
+function tracedClient(rig: Rig): Millrace {
+  new NodeTracerProvider().register();
+  rig.afterTurn(async () => {
+    for (const api of [context, propagation, trace]) {
+      api.disable();
+    }
+  });
+  return rig.closing(
+    new Millrace({ bootstrap: rig.url, logger: silentLogger, tracing: openTelemetry() }),
+  );
+}
 
 export function processingRows(rig: Rig): Row[] {
   const { client } = rig;
@@ -25,11 +42,12 @@ export function processingRows(rig: Rig): Row[] {
       return () => callers(count, width, isAtomic ? transact : send);
     };
   const copies =
-    (transactional: boolean): Step =>
+    (transactional: boolean, clientOf = (_: Rig) => client): Step =>
     async (count) => {
+      const own = clientOf(rig);
       const [from, to] = [await rig.topic(count), await rig.topic()];
-      const consumer = client.consumer({ group: rig.name(), topics: from });
-      const producer = rig.closing(client.producer());
+      const consumer = own.consumer({ group: rig.name(), topics: from });
+      const producer = rig.closing(own.producer());
       const options = { concurrency: 1_000, orderBy: "key" } as const;
       return async () => {
         await counted(count, (tick) =>
@@ -94,6 +112,12 @@ export function processingRows(rig: Rig): Row[] {
       items: 40_000,
       step: copies(true),
       baseline: ["a run that sends", copies(false)],
+    },
+    {
+      name: "tracing: a run that sends",
+      items: 40_000,
+      step: copies(false, tracedClient),
+      baseline: ["the same without spans", copies(false)],
     },
     ...(["sum", "window", "keyBy"] as const).map((shape) => ({
       name: `streams: ${shape}`,
