@@ -273,3 +273,13 @@ describe("JSON text", () => {
     expect(schemaText(schema)).toBe(JSON.stringify(value, null, 2));
   });
 });
+
+it.each([
+  ["Avro", avro(record([{ name: "f", type: "float" }]))],
+  ["Protobuf", protobuf('syntax = "proto3"; message M { float f = 1; }')],
+])("refuses a number that a float of %s would turn into an infinity", (_, serde) => {
+  expect(faultOf(() => write(serde as Serde, { f: -1e40 }))).toBe("f");
+  for (const f of [Number.POSITIVE_INFINITY, Math.fround(3.4e38)]) {
+    expect(read(serde as Serde, write(serde as Serde, { f }))).toEqual({ f });
+  }
+});

@@ -51,10 +51,10 @@ export function floatOf(given: unknown, origin: Origin): number {
   throw mismatch("a number", value);
 }
 
-/** Refuses a number in JSON that 32 bits would turn into an infinity. */
+/** Refuses a number that 32 bits would turn into an infinity. */
 export function float32Of(value: unknown, origin: Origin): number {
   const number = floatOf(value, origin);
-  if (origin === "json" && Number.isFinite(number) && !Number.isFinite(Math.fround(number))) {
+  if (Number.isFinite(number) && !Number.isFinite(Math.fround(number))) {
     throw mismatch("a 32-bit float, which ends at 3.4e38", number);
   }
   return number;
