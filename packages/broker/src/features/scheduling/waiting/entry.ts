@@ -74,7 +74,7 @@ export function headFrom(
   record: Pick<DecodedRecord, "headers" | "key" | "offset" | "timestamp">,
   envelope: Envelope,
 ): EntryHead {
-  const { key, offset, timestamp } = record;
+  const { headers, key, offset, timestamp } = record;
   const { label, partition, topicId } = envelope;
   const envelopeKey = new Uint8Array(key as Uint8Array);
   const hasId = label?.kind === "record" && label.name !== "";
@@ -88,14 +88,14 @@ export function headFrom(
     checksum: hasId
       ? contentChecksum(envelope.key, envelope.value)
       : (label?.checksum ?? undefined),
-    isReplacement: hasId && marksReplacement(record.headers, label.name),
+    isReplacement: hasId && marksReplacement(headers, label.name),
     waitsSinceMs: label?.waitsSince || timestamp,
-    maxDelayMs: hasId ? maxDelayIn(record) : undefined,
-    jobToken: jobTokenIn(record.headers.findLast((each) => each.key === JOB_TOKEN_HEADER)?.value),
+    maxDelayMs: hasId ? maxDelayIn(headers) : undefined,
+    jobToken: jobTokenIn(headers.findLast((each) => each.key === JOB_TOKEN_HEADER)?.value),
   };
 }
 
-function maxDelayIn({ headers }: Pick<DecodedRecord, "headers">): number | undefined {
+function maxDelayIn(headers: DecodedRecord["headers"]): number | undefined {
   const text = headerText(headers, MAX_DELAY_HEADER) ?? "";
   return /^\d{1,15}$/.test(text) ? Number(text) : undefined;
 }
@@ -116,7 +116,9 @@ export const copiedHeaders = ({ headers }: DecodedRecord): Entry["headers"] =>
 export function openEnvelope(record: DecodedRecord): Entry {
   const envelope = decodeEnvelope(new Uint8Array(record.value as Uint8Array));
   const headers = copiedHeaders(record);
-  return { key: envelope.key, value: envelope.value, headers, ...headFrom(record, envelope) };
+  const { key, offset, timestamp } = record;
+  const head = headFrom({ headers, key, offset, timestamp }, envelope);
+  return Object.assign(head, { key: envelope.key, value: envelope.value, headers });
 }
 
 export const isDeliverable = ({ label }: Pick<Envelope, "label">): boolean =>
