@@ -37,10 +37,17 @@ export interface ConnectionPoolOptions {
 /** The maximum number of idle channels; further ones are dropped. */
 const UNUSED_CHANNELS_MAX = 64;
 
+/** The idle polls of a client end at this many moments within one wait, and at more if it has many channels. */
+const IDLE_STEPS_MIN = 2;
+const CHANNELS_PER_STEP = 32;
+
 export class ConnectionPool {
   /** @internal */
   readonly idlePolls: IdlePolls = {
-    waitMs: (nodeId, name) => this.#find(nodeId, name)?.idleWaitMs,
+    waitMs: (nodeId, name) => {
+      const waitMs = this.#find(nodeId, name)?.idleWaitMs;
+      return waitMs && this.#inStep(waitMs);
+    },
     dueAtMs: (nodeId, name) => this.#find(nodeId, name)?.connection?.silence.dueAtMs,
   };
   readonly #options: ConnectionPoolOptions;
@@ -54,6 +61,13 @@ export class ConnectionPool {
     this.#options = options;
     const { clock, logger } = options.settings.runtime;
     this.#log = new ConnectionLog(logger, clock, options.bootstrapUrls().join());
+  }
+
+  /** Shortens a wait so that it ends with others. They then share one wake-up of client and broker. */
+  #inStep(waitMs: number): number {
+    const steps = Math.max(IDLE_STEPS_MIN, Math.ceil(this.#channels.length / CHANNELS_PER_STEP));
+    const nowMs = this.#options.settings.runtime.clock.monotonicMs();
+    return Math.ceil(waitMs - (nowMs % (waitMs / steps)));
   }
 
   /** Sends to this node, or rejects the request. */
