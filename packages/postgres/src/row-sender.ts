@@ -63,7 +63,8 @@ export class RowSender implements AsyncDisposable {
     const { clock } = Client.clusterOf(this.#client).runtime;
     const { failed, sent }: Outcome = { sent: [], failed: new Map() };
     const late = new Error(`no broker has stored the row within ${this.#patienceMs} ms`);
-    let isOver = false;
+    let hasEnded = false;
+    let isGivenUp = false;
     const sending = Promise.all(
       chains.map(async (chain) => {
         for (const row of chain) {
@@ -75,7 +76,7 @@ export class RowSender implements AsyncDisposable {
             failed.set(row, error);
             return;
           }
-          if (isOver) {
+          if (isGivenUp) {
             return;
           }
           failed.delete(row);
@@ -83,18 +84,18 @@ export class RowSender implements AsyncDisposable {
         }
       }),
     );
-    for (let count = -1; !isOver && count < sent.length; ) {
+    for (let count = -1; !hasEnded && count < sent.length; ) {
       count = sent.length;
-      isOver = await settlesWithin(sending, clock, this.#patienceMs);
+      hasEnded = await settlesWithin(sending, clock, this.#patienceMs);
     }
-    if (!isOver) {
+    isGivenUp = !hasEnded;
+    if (isGivenUp) {
       this.#transactsFromMs = clock.monotonicMs() + AFTER_FAILED_TRANSACTION_MS;
     }
     this.#patienceMs =
       sent.length > 0
         ? PATIENCE_MS
-        : Math.min((isOver ? 1 : 2) * this.#patienceMs, 2 * SEND_TIMEOUT_MS);
-    isOver = true;
+        : Math.min((isGivenUp ? 2 : 1) * this.#patienceMs, 2 * SEND_TIMEOUT_MS);
     return { sent, failed: new Map(failed) };
   }
 
