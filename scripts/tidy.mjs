@@ -67,7 +67,7 @@ export function importProblem(rules, owner, specifier, { mayUseNode, isRuntimeNo
     return `${owner} (floor ${rules.floors[owner]}) imports ${target} (floor ${floor}); imports only point to a lower floor`;
   }
   const subPath = specifier.slice(target.length);
-  const hasMoreEntries = target === "@millrace/runtime" || target === "@millrace/client-schemas";
+  const hasMoreEntries = /^@millrace\/(runtime|client-schemas|schema-formats)$/.test(target);
   if (subPath !== "" && subPath !== "/internal" && !hasMoreEntries) {
     return `${specifier}: packages meet only through their public entry`;
   }
