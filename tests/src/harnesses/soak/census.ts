@@ -2,11 +2,10 @@
 
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { writeHeapSnapshot } from "node:v8";
 import type { BrokerProcess } from "../../support/process/broker-process.js";
 import type { Inspector } from "../../support/process/inspector.js";
 import { bytesIn, getText, METADATA_LOG } from "./figures.js";
-import { countObjects, KEPT_BY } from "./heap-counts.js";
+import { addTo, countObjects, KEPT_BY, writeSnapshots } from "./heap-snapshot.js";
 
 /** The count of each kind of thing, by the process or place that keeps it. */
 export type Census = ReadonlyMap<string, ReadonlyMap<string, number>>;
@@ -38,35 +37,28 @@ const openFilesOf = (pid: number): number => readdirSync(`/proc/${pid}/fd`).leng
 export async function takeCensus(options: CensusOptions): Promise<Census> {
   const { brokers, directory, scratch, store } = options;
   const census = new Map<string, Map<string, number>>();
-  const path = join(scratch, "census.heapsnapshot");
   const metrics = await Promise.all(
     brokers.map(({ process }) =>
       getText(process.url.replace("wss:", "ws:"), "/metrics?detail=partitions"),
     ),
   );
   const openFiles = brokers.map(({ process }) => openFilesOf(process.pid));
-  // The clients come first, because they probe a broker that is silent during its snapshot.
   const ownOpenFiles = openFilesOf(process.pid);
-  writeHeapSnapshot(path);
-  // Together, so that no broker takes a silent one for dead.
-  await Promise.all(
-    brokers.map(({ inspector }, index) =>
-      inspector.evaluate(
-        `process.getBuiltinModule("node:v8").writeHeapSnapshot(${JSON.stringify(path + index)})`,
-      ),
-    ),
+  const paths = await writeSnapshots(
+    brokers.map(({ inspector }) => inspector),
+    join(scratch, "census"),
   );
   // Leaders move, and their objects with them, so only the brokers' sum is steady.
   const ofBrokers = new Map<string, number>();
-  for (const [name, count] of brokers.flatMap((_, index) => [...countObjects(path + index)])) {
-    ofBrokers.set(name, (ofBrokers.get(name) ?? 0) + count);
+  for (const [name, count] of paths.brokers.flatMap((path) => [...countObjects(path)])) {
+    addTo(ofBrokers, name, count);
   }
   ofBrokers.set("open files", Math.max(...openFiles));
   ofBrokers.set("metric series", metrics.join("").match(/^[^#\n]/gm)?.length ?? 0);
   // The metadata log grows until it fills a segment of 32 MiB.
   ofBrokers.set("stored kB", Math.round(bytesIn(directory, METADATA_LOG) / 1_000));
   census.set("brokers", ofBrokers);
-  census.set("clients", countObjects(path).set("open files", ownOpenFiles));
+  census.set("clients", countObjects(paths.clients).set("open files", ownOpenFiles));
   census.set("object store", new Map([["stored kB", Math.round(bytesIn(store) / 1_000)]]));
   return census;
 }

@@ -177,27 +177,68 @@ async function keys({ admin, client }: Context): Promise<Visitor> {
   };
 }
 
-async function results({ admin, client }: Context): Promise<Visitor> {
-  const squares = client.queue(
-    defineQueue("squares", { keepMs: "2m", data: json<number>(), result: json<number>() }),
-  );
+/** Each parent takes a step, sleeps, starts children and waits for a notification. Its key is new. */
+async function jobs({ admin, client }: Context): Promise<Visitor> {
+  const options = { keepMs: "2m", data: json<number>(), result: json<number>() } as const;
+  const squares = client.queue(defineQueue("jobs-squares", { ...options, limitPerKey: "100/s" }));
+  const sums = client.queue(defineQueue("jobs-sums", { ...options, steps: true }));
   let failure: unknown;
-  squares
-    .work((job) => job.data ** 2)
+  Promise.all([
+    squares.work((job) => job.data ** 2),
+    sums.work(async (job) => {
+      const numbers = await job.step("plan", () => [job.data, 1]);
+      await job.sleep("rest", 100);
+      const [square = 0] = await job.children("square", squares, numbers, { key: `${job.data}` });
+      return square + Number(await job.waitFor("summand", { timeoutMs: "7d" }));
+    }),
+  ]).catch((error: unknown) => {
+    failure = error;
+  });
+  const visit = async ({ number }: { number: number }): Promise<void> => {
+    assert.ifError(failure);
+    await squares.pause({ key: `${number}` });
+    const { jobId } = await sums.add(number);
+    assert(await sums.notify(jobId, "summand", 1));
+    await squares.resume({ key: `${number}` });
+    assert.equal(await sums.result(jobId), number ** 2 + 1);
+  };
+  await visit({ number: -1 });
+  for (const { name } of await admin.listTopics()) {
+    if (/^jobs-(squares|sums)/.test(name)) {
+      // Steps are deleted once an hour. Until then, each of their segments keeps a file open.
+      const set = name.endsWith("-steps") ? { "segment.ms": "1h" } : bounded;
+      await admin.alterConfig({ topic: name }, { set });
+    }
+  }
+  return { restMs: 500, visit };
+}
+
+/** Each job fails, and its dead letter is counted and retried. */
+async function failedJobs({ admin, client }: Context): Promise<Visitor> {
+  const queue = client.queue(defineQueue("fragile", { retry: { attempts: 1 } }));
+  let isMended = false;
+  let failure: unknown;
+  queue
+    .work(() => assert(isMended))
     .catch((error: unknown) => {
       failure = error;
     });
-  await squares.result((await squares.add(0)).jobId);
-  for (const { name } of (await admin.listTopics()).filter((topic) =>
-    topic.name.startsWith("squares"),
-  )) {
-    await admin.alterConfig({ topic: name }, { set: bounded });
-  }
+  await queue.ready();
   return {
-    restMs: 500,
+    restMs: 2_000,
     async visit({ number }) {
       assert.ifError(failure);
-      assert.equal(await squares.result((await squares.add(number)).jobId), number ** 2);
+      isMended = false;
+      const { jobId } = await queue.add(number);
+      await eventually(async () => assert.equal((await queue.counts()).failed, 1));
+      isMended = true;
+      assert.equal(await queue.retryFailed(), 1);
+      await eventually(async () => assert.equal((await queue.job(jobId)).state, "done"));
+      for (const { name } of number === 0 ? await admin.listTopics() : []) {
+        if (name.startsWith("fragile")) {
+          await admin.alterConfig({ topic: name }, { set: bounded });
+        }
+      }
     },
   };
 }
@@ -249,7 +290,8 @@ export async function startFeatures(options: FeatureOptions): Promise<Record<str
     "HTTP posts and event streams": await httpApi(context),
     "a stream application and a table": await streamAndTable(context),
     "keys and their pages": await keys(context),
-    "jobs with results": await results(context),
+    "jobs with steps, children and results": await jobs(context),
+    "failed jobs": await failedJobs(context),
     "a mirror": await mirror(context, source),
     "cluster settings": clusterSettings(context),
     "backups and tiered reads": objectStore(context, options),

@@ -1,23 +1,13 @@
 // What is looked at while the soak runs, and what of it may not grow.
 
-import { lstatSync, mkdirSync, readdirSync } from "node:fs";
-import { join, resolve } from "node:path";
-import { type HeapCodeStatistics, writeHeapSnapshot } from "node:v8";
+import { lstatSync, readdirSync } from "node:fs";
+import { join } from "node:path";
 import type { ClusterProcesses } from "../../support/process/cluster-processes.js";
 import { Inspector } from "../../support/process/inspector.js";
 import { groupId } from "./load.js";
 import type { Bound } from "./verdict.js";
 
-/**
- * The heap and the buffers after a collection, without compiled code. Only their sum is steady, because
- * the cache of the newest batches holds either few large buffers or many small objects.
- */
-export const LIVE_MEMORY: Bound = { perHour: 5, leak: 10 };
-
 export const figures = {
-  "live memory (MB)": LIVE_MEMORY,
-  /** V8 optimises a rarely used function only after many calls, so this grows for hours. */
-  "compiled code (MB)": { ceiling: 48 },
   /** glibc's `malloc` keeps the memory of a burst for later use. */
   "resident memory (MB)": { perHour: 40 },
   "open files": { noise: 10 },
@@ -50,28 +40,17 @@ const readingsOf = (of: string, values: Partial<Record<FigureName, number>>): Re
 const metricIn = (text: string, name: string): number =>
   Number(new RegExp(`^${name} (.*)$`, "m").exec(text)?.[1] ?? Number.NaN);
 
-function memoryOf(
-  { external, heapUsed }: NodeJS.MemoryUsage,
-  code: HeapCodeStatistics,
-): Partial<Record<FigureName, number>> {
-  const codeBytes = code.code_and_metadata_size + code.bytecode_and_metadata_size;
-  return {
-    "live memory (MB)": (heapUsed + external - codeBytes) / MEGABYTE,
-    "compiled code (MB)": codeBytes / MEGABYTE,
-  };
-}
-
 export class Gauges {
   readonly #urls: readonly string[];
   readonly #directory: string;
   readonly #store: string;
-  readonly #inspectors: readonly Inspector[];
+  readonly inspectors: readonly Inspector[];
 
   constructor(cluster: ClusterProcesses, directory: string, store: string) {
     this.#urls = cluster.urls;
     this.#directory = directory;
     this.#store = store;
-    this.#inspectors = cluster.urls.map((_, index) => new Inspector(cluster.broker(index).log));
+    this.inspectors = cluster.urls.map((_, index) => new Inspector(cluster.broker(index).log));
   }
 
   /** Throws when a broker does not tell one of the figures. */
@@ -81,7 +60,7 @@ export class Gauges {
         throw new Error(`the broker's metrics do not tell "${figure}"`);
       }
     }
-    for (const inspector of this.#inspectors) {
+    for (const inspector of this.inspectors) {
       await inspector.evaluate(
         `globalThis.delay = process.getBuiltinModule("node:perf_hooks").monitorEventLoopDelay({ resolution: ${RESOLUTION_MS} }); delay.enable()`,
       );
@@ -91,21 +70,11 @@ export class Gauges {
   /** Makes the last broker keep this many more megabytes each hour. */
   async plantLeak(megabytesPerHour: number): Promise<void> {
     const bytesPerSecond = Math.round((megabytesPerHour * MEGABYTE) / 3_600);
-    await this.#inspectors
+    await this.inspectors
       .at(-1)
       ?.evaluate(
         `globalThis.leak = []; void setInterval(() => leak.push(new ArrayBuffer(${bytesPerSecond})), 1000)`,
       );
-  }
-
-  /** Writes the heaps of the first broker and of the clients. Both stop meanwhile, so visits can fail. */
-  async writeSnapshots(folder: string, moment: string): Promise<void> {
-    mkdirSync(folder, { recursive: true });
-    const pathOf = (name: string): string => resolve(folder, `${name}-${moment}.heapsnapshot`);
-    await this.#inspectors[0]?.evaluate(
-      `process.getBuiltinModule("node:v8").writeHeapSnapshot(${JSON.stringify(pathOf("broker"))})`,
-    );
-    writeHeapSnapshot(pathOf("clients"));
   }
 
   /** Reads the figures that cost the brokers next to nothing. */
@@ -131,41 +100,17 @@ export class Gauges {
     return [...ofBrokers, ...ofCluster];
   }
 
-  /** Stops each process for a collection. The delay of a broker's loop leaves that pause out. */
-  async readAfterCollection(): Promise<Reading[]> {
-    const readings: Reading[] = [];
-    for (const [index, inspector] of this.#inspectors.entries()) {
+  /** Reads the delays of the brokers' loops since the last call. */
+  async readDelays(): Promise<Reading[]> {
+    const readings = this.inspectors.map(async (inspector, index) => {
       const delayNs = await inspector.evaluate<number>(
-        "(() => { const ns = delay.percentile(99.9); delay.disable(); delay.reset(); return ns; })()",
+        "(() => { const ns = delay.percentile(99.9); delay.reset(); return ns; })()",
       );
-      const { code, memory } = await inspector.evaluate<ReturnType<typeof collect>>(
-        `(${collect})()`,
-      );
-      await inspector.evaluate("delay.enable()");
       const delayMs = Math.max(0, delayNs / 1e6 - RESOLUTION_MS);
-      readings.push(
-        ...readingsOf(`broker ${index + 1}`, {
-          ...memoryOf(memory, code),
-          "loop delay p99.9 (ms)": delayMs,
-        }),
-      );
-    }
-    const { code, memory } = collect();
-    return [...readings, ...readingsOf("clients", memoryOf(memory, code))];
+      return readingsOf(`broker ${index + 1}`, { "loop delay p99.9 (ms)": delayMs });
+    });
+    return (await Promise.all(readings)).flat();
   }
-}
-
-/**
- * Collects garbage and reads the memory in one step, so that no new garbage blurs the reading. Its text
- * also runs in the brokers. The second collection waits until the first has freed its buffers.
- */
-function collect(): { memory: NodeJS.MemoryUsage; code: HeapCodeStatistics } {
-  const v8 = process.getBuiltinModule("node:v8");
-  v8.setFlagsFromString("--expose-gc");
-  globalThis.gc ??= process.getBuiltinModule("node:vm").runInNewContext("gc");
-  globalThis.gc?.();
-  globalThis.gc?.();
-  return { memory: process.memoryUsage(), code: v8.getHeapCodeStatistics() };
 }
 
 /** On a connection of its own: the broker may have closed one that was idle, without the client knowing. */

@@ -38,6 +38,7 @@ export class Load {
   #isRunning = true;
   /** Undefined: as fast as it goes. */
   #recordsPerSecond: number | undefined;
+  #pause: Promise<unknown> | undefined;
   #sent = 0;
   /** After a partition has moved, some records are read twice. */
   #read = 0;
@@ -74,6 +75,11 @@ export class Load {
     this.#recordsPerSecond = recordsPerSecond;
   }
 
+  /** Sends nothing new until the promise has settled. */
+  pauseUntil(over: Promise<unknown>): void {
+    this.#pause = Promise.allSettled([over]);
+  }
+
   /** Throws what ended a producer or a member. */
   async stop(): Promise<void> {
     this.#isRunning = false;
@@ -87,6 +93,7 @@ export class Load {
     const plain = Array.from({ length: CHUNK_RECORDS }, () => ({ topic: events.name, value }));
     let dueAtMs = performance.now();
     while (this.#isRunning) {
+      await this.#pause;
       const key = `account ${Math.floor(Math.random() * KEYS)}`;
       await producer.send([...plain, { topic: accounts.name, key, value }]);
       this.#sent += CHUNK_RECORDS;

@@ -7,17 +7,21 @@
 // The exit code is 1 if a figure of a broker, of the clients or of the cluster passes its bound,
 // if a visit fails, or if the producers cannot hold the rate.
 
+import { mkdirSync } from "node:fs";
+import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { silentLogger } from "@millrace/runtime";
 import { Millrace } from "millrace";
 import { commandOptions } from "../../support/command/options.js";
 import { scratchFolder } from "../../support/command/scratch.js";
-import type { BrokerProcess } from "../../support/process/broker-process.js";
 import { withInspector } from "../../support/process/inspector.js";
+import { comesTrue } from "../../support/process/until.js";
 import { createStore } from "../rig/object-store.js";
 import { Rig } from "../rig/rig.js";
 import { startFeatures } from "./features.js";
 import { figures, Gauges, type Reading } from "./figures.js";
+import { brokerCaches, clientCaches, type HeapRow, judgeHeaps } from "./heap-growth.js";
+import { writeSnapshots } from "./heap-snapshot.js";
 import { accounts, events, Load } from "./load.js";
 import { type Point, trendOf } from "./trend.js";
 import { verdictOn } from "./verdict.js";
@@ -35,7 +39,7 @@ const values = commandOptions("soak", about, {
   },
   snapshots: {
     kind: "text",
-    help: "a folder for heap snapshots after the warm-up and at the end, which show what grows",
+    help: "a folder that keeps the heap snapshots, for a closer look",
   },
   json: { kind: "flag", help: "prints the result as JSON" },
 });
@@ -45,9 +49,10 @@ const CALIBRATION_MS = 15_000;
 const SAMPLE_MS = 5_000;
 /** Caches fill and code is compiled: the first part of the time is not judged. */
 const WARMUP_SHARE = 1 / 6;
-/** How often garbage is collected for a look at what stays, if the run is long enough. */
-const COLLECTION_MS = MINUTE_MS;
-const COLLECTIONS_MIN = 12;
+/** A shorter run cannot tell growth from noise. */
+const JUDGED_MINUTES_MIN = 12;
+const SETTLING_MS = 8_000;
+const RETAINERS_SHOWN = 10;
 /** Below this share of the rate the machine was saturated, and the figures follow its speed. */
 const HELD_SHARE_MIN = 0.95;
 
@@ -65,47 +70,79 @@ const settings = {
 };
 
 const say = (line: string): void => console.error(line);
-const round = (value: number): number => Number(value.toPrecision(3));
+const round = (value: number): number => Number(value.toPrecision(4));
 const runMs = values.minutes * MINUTE_MS;
-/** Of a shorter run nobody could say whether something grows. */
-const isJudged = runMs >= COLLECTIONS_MIN * COLLECTION_MS;
+const isJudged = values.minutes >= JUDGED_MINUTES_MIN;
 
 interface Series extends Omit<Reading, "value"> {
   readonly points: Point[];
 }
 
-/** Looks at the processes until the time is over. Resolves to what was seen after the warm-up. */
-async function watch(brokers: readonly BrokerProcess[], gauges: Gauges): Promise<Series[]> {
-  const seen = new Map<string, Series>();
-  const startedAtMs = performance.now();
-  const collectionMs = Math.min(COLLECTION_MS, runMs / COLLECTIONS_MIN);
-  let collectAtMs = collectionMs;
-  for (let atMs = 0; atMs < runMs; ) {
-    await sleep(Math.min(SAMPLE_MS, collectionMs));
-    atMs = performance.now() - startedAtMs;
-    const dead = brokers.find(({ isRunning }) => !isRunning);
+const seen = new Map<string, Series>();
+/** The time and the records of the run, without the pauses for snapshots. */
+const run = { atMs: 0, records: 0 };
+
+/** Reads the figures until the run has lasted this share of its time. */
+async function watchUntil(share: number): Promise<void> {
+  const [sentBefore, startedAtMs] = [load.sent, performance.now() - run.atMs];
+  // The delay of a pause does not count.
+  await gauges.readDelays();
+  while (run.atMs < runMs * share) {
+    await sleep(Math.min(SAMPLE_MS, runMs * WARMUP_SHARE));
+    const minute = Math.floor(run.atMs / MINUTE_MS);
+    run.atMs = performance.now() - startedAtMs;
+    const dead = cluster.urls.map((_, index) => cluster.broker(index)).find((it) => !it.isRunning);
     if (dead !== undefined) {
       throw new Error(`a broker died:\n${dead.log.slice(-4_000)}`);
     }
     const readings = await gauges.read();
-    if (atMs >= collectAtMs) {
-      collectAtMs += collectionMs;
-      readings.push(...(await gauges.readAfterCollection()));
-      say(`${(atMs / MINUTE_MS).toFixed(1)} min: ${lineOf(readings)}`);
+    if (run.atMs >= Math.min((minute + 1) * MINUTE_MS, runMs * share)) {
+      readings.push(...(await gauges.readDelays()));
+      say(`${(run.atMs / MINUTE_MS).toFixed(1)} min: ${lineOf(readings)}`);
     }
-    const isFirstJudged = atMs >= runMs * WARMUP_SHARE && seen.size === 0;
-    if (values.snapshots !== undefined && (isFirstJudged || atMs >= runMs)) {
-      await gauges.writeSnapshots(values.snapshots, isFirstJudged ? "start" : "end");
-    }
-    for (const { figure, of, value } of atMs >= runMs * WARMUP_SHARE ? readings : []) {
+    for (const { figure, of, value } of share > WARMUP_SHARE ? readings : []) {
       const series = seen.get(`${figure} ${of}`) ?? { figure, of, points: [] };
-      series.points.push({ atMs, value });
+      series.points.push({ atMs: run.atMs, value });
       seen.set(`${figure} ${of}`, series);
     }
   }
-  return Object.keys(figures).flatMap((name) =>
-    [...seen.values()].filter(({ figure }) => figure === name),
+  run.records += load.sent - sentBefore;
+}
+
+async function takeSnapshots(path: string): ReturnType<typeof writeSnapshots> {
+  // The brokers let go of what the last visits have left.
+  await sleep(SETTLING_MS);
+  const startedAtMs = performance.now();
+  const paths = await writeSnapshots(gauges.inspectors, path);
+  say(`the heap snapshots took ${Math.round((performance.now() - startedAtMs) / 1_000)} s`);
+  // Connections and sessions that the pause has ended come back.
+  await sleep(SETTLING_MS);
+  await comesTrue(
+    async () => {
+      const health = await client
+        .admin()
+        .describeCluster()
+        .catch(() => undefined);
+      return health?.problems.every(({ severity }) => severity === "notice") === true;
+    },
+    { pollMs: 1_000 },
   );
+  return paths;
+}
+
+function printable(
+  { bound, figure, perHour, problem = "ok", values: [start = 0, middle = 0, end = 0] }: HeapRow,
+  of: string,
+): Record<string, string | number> {
+  return {
+    figure,
+    of,
+    start: round(start),
+    middle: round(middle),
+    end: round(end),
+    "per hour": round(perHour),
+    ...(bound !== "" && { bound, verdict: isJudged ? problem : "" }),
+  };
 }
 
 function lineOf(readings: readonly Reading[]): string {
@@ -152,30 +189,55 @@ await gauges.start();
 if (values.leak !== undefined) {
   await gauges.plantLeak(values.leak);
 }
-const [before, startedAtMs] = [load.sent, performance.now()];
-const seen = await watch(
-  cluster.urls.map((_, index) => cluster.broker(index)),
-  gauges,
-);
-const recordsPerSecond = ((load.sent - before) / (performance.now() - startedAtMs)) * 1_000;
+const folder =
+  values.snapshots === undefined ? scratchFolder("soak-heaps") : resolve(values.snapshots);
+mkdirSync(folder, { recursive: true });
+const moments = [];
+for (const [name, share] of Object.entries({
+  start: WARMUP_SHARE,
+  middle: (1 + WARMUP_SHARE) / 2,
+  end: 1,
+})) {
+  await watchUntil(share);
+  const written = visitors.pauseFor(() => takeSnapshots(join(folder, name)));
+  load.pauseUntil(written);
+  moments.push({ atMs: run.atMs, ...(await written) });
+}
+const recordsPerSecond = (run.records / run.atMs) * 1_000;
 await visitors.stop();
 await load.stop();
+// Reading the snapshots blocks the clients for a long time.
+await Promise.all([rig[Symbol.asyncDispose](), source[Symbol.asyncDispose]()]);
 
-const table = seen.map(({ figure, of, points }) => {
-  const { end, middle, perHour, start } = trendOf(points);
-  const { bound, problem = "ok", smallestLeak } = verdictOn(points, figures[figure]);
-  return {
-    figure,
-    of,
-    start: round(start),
-    middle: round(middle),
-    end: round(end),
-    "per hour": round(perHour),
-    bound,
-    ...(smallestLeak !== undefined && { "smallest leak seen": round(smallestLeak) }),
-    verdict: isJudged ? problem : "",
-  };
+const heaps = Object.entries({
+  brokers: judgeHeaps(
+    moments.map(({ atMs, brokers }) => ({ atMs, paths: brokers })),
+    brokerCaches,
+  ),
+  clients: judgeHeaps(
+    moments.map(({ atMs, clients }) => ({ atMs, paths: [clients] })),
+    clientCaches,
+  ),
 });
+const table = [
+  ...heaps.flatMap(([of, { rows }]) =>
+    rows.map((row) => printable({ ...row, figure: `${row.figure} (MB)` }, of)),
+  ),
+  ...Object.keys(figures)
+    .flatMap((name) => [...seen.values()].filter(({ figure }) => figure === name))
+    .map(({ figure, of, points }) => {
+      const { end, middle, perHour, start } = trendOf(points);
+      return printable(
+        { figure, values: [start, middle, end], perHour, ...verdictOn(points, figures[figure]) },
+        of,
+      );
+    }),
+];
+const retainers = heaps.flatMap(([of, heap]) =>
+  heap.rows[0]?.problem === undefined
+    ? []
+    : heap.retainers.slice(0, RETAINERS_SHOWN).map((row) => printable(row, of)),
+);
 const visits = Object.fromEntries(visitors.tallies);
 const isRateHeld = recordsPerSecond >= rate * HELD_SHARE_MIN;
 if (!isRateHeld) {
@@ -189,11 +251,17 @@ const isSound =
   [...visitors.tallies.values()].every(({ failed }) => failed === 0);
 const verdict = isJudged
   ? "nothing grows"
-  : `no visit failed; too short to say whether something grows, which takes ${COLLECTIONS_MIN} minutes`;
+  : `no visit failed; too short to say whether something grows, which takes ${JUDGED_MINUTES_MIN} minutes`;
 if (values.json) {
-  console.log(JSON.stringify({ isSound, isJudged, limit, recordsPerSecond, table, visits }));
+  console.log(
+    JSON.stringify({ isSound, isJudged, limit, recordsPerSecond, table, retainers, visits }),
+  );
 } else {
   console.table(table);
+  if (retainers.length > 0) {
+    console.log("These fields have grown most, in MB:");
+    console.table(retainers);
+  }
   console.table(visits);
   console.log(
     `${Math.round(recordsPerSecond)} records/s for ${values.minutes} minutes: ${isSound ? verdict : "see above"}`,

@@ -4,8 +4,8 @@ import { grows, type Point, trendOf } from "./trend.js";
 
 /** All numbers are in the figure's unit. */
 export type Bound =
-  /** The steepest slope. `leak`: the run counts only if a leak of this much an hour would have failed. */
-  | { readonly perHour: number; readonly leak?: number }
+  /** The steepest slope. */
+  | { readonly perHour: number }
   /** It may grow by a tenth, and by this much in any case. */
   | { readonly noise: number }
   /** The highest median in the last fifth of the run. */
@@ -14,8 +14,6 @@ export type Bound =
 export interface Verdict {
   readonly problem: string | undefined;
   readonly bound: string;
-  /** The smallest steady leak, in an hour, that would have failed these readings. */
-  readonly smallestLeak?: number;
 }
 
 export function verdictOn(points: readonly Point[], bound: Bound): Verdict {
@@ -32,10 +30,5 @@ export function verdictOn(points: readonly Point[], bound: Bound): Verdict {
       bound: `+10 % or +${bound.noise}`,
     };
   }
-  // A steady leak adds its rate to every slope between two points, and so to their median.
-  const smallestLeak = Math.max(0, bound.perHour - perHour);
-  const problem =
-    failing(perHour > bound.perHour, "GROWS") ??
-    failing(smallestLeak >= (bound.leak ?? Number.POSITIVE_INFINITY), "COULD HIDE A LEAK");
-  return { problem, bound: `+${bound.perHour} an hour`, smallestLeak };
+  return { problem: failing(perHour > bound.perHour, "GROWS"), bound: `+${bound.perHour} an hour` };
 }

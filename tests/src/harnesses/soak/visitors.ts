@@ -1,5 +1,6 @@
 // What comes and goes beside the steady load, again and again: each kind of visit takes things of the broker that it has to get back.
 
+import assert from "node:assert/strict";
 import { once, setMaxListeners } from "node:events";
 import { createConnection } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -28,8 +29,7 @@ export interface Visitor {
 const orders = "orders";
 /** Ids that visits take in turn, since a broker remembers them for days. */
 const IDS = 4;
-/** A broker keeps about 300 bytes of an idempotent producer for a day, which no setting shortens. */
-const IDEMPOTENT_EVERY = 5;
+const VISIT_MS_MAX = 180_000;
 const MEMBER_STAYS_MS = 5_000;
 
 const visitors: Readonly<Record<string, Visitor>> = {
@@ -37,8 +37,7 @@ const visitors: Readonly<Record<string, Visitor>> = {
     restMs: 500,
     async visit({ connect, number }) {
       await using client = await connect();
-      const idempotent = number % IDEMPOTENT_EVERY === 0;
-      await client.producer({ idempotent }).send({ topic: orders, value: `order ${number}` });
+      await client.producer().send({ topic: orders, value: `order ${number}` });
       for await (const _ of client.consumer({ topics: orders, from: { last: 1 } })) {
         break;
       }
@@ -125,6 +124,8 @@ export class Visitors {
   readonly #target: Omit<Visit, "number">;
   readonly #visitors: Readonly<Record<string, Visitor>>;
   readonly #stop = new AbortController();
+  readonly #running = new Map<string, Promise<void>>();
+  #pause: Promise<unknown> | undefined;
   #work: Promise<unknown> = Promise.resolve();
 
   constructor(target: Omit<Visit, "number">, more: Readonly<Record<string, Visitor>>) {
@@ -152,6 +153,17 @@ export class Visitors {
     this.#work = Promise.all([...this.tallies].map(([name, tally]) => this.#repeat(name, tally)));
   }
 
+  /** Lets the running visits end, and begins no other until the action is over. */
+  async pauseFor<Result>(action: () => Promise<Result>): Promise<Result> {
+    const result = Promise.all(this.#running.values()).then(action);
+    this.#pause = Promise.allSettled([result]);
+    try {
+      return await result;
+    } finally {
+      this.#pause = undefined;
+    }
+  }
+
   async stop(): Promise<void> {
     this.#stop.abort();
     await this.#work;
@@ -160,15 +172,28 @@ export class Visitors {
   async #repeat(name: string, tally: VisitTally): Promise<void> {
     const { restMs } = this.#visitors[name] as Visitor;
     const { signal } = this.#stop;
-    for (let number = 0; !signal.aborted; number++) {
-      await this.#visit(name, tally, number);
-      await sleep(restMs, undefined, { signal }).catch(() => {});
+    const rest = (): Promise<void> => sleep(restMs, undefined, { signal }).catch(() => {});
+    for (let number = 0; !signal.aborted; ) {
+      if (this.#pause !== undefined) {
+        await this.#pause.then(rest);
+        continue;
+      }
+      const visit = this.#visit(name, tally, number++);
+      this.#running.set(name, visit);
+      await visit;
+      await rest();
     }
   }
 
   async #visit(name: string, tally: VisitTally, number: number): Promise<void> {
+    const over = new AbortController();
     try {
-      await (this.#visitors[name] as Visitor).visit({ ...this.#target, number });
+      await Promise.race([
+        (this.#visitors[name] as Visitor).visit({ ...this.#target, number }),
+        sleep(VISIT_MS_MAX, undefined, { signal: over.signal }).then(() =>
+          assert.fail("the visit hangs"),
+        ),
+      ]).finally(() => over.abort());
       tally.done++;
     } catch (error) {
       tally.failed++;

@@ -1,0 +1,119 @@
+// Judges heap snapshots: each named cache has a bound of its own, and the rest may not grow.
+
+import { addTo, CODE, sumBytes } from "./heap-snapshot.js";
+
+export interface Cache {
+  /** Each is `Class.field`. An object counts as cached if every path to it passes one of them. */
+  readonly fields: readonly string[];
+  /** The most megabytes in one process. */
+  readonly ceiling: number;
+}
+
+export type Caches = Readonly<Record<string, Cache>>;
+
+export const clientCaches: Caches = {
+  /** 88 MiB in a broker's five pools. */
+  "spare buffers": { fields: ["BufferPool.#free"], ceiling: 93 },
+  /** With its sources. V8 optimises a rarely used function only after many calls, so this grows for hours. */
+  "compiled code": { fields: [CODE], ceiling: 64 },
+};
+
+export const brokerCaches: Caches = {
+  /** 32 MiB, and the objects of small batches, which it only estimates. */
+  "tail cache": {
+    fields: ["LogTail.#written", "TailCache.#holders", "EvictionQueue.#queue"],
+    ceiling: 40,
+  },
+  /** 300,000 entries of 250 bytes, each for a day. */
+  "producers' state": {
+    fields: ["ProducerState.#entries", "ProducerOwners.#owners", "ProducerOwners.#own"],
+    ceiling: 75,
+  },
+  /** 10,000 in each list. */
+  "names of deleted topics": {
+    fields: [
+      "MetadataView.#removals",
+      "MetadataView.removalHistory",
+      "MetadataSnapshots.#removedTopics",
+    ],
+    ceiling: 4,
+  },
+  /** 64 MiB. */
+  "blocks of tiered topics": { fields: ["BlockCache.#entries"], ceiling: 68 },
+  ...clientCaches,
+};
+
+/** The growth of the rest that fails, in megabytes an hour, for all processes of a kind together. */
+export const REST_PER_HOUR_MAX = 1;
+
+export interface Moment {
+  readonly atMs: number;
+  /** One snapshot for each process. */
+  readonly paths: readonly string[];
+}
+
+/** The numbers are megabytes. */
+export interface HeapRow {
+  readonly figure: string;
+  readonly values: readonly number[];
+  readonly perHour: number;
+  readonly bound: string;
+  readonly problem: string | undefined;
+}
+
+const MEGABYTE = 1_000_000;
+const HOUR_MS = 3_600_000;
+
+const sum = (values: Iterable<number>): number =>
+  [...values].reduce((one, other) => one + other, 0);
+
+/** Returns a row for the rest and for each cache, and the rest's retainers, by their growth. */
+export function judgeHeaps(
+  moments: readonly Moment[],
+  caches: Caches,
+): { rows: HeapRow[]; retainers: HeapRow[] } {
+  const allFields = Object.values(caches).flatMap(({ fields }) => fields);
+  const heaps = moments.map(({ paths }) => paths.map((path) => sumBytes(path, allFields)));
+  const hours = ((moments.at(-1)?.atMs ?? 0) - (moments[0]?.atMs ?? 0)) / HOUR_MS;
+  const rowOf = (figure: string, bytes: readonly number[]): HeapRow => {
+    const values = bytes.map((value) => value / MEGABYTE);
+    const perHour = ((values.at(-1) ?? 0) - (values[0] ?? 0)) / hours;
+    return { figure, values, perHour, bound: "", problem: undefined };
+  };
+  // Leaders move, and their objects with them, so only the processes' sum is steady.
+  const rests = heaps.map((processes) => {
+    const sums = new Map<string, number>();
+    for (const [retainer, bytes] of processes.flatMap(({ rest }) => [...rest])) {
+      addTo(sums, retainer, bytes);
+    }
+    return sums;
+  });
+  const rest = rowOf(
+    "memory without caches",
+    rests.map((sums) => sum(sums.values())),
+  );
+  const ofCaches = Object.entries(caches).map(([name, { ceiling, fields }]): HeapRow => {
+    const row = rowOf(
+      name,
+      heaps.map((processes) =>
+        Math.max(
+          ...processes.map(({ cached }) => sum(fields.map((field) => cached.get(field) ?? 0))),
+        ),
+      ),
+    );
+    const problem = Math.max(...row.values) > ceiling ? "TOO HIGH" : undefined;
+    return { ...row, bound: `at most ${ceiling}`, problem };
+  });
+  const problem = rest.perHour > REST_PER_HOUR_MAX ? "GROWS" : undefined;
+  return {
+    rows: [{ ...rest, bound: `+${REST_PER_HOUR_MAX} an hour`, problem }, ...ofCaches],
+    retainers: [...(rests.at(-1)?.keys() ?? [])]
+      .map((retainer) =>
+        rowOf(
+          retainer,
+          rests.map((sums) => sums.get(retainer) ?? 0),
+        ),
+      )
+      .sort((one, other) => other.perHour - one.perHour),
+  };
+}
