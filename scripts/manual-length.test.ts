@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 
 const GUIDE_WORDS_MAX = 39_500;
-const REFERENCE_WORDS_MAX = 29_300;
+const REFERENCE_WORDS_MAX = 28_300;
 
 const read = (path: string) => readFileSync(new URL(`../${path}`, import.meta.url), "utf8");
 
