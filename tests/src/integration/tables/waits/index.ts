@@ -1,6 +1,5 @@
 // The table of waits: each way to wait for a broker, beside a crowd, a frozen leader and a slow line.
 
-import { defineQueue, json } from "millrace";
 import { type Cell, crossed, type Table } from "../table.js";
 import { QUEUE, TOPIC, World } from "./world.js";
 
@@ -15,9 +14,8 @@ const CROWD = 60;
 const all = { topics: TOPIC, from: "earliest", maxWaitMs: 20_000 } as const;
 
 const first = (loop: AsyncIterable<unknown>) => loop[Symbol.asyncIterator]().next();
-const queueOf = ({ client, sdk }: World) =>
-  client.queue(sdk.defineQueue(QUEUE, { result: sdk.json() }));
-const jobs = defineQueue(QUEUE, { result: json() });
+const queueOf = (world: World, client = world.client) =>
+  client.queue(world.sdk.defineQueue(QUEUE, { result: world.sdk.json() }));
 
 const forRecords: Way["prepare"] =
   async ({ other }, keys) =>
@@ -48,8 +46,8 @@ export const ways: Record<string, Way> = {
   },
   "a worker": {
     covers: ["Queue.work", "JobWorker.run"],
-    async prepare({ other }, names) {
-      const queue = other.queue(jobs);
+    async prepare(world, names) {
+      const queue = queueOf(world, world.other);
       await queue.ready();
       return () => Promise.all(names.map((name) => queue.add(name)));
     },
@@ -57,8 +55,8 @@ export const ways: Record<string, Way> = {
   },
   "a result": {
     covers: ["Queue.result"],
-    async prepare({ other }, names) {
-      const queue = other.queue(jobs);
+    async prepare(world, names) {
+      const queue = queueOf(world, world.other);
       await Promise.all(names.map((id) => queue.add(id, { id })));
       return async () => void queue.work(() => "done", { concurrency: CROWD });
     },

@@ -42,7 +42,7 @@ export class World {
         return attach(connection);
       });
     this.client = new sdk.Millrace(options);
-    this.other = new Millrace(this.#optionsOf("other"));
+    this.other = new sdk.Millrace(this.#optionsOf("other"));
   }
 
   static async run<Result>(sdk: Sdk, play: (world: World) => Promise<Result>): Promise<Result> {
