@@ -11,11 +11,13 @@ topics create accounts --set key.index=true --set retention.ms=-1
 produce notes --file {folder}/lines.txt --partition 0
 produce accounts --file {folder}/lines.txt --key ada --expect none
 consume orders --from earliest --until-end
+consume orders --until 2100-01-01
 keys read accounts ada
 keys version accounts ada
 topics list
 topics describe notes
 topics alter notes --set retention.ms=2d
+topics alter notes accounts --replication-factor 1
 topics add-partitions notes --to 3 --yes
 topics trim notes --partition 0 --before 1 --yes
 schemas register parcels-value {folder}/text.avsc
@@ -36,6 +38,8 @@ groups describe billing
 groups describe mails
 groups reset-offsets archive --to latest --dry-run
 groups reset-offsets archive --to latest --yes
+groups delete archive --topic orders --yes
+groups reset-offsets archive --topic orders --to latest --yes
 groups delete archive --yes
 streams list
 streams describe totals
@@ -44,6 +48,8 @@ streams reset totals --yes`;
 const JOBS = `
 queues pause mails
 queues limit mails 100/m
+queues limit mails --per-key 5/s --lock 1m
+queues pause mails --key running
 queues list
 queues keys mails
 queues jobs mails --state waiting
@@ -52,6 +58,10 @@ queues jobs mails --state retrying
 queues jobs mails --state delayed
 queues jobs mails --state failed
 queues jobs mails --state done
+queues jobs mails --key running
+queues jobs approvals --state retrying
+queues job approvals asking
+queues notify approvals asking approval true
 queues job mails waiting
 queues job mails running
 queues job mails retrying
@@ -59,8 +69,10 @@ queues job mails delayed
 queues job mails failed-1
 queues job mails done
 dead list mails-dead
+dead list mails-dead --id failed-1 --search address
 dead replay mails-dead --key failed-1 --yes
 dead drop mails-dead --key failed-2 --yes
+queues retry mails --failed --key failed-1
 queues retry mails --failed
 queues retry mails retrying
 queues retry mails --all
@@ -72,9 +84,12 @@ scheduled cancel delayed --topic mails
 schedules upsert digest --topic notes --every 1d --value run
 schedules list
 schedules delete digest
+queues clear mails --key running --yes
 queues clear mails --yes
 queues prioritize mails
 queues keep-unfinished mails
+queues resume mails --key running
+queues resume mails --all-keys
 queues resume mails
 queues delete unused --yes`;
 

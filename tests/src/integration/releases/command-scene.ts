@@ -49,6 +49,19 @@ async function addJobs({ defineQueue, text }: Sdk, client: Millrace): Promise<vo
   await client.queue(defineQueue("unused")).add("hello");
 }
 
+/** Leaves a job that has taken a step, and waits for a notification. */
+async function addSteps({ defineQueue }: Sdk, client: Millrace): Promise<void> {
+  const queue = client.queue(defineQueue("approvals", { steps: true }));
+  void queue.work(async (job) => {
+    await job.step("draft", () => "a text");
+    await job.waitFor("approval", { timeoutMs: "1d" });
+  });
+  await queue.add("hello", { id: "asking" });
+  while ((await queue.job("asking")).state !== "retrying") {
+    await sleep(20);
+  }
+}
+
 async function addOrders(client: Millrace): Promise<void> {
   const headers = [{ key: "trace", value: "17" }];
   await client.admin().createTopic("orders");
@@ -136,6 +149,9 @@ export async function setScene(
   await addOrders(client);
   await addGroups(client);
   await addJobs(sdk, client);
+  if ("notify" in client.queue(sdk.defineQueue("unused"))) {
+    await addSteps(sdk, client);
+  }
   await runStream(streams, client);
   await openTransaction(client, port, defer);
   return {

@@ -19,6 +19,9 @@ import { covers, type Scope } from "./sample-facts.js";
 import { saveSample, writeSample } from "./samples.js";
 
 function scopeOf(): Scope {
+  if ("STEPS_LOST" in code.protocol.clientErrors) {
+    return "steps";
+  }
   if ("listLosses" in code.protocol.apis) {
     return "unfinished";
   }

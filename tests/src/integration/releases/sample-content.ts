@@ -22,6 +22,7 @@ import { writeLosses } from "./sample-losses.js";
 import { writeOutcomes } from "./sample-outcomes.js";
 import { writePriorities } from "./sample-priorities.js";
 import { writeRepeats } from "./sample-repeats.js";
+import { writeSteps } from "./sample-steps.js";
 import { writeUnfinished } from "./sample-unfinished.js";
 
 const NEW_PRODUCER = {
@@ -386,6 +387,9 @@ export async function writeContent(cluster: SampleCluster, scope: Scope): Promis
   }
   if (covers(scope, "unfinished")) {
     await writeUnfinished(cluster, client);
+  }
+  if (covers(scope, "steps")) {
+    await writeSteps(cluster, client);
   }
   if (hasUsers(scope)) {
     await writeTransactions(cluster, client);

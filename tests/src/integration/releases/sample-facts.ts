@@ -9,6 +9,7 @@ import { lossFacts } from "./sample-losses.js";
 import { outcomeFacts, REWOUND_GROUP } from "./sample-outcomes.js";
 import { priorityFacts } from "./sample-priorities.js";
 import { repeatFacts } from "./sample-repeats.js";
+import { stepFacts } from "./sample-steps.js";
 import { unfinishedFacts } from "./sample-unfinished.js";
 
 const SCOPES = [
@@ -23,6 +24,7 @@ const SCOPES = [
   "repeats",
   "priorities",
   "unfinished",
+  "steps",
 ] as const;
 
 /**
@@ -33,6 +35,7 @@ const SCOPES = [
  * running jobs, and results. `keys` adds that of versions 15 and 16: see sample-outcomes.ts and sample-keys.ts.
  * `repeats` adds that of version 17: see sample-repeats.ts. `priorities` adds that of version 18: see sample-priorities.ts.
  * `unfinished` adds that of version 19: see sample-unfinished.ts and sample-losses.ts.
+ * `steps` adds that of version 20: see sample-steps.ts.
  */
 export type Scope = (typeof SCOPES)[number];
 
@@ -269,6 +272,9 @@ export async function readFacts(cluster: SampleCluster, scope: Scope): Promise<o
   if (covers(scope, "unfinished")) {
     facts["unfinished"] = await unfinishedFacts(cluster, client);
     facts["losses"] = await lossFacts(cluster);
+  }
+  if (covers(scope, "steps")) {
+    facts["steps"] = await stepFacts(cluster, client);
   }
   await client.close();
   return facts;
