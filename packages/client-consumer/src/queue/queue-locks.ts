@@ -1,7 +1,7 @@
 // The locks that a worker holds: renews them while their records are at work, and sends the
 // outcomes. Each leader gets one request of outcomes at a time, so those that arrive meanwhile
 // share the next. They do not wait for a response that is overdue. While more jobs wait, those with a
-// stored result are acknowledged together, because the result already keeps a job from running again.
+// stored result are acknowledged together. If the worker dies first, the next one finds their results.
 //
 // A renewal is also a claim. It names the record and its attempt, so a leader that has not handed
 // the record out, or that knew this worker on another connection, can give it the lock. Leaders wait
@@ -43,6 +43,8 @@ const OVERDUE_REQUESTS_MAX = 16;
 
 /** The longest time for which a job with a stored result waits for the outcomes of others. */
 const LINGER_MS = 25;
+/** This many are sent at once. They run again if the leader dies too, since it has not stored their delivery. */
+const LINGERING_JOBS_MAX = 16;
 /** A longer job gains little by that, and the next one may block the event loop. */
 const SHORT_JOB_MS = 100;
 
@@ -149,7 +151,8 @@ export class QueueLocks {
     this.#unsent.push(outcome);
     const { hasStoredResult, startedAtMs = 0 } = outcome.job;
     const { clock } = this.#link.client.runtime;
-    if (hasStoredResult && this.#hasMore && clock.monotonicMs() - startedAtMs < SHORT_JOB_MS) {
+    const mayLinger = hasStoredResult && this.#hasMore && this.#unsent.length < LINGERING_JOBS_MAX;
+    if (mayLinger && clock.monotonicMs() - startedAtMs < SHORT_JOB_MS) {
       this.#linger ??= clock.setTimer(LINGER_MS, () => this.#endLinger(), { keepsAlive: true });
     } else {
       this.#sendSoon();

@@ -1,11 +1,13 @@
 // A worker shares its acknowledgements while it is busy, and its wake-ups while it is idle.
 
 import { ClusterClient } from "@millrace/client-core";
-import { defineQueue, json } from "millrace";
+import { silentLogger } from "@millrace/runtime";
+import { defineQueue, json, Millrace } from "millrace";
 import { describe, expect, it, vi } from "vitest";
 import { simulated } from "../sdk/sdk-world.js";
 
 const JOBS = 200;
+const CONCURRENCY = 8;
 const reports = (options = {}) => defineQueue("reports", { result: json(), ...options });
 
 /** Runs a backlog, one job at a time. Returns the number of jobs in each acknowledgement. */
@@ -67,6 +69,53 @@ describe("a backlog of jobs with results", () => {
       await sleep(60);
       expect(await queue.counts()).toMatchObject({ running: 1, waiting: 1 });
       await sleep(5_000);
+    }));
+
+  it.each([
+    { machines: "the worker's machine", hostCount: 0, repeatsMax: CONCURRENCY },
+    { machines: "both machines", hostCount: 1, repeatsMax: 16 + 2 * CONCURRENCY },
+  ])("repeats few jobs after a loss of power on $machines", async ({ hostCount, repeatsMax }) => {
+    for (const lastRun of [100, 125, 150]) {
+      await simulated(async ({ client, sleep, world }) => {
+        const queue = client.queue(reports());
+        await Promise.all(Array.from({ length: JOBS }, (_, index) => queue.add(index)));
+        const runs = [];
+        const handler = ({ data }) => {
+          if (runs.push(data) === lastRun) {
+            node.crash();
+            for (const host of world.prod.host.hosts.slice(0, hostCount)) {
+              host.crash({ powerLoss: true }, 500);
+            }
+          }
+          return data;
+        };
+        const node = world.simulation.node("worker");
+        const bootstrap = world.prod.host.urls;
+        const first = new Millrace({ bootstrap, runtime: node.runtime(), logger: silentLogger });
+        void first.queue(reports()).work(handler, { concurrency: CONCURRENCY });
+        await sleep(5_000);
+        void queue.work(handler);
+        await sleep(60_000);
+        expect(new Set(runs).size).toBe(JOBS);
+        expect(runs.length - JOBS).toBeLessThanOrEqual(repeatsMax);
+      });
+    }
+  });
+
+  it("treats a job as done as soon as its result is known", () =>
+    simulated(async ({ client }) => {
+      const queue = client.queue(reports());
+      const add = (id, data = id) => queue.add(data, { id: `job-${id}`, unique: true });
+      await Promise.all(Array.from({ length: JOBS }, (_, index) => add(index)));
+      const after = (id, look) => queue.result(`job-${id}`).then(look);
+      const looks = Promise.all([
+        after(5, async () => (await add(5, "again")).duplicate),
+        after(11, async () => (await queue.job("job-11")).state),
+        after(17, () => queue.remove("job-17")),
+      ]);
+      void queue.work(({ data }) => data);
+      expect(await looks).toEqual([false, "done", false]);
+      expect(await queue.result("job-5")).toBe("again");
     }));
 });
 
