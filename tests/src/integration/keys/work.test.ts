@@ -42,6 +42,8 @@ it("a read parses no neighbours of a key's record in an open transaction", async
   onTestFinished(() => producer.disconnect());
   const transaction = await producer.transaction();
   await transaction.send({ topic, messages: rowsOf(topic) });
+  // The first look-up builds the index, which parses each record once.
+  await keyed.client.key(topic, "absent").latest();
   const parsed = await parsedBy(async () => {
     const latest = keyed.client.key(topic, "key-700").latest();
     await vi.waitFor(() => expect(RecordWalker.prototype.next).toHaveBeenCalled(), 20_000);
