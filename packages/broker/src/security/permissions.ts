@@ -32,14 +32,17 @@ const expanded = (type: AclResourceType, operation: AclOperation): number =>
 
 const CREATE = bitOf("create");
 const WRITE = bitOf("write");
+const DESCRIBE = bitOf("describe");
+const DESCRIBE_CONFIGS = bitOf("describeConfigs");
+const ALTER_CONFIGS = bitOf("alterConfigs");
 const IDEMPOTENT_WRITE = bitOf("idempotentWrite");
 /** Each of these operations implies describing the resource and its configuration. */
 const showing = bitsOf("describe", "read", "write", "delete", "alter");
 
 const withImplied = (allowed: number): number =>
   allowed |
-  ((allowed & showing) === 0 ? 0 : bitsOf("describe", "describeConfigs")) |
-  ((allowed & bitOf("alterConfigs")) === 0 ? 0 : bitOf("describeConfigs"));
+  ((allowed & showing) === 0 ? 0 : DESCRIBE | DESCRIBE_CONFIGS) |
+  ((allowed & ALTER_CONFIGS) === 0 ? 0 : DESCRIBE_CONFIGS);
 
 /** Returns the operations that one ACL allows or denies there. */
 function effectOf(rule: AclRule, type: AclResourceType, name: string): number {

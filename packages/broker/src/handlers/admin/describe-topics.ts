@@ -35,13 +35,14 @@ export const describeTopics: NativeOperation<"describeTopics", Services> = {
     if (request.topics?.every((name) => visibleTopic(image, name)) === false) {
       await broker.freshMetadata.whenCurrent();
     }
-    const wanted: readonly (TopicImage | string)[] =
+    const wanted: Iterable<TopicImage | string> =
       request.topics === null
         ? [...topicsById.values()].filter(({ name }) => call.access.shows("topic", name))
-        : [...new Set(request.topics)].map((name) => visibleTopic(image, name) ?? name);
+        : new Set(request.topics);
     const items: Uint8Array[] = [];
     const steps = call.caller.steps();
-    for (const topic of wanted) {
+    for (const given of wanted) {
+      const topic = typeof given === "string" ? (visibleTopic(image, given) ?? given) : given;
       const described =
         typeof topic === "string"
           ? unknown(topic)

@@ -16,7 +16,12 @@ export function withHistory(
   broker: HistoryServices,
   request: CommitRequest,
 ): CommitRequest | Promise<CommitRequest> {
-  const { groupId, memberId, partitions } = request;
+  const { groupId, memberId } = request;
+  const { topicsById } = broker.controller.image;
+  // The coordinator refuses the others, of which a request can name 100,000.
+  const partitions = request.partitions.filter(
+    ({ partition, topicId }) => topicsById.get(topicId)?.partitions[partition] !== undefined,
+  );
   const coordinator = broker.groups.of(groupId);
   const isTrusted = memberId !== null && coordinator.hasTrueEpochs(groupId);
   const bare = partitions
