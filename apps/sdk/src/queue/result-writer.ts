@@ -76,8 +76,8 @@ export class ResultWriter<Result> implements ResultKeeper {
       await accepted;
     } else if (!job.isSettled) {
       try {
-        job.hasStoredResult = await this.#store(job, value as Result);
-        job.settle(job.hasStoredResult ? queueActions.accept : queueActions.release);
+        const isStored = await this.#store(job, value as Result);
+        job.settle(isStored ? queueActions.accept : queueActions.release);
       } catch (unfit) {
         this.#reject(job, unfit);
       }

@@ -1,7 +1,6 @@
 // The locks that a worker holds: renews them while their records are at work, and sends the
 // outcomes. Each leader gets one request of outcomes at a time, so those that arrive meanwhile
-// share the next. They do not wait for a response that is overdue. While more jobs wait, those with a
-// stored result are acknowledged together. If the worker dies first, the next one finds their results.
+// share the next. They do not wait for a response that is overdue.
 //
 // A renewal is also a claim. It names the record and its attempt, so a leader that has not handed
 // the record out, or that knew this worker on another connection, can give it the lock. Leaders wait
@@ -41,13 +40,6 @@ const OVERDUE_MS = 250;
 /** With more requests of outcomes in flight than this, later outcomes wait without a limit. */
 const OVERDUE_REQUESTS_MAX = 16;
 
-/** The longest time for which a job with a stored result waits for the outcomes of others. */
-const LINGER_MS = 25;
-/** This many are sent at once. They run again if the leader dies too, since it has not stored their delivery. */
-const LINGERING_JOBS_MAX = 16;
-/** A longer job gains little by that, and the next one may block the event loop. */
-const SHORT_JOB_MS = 100;
-
 const noResult = { errorCode: -1, errorMessage: null, lost: [], removed: [] };
 
 const wantsLock = (job: Job): boolean => !job.isLost || (job.isRemoved && job.keepsPlace);
@@ -65,10 +57,6 @@ export class QueueLocks {
   readonly #whenIdle: (() => void)[] = [];
   #unsent: Outcome[] = [];
   #isSendDue = false;
-  /** Runs while all unsent outcomes may wait. */
-  #linger: Timer | undefined;
-  /** Whether more jobs waited at the last fetch. */
-  #hasMore = false;
   #renewal: Timer | undefined;
   /** When the renewal's timer should fire, by the monotonic clock. */
   #renewalDueMs = Number.POSITIVE_INFINITY;
@@ -115,14 +103,6 @@ export class QueueLocks {
     }
   }
 
-  /** Takes from a fetch's response whether more jobs wait. */
-  setHasMore(hasMore: boolean): void {
-    this.#hasMore = hasMore;
-    if (!hasMore) {
-      this.#endLinger();
-    }
-  }
-
   readonly settle: Settle = (job, { action, delayMs }, done) => {
     const { config, nowMs } = this.#link;
     const giveUpAtMs = nowMs + config.requestTimeoutMs;
@@ -149,23 +129,6 @@ export class QueueLocks {
 
   #enqueue(outcome: Outcome): void {
     this.#unsent.push(outcome);
-    const { hasStoredResult, startedAtMs = 0 } = outcome.job;
-    const { clock } = this.#link.client.runtime;
-    const mayLinger = hasStoredResult && this.#hasMore && this.#unsent.length < LINGERING_JOBS_MAX;
-    if (mayLinger && clock.monotonicMs() - startedAtMs < SHORT_JOB_MS) {
-      this.#linger ??= clock.setTimer(LINGER_MS, () => this.#endLinger(), { keepsAlive: true });
-    } else {
-      this.#sendSoon();
-    }
-  }
-
-  #endLinger(): void {
-    if (this.#linger !== undefined) {
-      this.#sendSoon();
-    }
-  }
-
-  #sendSoon(): void {
     if (!this.#isSendDue) {
       this.#isSendDue = true;
       this.#link.client.runtime.clock.defer(() => this.#send());
@@ -174,7 +137,6 @@ export class QueueLocks {
 
   /** Resolves when all outcomes so far are stored or given up. */
   whenSent(): Promise<void> {
-    this.#endLinger();
     return this.#unsent.length + this.#sendingCount === 0
       ? Promise.resolve()
       : new Promise((resolve) => this.#whenIdle.push(resolve));
@@ -334,8 +296,6 @@ export class QueueLocks {
   #send(): void {
     const byLeader = groupBy(this.#unsent, ({ job }) => this.#link.leaderOf(job.assignedPartition));
     this.#isSendDue = false;
-    this.#linger?.cancel();
-    this.#linger = undefined;
     this.#unsent = [];
     for (const [nodeId, outcomes] of byLeader) {
       if (this.#busy.has(nodeId)) {

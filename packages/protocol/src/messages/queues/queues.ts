@@ -121,7 +121,7 @@ export const queueFetchRequest = withOptional<
   }),
 );
 
-export const queueFetchResponse = withOptional<"hasJobControl" | "waitingRank" | "hasMore">()(
+export const queueFetchResponse = withOptional<"hasJobControl" | "waitingRank">()(
   map({
     /** A lock ends this long after it was taken or renewed. */
     lockMs: milliseconds,
@@ -156,8 +156,6 @@ export const queueFetchResponse = withOptional<"hasJobControl" | "waitingRank" |
     hasJobControl: sparse(boolean, false),
     /** With `ranks`: the lowest one in which records still wait; -1 for none. */
     waitingRank: sparse(int32, -1),
-    /** More records wait for this member, and need no outcome of these to start. */
-    hasMore: sparse(boolean, false),
   }),
 );
 

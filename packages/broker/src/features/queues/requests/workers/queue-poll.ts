@@ -71,15 +71,6 @@ export async function pollQueues(
   }
 }
 
-/** Whether more jobs wait for the member, in a queue that has no limit of running jobs. */
-export function hasUnlimitedWork({ queues }: QueueBroker, poll: QueuePoll): boolean {
-  return poll.partitionNames.some((partitionName) => {
-    const queue = queues.findAt(poll.holder.groupId, partitionName);
-    const { maxRunning, maxRunningPerKey } = queue?.gate.values ?? {};
-    return !maxRunning && !maxRunningPerKey && queue?.hasWorkFor(poll.holder) === true;
-  });
-}
-
 async function takeOrWait(
   broker: QueueBroker,
   poll: QueuePoll,
