@@ -61,8 +61,9 @@ export const describeConfigsResponse = map({
 export const alterConfigsRequest = map({
   resources: array(
     map({
-      /** "topic": nothing else can be changed while a broker runs. */
+      /** "broker" and "cluster" take only the settings that can change while brokers run. */
       type: configResourceType,
+      /** The topic's name; a node's id as text; "" for the cluster. */
       name: text(),
       operations: array(
         tuple({

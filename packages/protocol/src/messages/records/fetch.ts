@@ -130,7 +130,7 @@ export const replicaProgressResponse = map({
 export const listOffsetsRequest = map({
   /** 1: the latest offset is behind the last committed record; 0: it is the high watermark. */
   isolationLevel: optional(integer(0, 1), 0),
-  /** Each partition at most once. */
+  /** A partition may occur several times. The response has one entry for each, in this order. */
   partitions: array(
     withOptional<"fromOffset">()(
       tuple({
