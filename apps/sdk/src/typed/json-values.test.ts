@@ -30,8 +30,6 @@ describe("writing JSON", () => {
     ["an Error", new Error("declined")],
     ["an Error with fields", Object.assign(new TypeError("declined"), { code: 1 })],
     ["an Error of another realm", runInNewContext('new Error("declined")')],
-    ["URLSearchParams", new URLSearchParams("a=1")],
-    ["Headers", new Headers({ a: "1" })],
     ["a Blob", new Blob(["pdf"])],
     ["private fields", new Money()],
     ["inherited private fields", new (class extends Money {})()],
@@ -44,6 +42,18 @@ describe("writing JSON", () => {
   ])("refuses %s, and names its place", (_, field) => {
     const { issues } = refusalOf(() => json().serialize({ a: {}, items: [1, { field }] }));
     expect(issues).toMatchObject([{ path: ["items", "1", "field"] }]);
+  });
+
+  it.each([
+    ["URLSearchParams", new URLSearchParams("a=1")],
+    ["Headers", new Headers({ a: "1" })],
+  ])("refuses %s, unless the runtime gives it a toJSON, as Bun does", (_, field) => {
+    const write = () => json().serialize({ field });
+    if ("toJSON" in field) {
+      expect(JSON.parse(write())).toEqual({ field: { a: "1" } });
+    } else {
+      expect(refusalOf(write).issues).toMatchObject([{ path: ["field"] }]);
+    }
   });
 
   it("refuses undefined in a list", () => {
