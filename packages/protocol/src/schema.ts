@@ -211,6 +211,10 @@ export function optional<T>(inner: Schema<T>, absent: T): Schema<T> {
   return schemaOf(withDefault(inner, absent), { absent });
 }
 
+/** It has a name, so that the declarations spell each body once. */
+export type WithOptional<Body, Name extends keyof Body> = Omit<Body, Name> &
+  Partial<Pick<Body, Name>>;
+
 /**
  * Lets a sender omit the fields that came after the first release of a message. Their names are
  * types, so that no bundle carries them.
@@ -218,9 +222,7 @@ export function optional<T>(inner: Schema<T>, absent: T): Schema<T> {
 // @__NO_SIDE_EFFECTS__
 export const withOptional =
   <Name extends string>() =>
-  <Body extends Record<Name, unknown>>(
-    schema: Schema<Body>,
-  ): Schema<Omit<Body, Name> & Partial<Pick<Body, Name>>> =>
+  <Body extends Record<Name, unknown>>(schema: Schema<Body>): Schema<WithOptional<Body, Name>> =>
     schema as never;
 
 /**
