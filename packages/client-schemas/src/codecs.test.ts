@@ -283,3 +283,8 @@ it.each([
     expect(read(serde as Serde, write(serde as Serde, { f }))).toEqual({ f });
   }
 });
+
+it("names a bigint as the fault in a double", () => {
+  const serde = avro(record([{ name: "f", type: "double" }]));
+  expect(() => write(serde as Serde, { f: 5n })).toThrow("expected a number, got a bigint");
+});

@@ -48,7 +48,9 @@ export function floatOf(given: unknown, origin: Origin): number {
   ) {
     return Number(value);
   }
-  throw mismatch("a number", value);
+  throw typeof value === "bigint"
+    ? new DataError("expected a number, got a bigint")
+    : mismatch("a number", value);
 }
 
 /** Refuses a number that 32 bits would turn into an infinity. */
