@@ -1,32 +1,21 @@
-// npm run bench:peers -- --gaps [--only PATTERN] [--turns 3] [--scale 1] [--seed 1] [--json]
-//
 // The CPU time of each feature through each interface, beside a baseline, at two sizes and sorted by the
 // gap. A baseline is a peer, a library that is called by hand, or Millrace's plain path. All servers sync
-// every write. `--scale` and `--seed` give other inputs, to confirm a gain. Linux, with redis-server.
+// every write. Linux, with redis-server.
 
-import { parseArgs } from "node:util";
 import { round, spread } from "@millrace/tests/statistics";
+import { optionsOrExit, say } from "./flags.js";
 import { commandRows } from "./gaps/commands.js";
 import { copyRows } from "./gaps/copies.js";
 import { httpRows } from "./gaps/http.js";
 import { jobRows } from "./gaps/jobs.js";
 import { keyRows } from "./gaps/keys.js";
+import { parseOptions, USAGE } from "./gaps/options.js";
 import { processingRows } from "./gaps/processing.js";
 import { recordRows } from "./gaps/records.js";
 import { Rig, type Row, type Step } from "./gaps/rig.js";
 
-const { values } = parseArgs({
-  options: {
-    gaps: { type: "boolean" },
-    only: { type: "string", default: "" },
-    turns: { type: "string", default: "3" },
-    scale: { type: "string", default: "1" },
-    seed: { type: "string", default: "1" },
-    json: { type: "boolean", default: false },
-  },
-});
-
-const rig = await Rig.start(Number(values.seed));
+const options = optionsOrExit(parseOptions, USAGE);
+const rig = await Rig.start(options.seed);
 const median = (all: readonly number[]): number => spread(all)?.median ?? Number.NaN;
 
 /** Resolves to the CPU time for one item, in µs. */
@@ -41,7 +30,7 @@ async function timed(step: Step, items: number, { isServerOnly = false }: Row): 
 
 async function turns(row: Row, items: number): Promise<{ micros: number[]; ratios: number[] }> {
   const [micros, ratios]: [number[], number[]] = [[], []];
-  for (let turn = 0; turn < Number(values.turns); turn++) {
+  for (let turn = 0; turn < options.turns; turn++) {
     const own = await timed(row.step, items, row);
     micros.push(own);
     ratios.push(own / (await timed(row.baseline[1], items, row)));
@@ -50,7 +39,7 @@ async function turns(row: Row, items: number): Promise<{ micros: number[]; ratio
 }
 
 async function measure(row: Row): Promise<{ ratio: number; cells: object }> {
-  const items = Math.ceil(row.items * Number(values.scale));
+  const items = Math.ceil(row.items * options.scale);
   // This turn warms both sides up.
   await timed(row.step, items, row);
   await timed(row.baseline[1], items, row);
@@ -68,14 +57,18 @@ async function measure(row: Row): Promise<{ ratio: number; cells: object }> {
   return { ratio, cells };
 }
 
-const wanted = new RegExp(values.only, "i");
-const rows = [jobRows, recordRows, keyRows, processingRows, httpRows, commandRows, copyRows]
-  .flatMap((rowsOf) => rowsOf(rig))
-  .filter(({ name }) => wanted.test(name));
+const makers = [jobRows, recordRows, keyRows, processingRows, httpRows, commandRows, copyRows];
+const all = makers.flatMap((rowsOf) => rowsOf(rig));
+const rows = all.filter(({ name }) => options.only.test(name));
+if (rows.length === 0) {
+  say(`--only matches none of these rows:\n${all.map(({ name }) => name).join("\n")}`);
+  await rig.stop();
+  process.exit(64);
+}
 const results = [];
 try {
   for (const [index, row] of rows.entries()) {
-    console.error(`${index + 1} of ${rows.length}: ${row.name}`);
+    say(`${index + 1} of ${rows.length}: ${row.name}`);
     results.push({ name: row.name, ...(await measure(row)) });
   }
 } finally {
@@ -83,7 +76,7 @@ try {
 }
 results.sort((one, other) => other.ratio - one.ratio);
 const table = Object.fromEntries(results.map(({ cells, name }) => [name, cells]));
-if (values.json) {
+if (options.json) {
   console.log(JSON.stringify(table));
 } else {
   console.table(table);
