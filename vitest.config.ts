@@ -137,7 +137,7 @@ export const common = {
     setupFiles: [source("./vitest.setup.ts")],
     // Transforming the broker's sources takes longer than most of its test files run. CI starts
     // from a fresh clone, where a cache would only be written.
-    experimental: { fsModuleCache: process.env["CI"] !== "true" },
+    fsModuleCache: process.env["CI"] !== "true",
     // No measure of speed: a machine may be busy. It only ends what hangs.
     testTimeout: 120_000,
     hookTimeout: 120_000,

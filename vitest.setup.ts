@@ -3,7 +3,7 @@
 // becomes a test of its own. A failure prints its seed and the smallest counterexample.
 
 import { appendFileSync, readFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, expect } from "vitest";
 
 // This file runs before every test file. A shared process would collect one tester per file.

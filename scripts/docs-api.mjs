@@ -57,7 +57,7 @@ function writeConfig() {
       declarationMap: false,
       tsBuildInfoFile: null,
       rootDir: root,
-      lib: ["ES2023", "ESNext.Disposable", "DOM", "DOM.Iterable"],
+      lib: ["ES2025", "ESNext.Disposable", "DOM", "DOM.Iterable"],
       typeRoots: [join(root, "node_modules/@types")],
       types: ["node"],
       paths: sourcePaths(),

@@ -10,7 +10,7 @@ import { npmCommand } from "./programs.js";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const turbo = join(root, "node_modules", "turbo", "bin", "turbo");
-const nodeWanted = [20, 19];
+const NODE_WANTED = 26;
 // .ci/run names its checkout here after the first step has built it.
 // biome-ignore lint/suspicious/noUndeclaredEnvVars: this script does not run through turbo.
 const isReady = process.env.MILLRACE_READY_CHECKOUT === root;
@@ -23,9 +23,8 @@ function fail(message) {
 }
 
 function checkNode() {
-  const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
-  if (major < nodeWanted[0] || (major === nodeWanted[0] && minor < nodeWanted[1])) {
-    fail(`Node ${nodeWanted.join(".")} or later is needed; this is ${process.versions.node}.`);
+  if (Number.parseInt(process.versions.node, 10) < NODE_WANTED) {
+    fail(`Node ${NODE_WANTED} or later is needed; this is ${process.versions.node}.`);
   }
 }
 

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { silentLogger } from "@millrace/runtime";
 import { type RunningServer, startServer } from "@millrace/server";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { isMillraceError, json, Millrace, text } from "./index.js";
 

@@ -1,5 +1,5 @@
 import { encodeRequest, isMillraceError, MillraceError } from "@millrace/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Admin } from "./admin.js";
 import type { ClusterPort } from "./cluster-port.js";

@@ -9,7 +9,7 @@ import {
   readBatchHeader,
   type WireErrorName,
 } from "@millrace/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Accumulator } from "./batches/accumulator.js";
 import { BatchBuffers } from "./batches/batch-buffers.js";

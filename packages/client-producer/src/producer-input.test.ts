@@ -1,7 +1,7 @@
 // What users of plain JavaScript, and of `any`, hand to `send`. Whatever it is, the call ends, and the producer goes on.
 
 import { isMillraceError } from "@millrace/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { isDefinite } from "./batches/delivery-errors.js";
 import type { ProducerRecord } from "./producer-record.js";

@@ -1,7 +1,7 @@
 // The codecs against avsc and protobufjs, which are independent implementations of the encodings.
 
 import avsc from "avsc";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import protobufjs from "protobufjs";
 import { describe, expect, it } from "vitest";
 import { avro } from "./avro/index.js";

@@ -1,7 +1,7 @@
 // The codecs against avsc and protobufjs, with drawn schemas, drawn values and a drawn later version.
 
 import avsc from "avsc";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import protobufjs from "protobufjs";
 import { expect, it } from "vitest";
 import { avro } from "./avro/index.js";

@@ -1,6 +1,6 @@
 import { decodeCbor, encodeCbor, MillraceError, RecordBatchBuilder } from "@millrace/protocol";
 import { nodeCompute } from "@millrace/runtime/node";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { CommandContext } from "./commands/command.js";
 import { commands } from "./commands/index.js";

@@ -1,5 +1,5 @@
 import { patchBatchPosition, RecordBatchBuilder } from "@millrace/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { replay, type StoredRecord } from "./replay.js";
 import { createModelRuntime } from "./testing/index.js";

@@ -2,7 +2,7 @@
 // what committed, and each answer was given for committed state only.
 
 import { MillraceError } from "@millrace/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { type Coordinator, Shard } from "./index.js";
 import {

@@ -1,14 +1,14 @@
 // Samples the delay of the event loop. Each sample wakes the process, which would be most of an idle
 // broker's CPU time. A loop with little work is therefore sampled less often.
 
-import { type IntervalHistogram, monitorEventLoopDelay } from "node:perf_hooks";
+import { type ELDHistogram, monitorEventLoopDelay } from "node:perf_hooks";
 
 /** The utilization from which a loop counts as busy. */
 const BUSY_FROM = 0.1;
 
 interface Sampler {
   readonly intervalMs: number;
-  readonly histogram: IntervalHistogram;
+  readonly histogram: ELDHistogram;
 }
 
 const samplerOf = (intervalMs: number): Sampler => ({

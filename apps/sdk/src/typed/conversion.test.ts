@@ -1,6 +1,6 @@
 // Serdes keep what they write, or refuse it.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { cbor } from "./cbor-serde.js";

@@ -1,5 +1,5 @@
 import { mergeRanges, rangesOutside } from "@millrace/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { CountedPartitions, OpenLetters } from "./open-letters.js";
 

@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { PassThrough } from "node:stream";
 import { aclCommand, pasteable } from "@millrace/protocol";
 import { printable } from "@millrace/runtime";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { findEntry } from "../catalogue.js";
 import { parseRight } from "../commands/acls/wording.js";

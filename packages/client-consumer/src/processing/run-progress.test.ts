@@ -1,5 +1,5 @@
 import { encodeOffsetProgress } from "@millrace/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { ReadEpochs } from "../partitions/read-epochs.js";
 import { FoundProgress, progressOf } from "./run-progress.js";

@@ -1,5 +1,5 @@
 import { createNodeRuntime } from "@millrace/runtime/node";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { type BulkReceiver, ProducerBatch, type RecordRun } from "../batches/producer-batch.js";
 import { BulkSend } from "./sent-records.js";

@@ -2,7 +2,7 @@
 // drained; leaders write, followers copy, the ISR follows them. Whatever happens, no record that was committed is lost, but
 // by an operator's explicit word.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { minInsyncReplicas, type PartitionImage } from "../image/metadata-image.js";
 import { TestCluster } from "../test-support/cluster.js";

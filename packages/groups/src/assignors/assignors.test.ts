@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { costOfAssignment, leastCost } from "../test-support/best-assignment.js";
 import type { Assignment, Assignor, AssignorInput, AssignorMember } from "./assignor.js";

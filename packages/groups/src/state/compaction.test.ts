@@ -3,7 +3,7 @@
 
 import { Store } from "@millrace/coordinator";
 import { batchHeaders, decodeRecords, RECORD_BATCH_HEADER_BYTES } from "@millrace/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { createGroupMachine } from "../group-machine.js";
 import { brokerWith } from "../test-support/model-broker.js";

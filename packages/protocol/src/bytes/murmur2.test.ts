@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { fromHex, readVectors } from "../test-support/fixtures.js";
 import { murmur2, partitionForKey, partitionForText } from "./murmur2.js";

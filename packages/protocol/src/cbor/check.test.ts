@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { ProtocolError } from "../errors.js";
 import { fromHex, toHex, utf8 } from "../test-support/fixtures.js";

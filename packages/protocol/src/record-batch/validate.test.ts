@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { writeInt32, writeInt64 } from "../bytes/big-endian.js";
 import { isMillraceError, ProtocolError } from "../errors.js";

@@ -3,7 +3,7 @@
 // It calls none of their code, not even `tupleLength`, so that a mistake there cannot pass.
 
 import { Encoder } from "cbor-x/index-no-eval";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { uuidFromBytes, uuidToBytes } from "../bytes/uuid.js";
 import { checkCbor } from "../cbor/check.js";
 import { ProtocolError } from "../errors.js";

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { crc32c as portable } from "../crc32c.js";
 import { type Crc32c, deferredCrc32c, fastestCrc32c } from "./native-crc32c.js";

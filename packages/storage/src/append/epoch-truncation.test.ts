@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { LeaderEpochs } from "../segment/leader-epochs.js";
 import { planEpochTruncation } from "./epoch-truncation.js";

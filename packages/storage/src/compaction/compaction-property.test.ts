@@ -1,5 +1,5 @@
 import { Simulation } from "@millrace/runtime/sim";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { createLog, openManager } from "../testdata/harness.js";
 import {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { KeyHash } from "./key-hash.js";
 import { OFFSET_MAP_SLOT_BYTES, OffsetMap } from "./offset-map.js";

@@ -1,6 +1,6 @@
 import type { FileHandle, ServerRuntime } from "@millrace/runtime";
 import { createSimRuntime } from "@millrace/runtime/sim";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import type { Log, LogManager, LogSlice, StorageConfig } from "../index.js";
 import { Hold } from "../state/hold.js";

@@ -1,5 +1,5 @@
 import { Simulation } from "@millrace/runtime/sim";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { LogManager } from "../log-manager.js";
 import { batchOf, createLog, openManager, valuesOf } from "../testdata/harness.js";

@@ -1,7 +1,7 @@
 // Transactions in a log, held against the plainest account of them, over restarts, power cuts, truncations and compaction.
 
 import { type SimNode, Simulation } from "@millrace/runtime/sim";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import type { LogManager } from "../log-manager.js";
 import { createLog, openManager } from "../testdata/harness.js";

@@ -1,7 +1,7 @@
 import { batchHeaders, RecordBatchBuilder, readBatch } from "@millrace/protocol";
 import type { CompressionCodec, Compute, ServerRuntime } from "@millrace/runtime";
 import { createSimRuntime } from "@millrace/runtime/sim";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
 import type { Log } from "../log/log.js";
 import { parseLogConfig } from "../log-config.js";

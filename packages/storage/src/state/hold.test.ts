@@ -1,5 +1,5 @@
 import { BufferPool } from "@millrace/runtime";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Hold, releaseAll } from "./hold.js";
 

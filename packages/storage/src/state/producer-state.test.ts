@@ -1,5 +1,5 @@
 import { crc32c } from "@millrace/runtime";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { decodeProducerSnapshot, encodeProducerSnapshot } from "./producer-snapshot.js";
 import { ProducerState, type SequencedBatch } from "./producer-state.js";

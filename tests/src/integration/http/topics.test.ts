@@ -1,6 +1,6 @@
 import { request } from "node:http";
 import { createTestBroker } from "@millrace/testing";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Millrace } from "millrace";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { call, events, lines, originOf } from "./api.js";

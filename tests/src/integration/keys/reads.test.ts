@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { text } from "millrace";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";

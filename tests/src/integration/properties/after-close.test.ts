@@ -1,7 +1,7 @@
 import { Consumer } from "@millrace/client-consumer";
 import { ClusterClient } from "@millrace/client-core";
 import type { ServerRuntime } from "@millrace/runtime";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { PlannedProducer, readLog } from "./actors.js";
 import { ClientWorld, topic } from "./client-world.js";

@@ -1,7 +1,7 @@
 import { Consumer } from "@millrace/client-consumer";
 import { Producer } from "@millrace/client-producer";
 import { isMillraceError } from "@millrace/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { ClientWorld, topic } from "./client-world.js";
 import { TrafficCounter } from "./counting-network.js";

@@ -1,7 +1,7 @@
 // What fast-check draws: how many producers, how they send, and what weather they live in.
 
 import type { ProducerOptions } from "@millrace/client-producer";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Hazard, Storm } from "./client-world.js";
 
 export interface ProducerPlan {

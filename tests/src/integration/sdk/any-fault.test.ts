@@ -2,7 +2,7 @@
 // offset that was promised, and in the order of sending for each key.
 
 import { createTestBroker, type TestBroker } from "@millrace/testing";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Producer, RecordMetadata } from "millrace";
 import { describe, expect, it } from "vitest";
 

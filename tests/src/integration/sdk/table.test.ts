@@ -1,5 +1,5 @@
 import { createTestBroker } from "@millrace/testing";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { bytes, Consumer, type Millrace, text } from "millrace";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { z } from "zod";

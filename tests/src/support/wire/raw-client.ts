@@ -50,7 +50,7 @@ export class RawClient {
     socket.on("close", () => {
       this.isClosed = true;
     });
-    socket.on("data", (chunk) => this.#receive(chunk));
+    socket.on("data", (chunk: Buffer) => this.#receive(chunk));
   }
 
   /** A TCP connection on which nothing was said. */

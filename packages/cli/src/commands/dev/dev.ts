@@ -5,7 +5,7 @@ import { developmentConfig } from "@millrace/broker";
 import { Producer } from "@millrace/client-producer";
 import { createPinoLogger, type RunningServer, startServer } from "@millrace/server";
 import { stopChild } from "@millrace/server/internal";
-import spawn from "cross-spawn";
+import { spawn } from "cross-spawn";
 import { CliError, systemErrorCode } from "../../cli-error.js";
 import type { Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";

@@ -19,7 +19,7 @@ interface WithHandle {
   _handle?: { readonly useUserBuffer?: unknown } | null;
 }
 
-interface FromHandle extends SocketConstructorOpts {
+interface FromHandle extends Omit<SocketConstructorOpts, "handle"> {
   /** Private as well: how a server makes its sockets. */
   readonly handle: object;
   readonly onread: OnReadOpts;
@@ -59,7 +59,7 @@ export function ownSocket(
       },
     },
   };
-  const socket = new Socket(fromHandle);
+  const socket = new Socket(fromHandle as SocketConstructorOpts);
   socket.once("close", () => accepted.destroy());
   return socket;
 }

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import * as ws from "ws";
 import { JOIN_BYTES, writeMessage } from "./websocket-frame.js";

@@ -1,5 +1,5 @@
 import avsc from "avsc";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { compare, parse } from "../../test-support/compare.js";
 import { avro } from "./avro.js";

@@ -1,5 +1,5 @@
 import { Ajv } from "ajv";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { compare, compareParsed, normalized, parse } from "../../test-support/compare.js";
 import { jsonSchema } from "./json-schema.js";

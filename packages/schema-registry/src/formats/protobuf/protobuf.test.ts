@@ -1,5 +1,5 @@
 import { finish } from "@millrace/schema-formats";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import protobufjs from "protobufjs";
 import { describe, expect, it } from "vitest";
 import { compare, compareParsed, normalized, parse } from "../../test-support/compare.js";

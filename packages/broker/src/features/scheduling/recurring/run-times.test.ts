@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { firstRunOf, nextRunOf } from "./recurrence.js";
 import { afterRun, firstTimes, rewound } from "./run-times.js";
