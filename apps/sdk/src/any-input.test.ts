@@ -66,22 +66,17 @@ describe("options of any kind", () => {
     const more = ["partitioner", "topics", "partitions", "from", "timeoutMs", "key", "value"];
     const made = fc.constantFrom("client", "producer", "consumer", "admin", "topic");
     await fc.assert(
-      fc.asyncProperty(
-        made,
-        optionsOf(...names, ...more),
-        anything,
-        async (what, options, other) => {
-          try {
-            const child =
-              what === "client"
-                ? new Millrace(options as never)
-                : client[what](...(what === "topic" ? [other, options] : [options]));
-            await child.close?.(other);
-          } catch (error) {
-            ours(error);
-          }
-        },
-      ),
+      fc.property(made, optionsOf(...names, ...more), anything, async (what, options, other) => {
+        try {
+          const child =
+            what === "client"
+              ? new Millrace(options as never)
+              : client[what](...(what === "topic" ? [other, options] : [options]));
+          await child.close?.(other);
+        } catch (error) {
+          ours(error);
+        }
+      }),
       { numRuns: 500 },
     );
     await client.producer().send({ topic: "good", value: "still here" });
@@ -107,7 +102,7 @@ describe("a typed topic", () => {
       value: { serialize: () => next(), deserialize: () => undefined },
     });
     await fc.assert(
-      fc.asyncProperty(anything, fc.boolean(), async (result, isThrown) => {
+      fc.property(anything, fc.boolean(), async (result, isThrown) => {
         next = () => {
           if (isThrown) {
             throw result;

@@ -13,8 +13,8 @@ describe("evenSchedule", () => {
     expect(schedule.dueBy(-1)).toBe(0);
   });
 
-  it("agrees with itself: a record is due from its due time on, and not before", () => {
-    fc.assert(
+  it("agrees with itself: a record is due from its due time on, and not before", async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 20_000 }),
         fc.integer({ min: 0, max: 9_999 }),

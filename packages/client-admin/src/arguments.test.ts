@@ -75,7 +75,7 @@ describe("arguments of the admin", () => {
       fc.array(fc.dictionary(names, value)),
     );
     await fc.assert(
-      fc.asyncProperty(fc.constantFrom(...calls), fc.array(argument), async (run, given) => {
+      fc.property(fc.constantFrom(...calls), fc.array(argument), async (run, given) => {
         const error = await run(given)?.catch((reason: unknown) => reason);
         if (!isMillraceError(error) && error instanceof Error) {
           throw error;

@@ -46,12 +46,12 @@ describe("consumer options", () => {
     expect(() => consumer.seek("t", 0, "first" as never)).toThrow('to: expected "earliest"');
   });
 
-  it("makes a consumer or throws INVALID_CONFIG_VALUE, whatever comes", () => {
+  it("makes a consumer or throws INVALID_CONFIG_VALUE, whatever comes", async () => {
     const value = fc.anything({ withBigInt: true, withDate: true, withMap: true });
     const names = ["topics", "partitions", "from", "onOutOfRange", "maxWaitMs", "checkCrcs"];
     const name = fc.oneof(fc.constantFrom(...names), fc.string());
     const start = fc.constantFrom({ topics: "t" }, { partitions: [{ topic: "t", partition: 0 }] });
-    fc.assert(
+    await fc.assert(
       fc.property(start, fc.dictionary(name, value), (good, others) => {
         try {
           expect(consumerWith({ ...good, ...others }).partitions()).toEqual([]);

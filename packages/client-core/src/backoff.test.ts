@@ -9,8 +9,8 @@ const randomOf = (float: number) => ({
 });
 
 describe("Backoff", () => {
-  it("stays between half of the cap and the cap, at every attempt", () => {
-    fc.assert(
+  it("stays between half of the cap and the cap, at every attempt", async () => {
+    await fc.assert(
       fc.property(
         fc.nat(5000),
         fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }),

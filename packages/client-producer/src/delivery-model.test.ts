@@ -373,8 +373,8 @@ function check(world: World): void {
 }
 
 describe("delivery against a model broker", () => {
-  it("never loses, repeats or reorders, and never lies, whatever the network does", () => {
-    fc.assert(
+  it("never loses, repeats or reorders, and never lies, whatever the network does", async () => {
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 5, maxLength: 80 }), (steps) => {
         const world = new World();
         for (const action of steps) {
@@ -391,14 +391,14 @@ describe("delivery against a model broker", () => {
     );
   });
 
-  it("acknowledges everything when only answers and requests get lost", () => {
+  it("acknowledges everything when only answers and requests get lost", async () => {
     const lossy = fc.constantFrom<Fate>("answered", "requestLost", "answerLost", "refusedForNow");
     const lossyStep = fc.oneof(
       fc.record({ type: fc.constant("send" as const), count: fc.integer({ min: 1, max: 4 }) }),
       fc.record({ type: fc.constant("deliver" as const), index: fc.nat({ max: 4 }), fate: lossy }),
       fc.record({ type: fc.constant("failover" as const), dropped: fc.nat({ max: 4 }) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(lossyStep, { minLength: 5, maxLength: 80 }), (steps) => {
         const world = new World();
         for (const action of steps) {

@@ -163,7 +163,7 @@ describe("the producer", () => {
 
   it("answers whatever send is given, and then still delivers a good record", async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.oneof(input, fc.array(input)), { maxLength: 5 }),
         fc.oneof({ weight: 3, arbitrary: fc.constant(undefined) }, anything),
         async (inputs, options) => {

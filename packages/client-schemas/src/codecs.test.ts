@@ -29,8 +29,8 @@ function faultOf(work: () => unknown): string {
   throw new Error("it was accepted");
 }
 
-function expectOnlyDataErrors(serde: Serde): void {
-  fc.assert(
+async function expectOnlyDataErrors(serde: Serde): Promise<void> {
+  await fc.assert(
     fc.property(fc.uint8Array(), (bytes) => {
       try {
         read(serde, bytes);
@@ -53,7 +53,7 @@ describe("avro", () => {
   ]);
   const serde = avro(schema);
 
-  it("writes the bytes that avsc writes, and reads them", () => {
+  it("writes the bytes that avsc writes, and reads them", async () => {
     const type = avsc.Type.forSchema(schema as never);
     const values = fc.record({
       int: fc.integer(),
@@ -63,7 +63,7 @@ describe("avro", () => {
       kind: fc.constantFrom("A", "B"),
       tags: fc.dictionary(fc.stringMatching(/^[a-z]{1,4}$/), fc.array(fc.boolean())),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(values, (value) => {
         const bytes = type.toBuffer({ ...value, next: { ...value, next: null } });
         expect(Buffer.from(write(serde, { ...value, next: value }))).toEqual(bytes);
@@ -73,9 +73,9 @@ describe("avro", () => {
     );
   });
 
-  it("keeps every long, and refuses a number that is already rounded", () => {
+  it("keeps every long, and refuses a number that is already rounded", async () => {
     const longs = avro("long");
-    fc.assert(fc.property(long, (value) => read(longs, write(longs, value)) === value));
+    await fc.assert(fc.property(long, (value) => read(longs, write(longs, value)) === value));
     faultOf(() => write(longs, 2 ** 53));
     faultOf(() => write(longs, 2n ** 63n));
   });
@@ -138,8 +138,8 @@ describe("avro", () => {
     faultOf(() => write(lax, {}));
   });
 
-  it("refuses arbitrary bytes, and a count that the data cannot hold", () => {
-    expectOnlyDataErrors(serde);
+  it("refuses arbitrary bytes, and a count that the data cannot hold", async () => {
+    await expectOnlyDataErrors(serde);
     faultOf(() => read(avro({ type: "array", items: "null" }), write(avro("long"), 2 ** 40)));
   });
 });
@@ -157,7 +157,7 @@ describe("protobuf", () => {
     }`;
   const serde = protobuf(schema, { message: "shop.Order" });
 
-  it("exchanges messages with protobufjs", () => {
+  it("exchanges messages with protobufjs", async () => {
     const root = protobufjs.Root.fromJSON(
       protobufjs.common.get("google/protobuf/timestamp.proto") ?? {},
     );
@@ -176,7 +176,7 @@ describe("protobuf", () => {
       card: text,
       at: fc.record({ seconds: long, nanos: fc.nat() }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(values, (value) => {
         const message = type.decode(write(serde, value));
         expect(type.toObject(message, { longs: String, defaults: true })["id"]).toBe(`${value.id}`);
@@ -222,10 +222,10 @@ describe("protobuf", () => {
     }
   });
 
-  it("refuses wrong values and arbitrary bytes", () => {
+  it("refuses wrong values and arbitrary bytes", async () => {
     expect(faultOf(() => write(serde, { lines: [{ count: 2 ** 31 }] }))).toBe("lines.0.count");
     expect(faultOf(() => write(serde, { card: "", cash: 1 }))).toBe("cash");
-    expectOnlyDataErrors(serde);
+    await expectOnlyDataErrors(serde);
   });
 });
 

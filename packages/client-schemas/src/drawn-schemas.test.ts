@@ -89,11 +89,11 @@ const { record: avroRecords } = fc.letrec((tie) => ({
   ),
 }));
 
-it("writes Avro as avsc does, and resolves it to a later schema as avsc does", () => {
+it("writes Avro as avsc does, and resolves it to a later schema as avsc does", async () => {
   const cases = avroRecords.chain(({ later, type, value }) =>
     value.map((drawn) => ({ later, type, value: drawn })),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(cases, ({ later, type, value }) => {
       const [ours, theirs, theirLater] = [avro(type), type, later].map((each, index) =>
         index === 0 ? each : avsc.Type.forSchema(each, { wrapUnions: false }),
@@ -148,7 +148,7 @@ function protoFile(messages) {
   return file;
 }
 
-it("exchanges Protobuf with protobufjs, also for a later schema", () => {
+it("exchanges Protobuf with protobufjs, also for a later schema", async () => {
   const field = fc.tuple(
     fc.constantFrom(...protoScalars),
     fc.constantFrom(...protoForms),
@@ -158,7 +158,7 @@ it("exchanges Protobuf with protobufjs, also for a later schema", () => {
     .tuple(fc.array(field, { maxLength: 6 }), fc.array(field, { maxLength: 6 }))
     .map(protoFile)
     .chain((file) => file.value.map((value) => ({ ...file, value })));
-  fc.assert(
+  await fc.assert(
     fc.property(cases, ({ later, schema, value }) => {
       const ours = protobuf(schema);
       const written = write(ours, value);

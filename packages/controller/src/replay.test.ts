@@ -154,8 +154,8 @@ function batchOf(records: readonly MetadataRecord[]): Uint8Array {
 }
 
 describe("the metadata log", () => {
-  it("replayed from its bytes gives the image that the commands made", () => {
-    fc.assert(
+  it("replayed from its bytes gives the image that the commands made", async () => {
+    await fc.assert(
       fc.property(fc.array(command, { maxLength: 25 }), (list) => {
         const live = emptyImage();
         const given = context();
@@ -181,8 +181,8 @@ describe("the metadata log", () => {
     );
   });
 
-  it("written as a snapshot gives the image of that moment, whatever happens while it is written", () => {
-    fc.assert(
+  it("written as a snapshot gives the image of that moment, whatever happens while it is written", async () => {
+    await fc.assert(
       fc.property(fc.array(command, { maxLength: 25 }), fc.nat(25), (list, at) => {
         const image = emptyImage();
         const given = context();
@@ -215,8 +215,8 @@ describe("the metadata log", () => {
     );
   });
 
-  it("names every topic both by id and by name, and counts all partitions", () => {
-    fc.assert(
+  it("names every topic both by id and by name, and counts all partitions", async () => {
+    await fc.assert(
       fc.property(fc.array(command, { maxLength: 25 }), (list) => {
         const image = emptyImage();
         const given = context();

@@ -35,7 +35,7 @@ async function replayed(batches, isCompacted: boolean): Promise<StoredRecord[]> 
 
 it("replays only the newest record of each key of a compacted log, in order", () =>
   fc.assert(
-    fc.asyncProperty(log, async (batches) => {
+    fc.property(log, async (batches) => {
       const all = await replayed(batches, false);
       const keys = all.map(({ key }) => key && String(key));
       const newest = all.filter((_, at) => keys[at] === null || keys.lastIndexOf(keys[at]) === at);

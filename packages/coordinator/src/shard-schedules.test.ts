@@ -175,7 +175,7 @@ class World {
 
 it("keeps the state of what committed, and answers for nothing else", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(event, { maxLength: 60 }), async (events) => {
+    fc.property(fc.array(event, { maxLength: 60 }), async (events) => {
       const world = new World();
       await world.lead();
       for (const next of events) {

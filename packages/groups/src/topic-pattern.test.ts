@@ -21,10 +21,10 @@ describe("topic patterns", () => {
     expect(matchesTopicPattern(pattern, topic)).toBe(isMatch);
   });
 
-  it("match what the regular expression would", () => {
+  it("match what the regular expression would", async () => {
     const text = (letters: string) =>
       fc.string({ unit: fc.constantFrom(...letters), maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(text("ab*?"), text("ab"), (pattern, topic) => {
         const source = pattern.replaceAll("*", ".*").replaceAll("?", ".");
         expect(matchesTopicPattern(pattern, topic)).toBe(new RegExp(`^${source}$`).test(topic));

@@ -120,10 +120,10 @@ describe("a request frame", () => {
     }
   });
 
-  it("made of arbitrary bytes gives a frame or a ProtocolError", () => {
+  it("made of arbitrary bytes gives a frame or a ProtocolError", async () => {
     const message = join(produceFrame([new Uint8Array(10)]));
     const mutated = fc.array(fc.tuple(fc.nat(message.length - 1), fc.nat(255)), { maxLength: 4 });
-    fc.assert(
+    await fc.assert(
       fc.property(mutated, (changes) => {
         const bytes = message.slice();
         for (const [at, value] of changes) {

@@ -27,9 +27,9 @@ describe("crc32c", () => {
     expect(crc32c(command)).toBe(0xd9963a56);
   });
 
-  it("agrees with a bitwise reference at every length, alignment and seed", () => {
+  it("agrees with a bitwise reference at every length, alignment and seed", async () => {
     const input = fc.tuple(fc.uint8Array({ maxLength: 300 }), fc.nat(8), fc.nat(0xffff_ffff));
-    fc.assert(
+    await fc.assert(
       fc.property(input, ([bytes, shift, seed]) => {
         const shifted = new Uint8Array(bytes.length + shift);
         shifted.set(bytes, shift);

@@ -13,13 +13,13 @@ it.each([
   ["no Buffer", fastestDecode(undefined)],
   ["a Buffer that refuses plain arrays", fastestDecode(throwing)],
   ["a Buffer that decodes otherwise", fastestDecode(() => "")],
-])("decodes like a TextDecoder, with %s", (_, decode) => {
+])("decodes like a TextDecoder, with %s", async (_, decode) => {
   const piece = fc.oneof(
     fc.uint8Array({ maxLength: 4 }),
     fc.constant(Uint8Array.of(0xef, 0xbb, 0xbf)),
     fc.string({ unit: "binary" }).map((text) => new TextEncoder().encode(text)),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece), fc.nat(), fc.nat(), (pieces, one, other) => {
       const bytes = Uint8Array.from([0, ...pieces.flatMap((each) => [...each])]).subarray(1);
       const [start, end] = [one, other].map((at) => at % (bytes.length + 1)).sort((a, b) => a - b);

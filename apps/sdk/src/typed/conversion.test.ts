@@ -16,7 +16,7 @@ function roundTrip<In, Out>(serde: Serde<In, Out>, value: In): Out {
 describe("cbor()", () => {
   const serde = cbor<unknown>();
 
-  it("keeps dates, maps, sets, big integers and bytes, nested in any way", () => {
+  it("keeps dates, maps, sets, big integers and bytes, nested in any way", async () => {
     const { value } = fc.letrec((tie) => ({
       value: fc.oneof(
         { maxDepth: 3 },
@@ -40,7 +40,7 @@ describe("cbor()", () => {
         fc.record({ a: tie("value"), b: tie("value") }, { noNullPrototype: true }),
       ),
     }));
-    fc.assert(
+    await fc.assert(
       fc.property(value, (data) => {
         expect(roundTrip(serde, data)).toEqual(data);
       }),

@@ -12,8 +12,8 @@ const state = fc.record({
   finished: fc.uniqueArray(fc.nat(45), { maxLength: 12 }),
 });
 
-it("counts as a fresh read does, however the log and the marks have changed", () => {
-  fc.assert(
+it("counts as a fresh read does, however the log and the marks have changed", async () => {
+  await fc.assert(
     fc.property(fc.array(state, { minLength: 1 }), (states) => {
       const letters = new OpenLetters();
       for (const { end, finished, start } of states.flatMap((it) => [

@@ -53,7 +53,7 @@ describe.runIf(printsForSh).each([
 ])("in %s", (shell, text) => {
   /** Draws all cases first, so that one shell runs them. */
   async function check(cases, print, verify) {
-    const drawn = fc.sample(cases, 150);
+    const drawn = await fc.sample(cases, { numRuns: 150 });
     const commands = drawn.map(print);
     // The CLI escapes control characters in what it prints, which must change no command.
     expect(commands.map(escapeControls)).toEqual(commands);
@@ -111,8 +111,8 @@ it.runIf(printsForSh).each([printable, JSON.stringify])(
   },
 );
 
-it("a narrow terminal breaks no command, and loses no text", () => {
-  fc.assert(
+it("a narrow terminal breaks no command, and loses no text", async () => {
+  await fc.assert(
     fc.property(textOf(syntax), (name) => {
       const command = pasteable`millrace acls add ${name} read group:${name}`;
       for (const text of [`it's so: ${command}`, `do (${command}) now`, `\`${command}\`  does`]) {

@@ -51,7 +51,7 @@ function isTrue(
 
 it("says the truth about every partition, and reads all once the trouble is over", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 12 }), (steps) =>
+    fc.property(fc.array(step, { maxLength: 12 }), (steps) =>
       inTime({}, async ({ cluster, consumer, sleep }) => {
         cluster.partitions.push(new Partition());
         const read: string[] = [];

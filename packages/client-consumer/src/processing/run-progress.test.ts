@@ -35,9 +35,9 @@ it("keeps the rest of a range in which the processed position stands", () => {
   expect(progressOf(at(15), [], found).done).toEqual([{ open: 0, done: 15 }]);
 });
 
-it("forgets nothing, however much each of a row of members took in before it ended", () => {
+it("forgets nothing, however much each of a row of members took in before it ended", async () => {
   const member = fc.record({ taken: fc.nat(30), finished: fc.array(fc.nat(29)) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(member, { minLength: 1, maxLength: 6 }), (members) => {
       const done = new Set<number>();
       let start = 0;

@@ -253,10 +253,10 @@ describe("run", () => {
       }),
       concurrency: fc.integer({ min: 1, max: 5 }),
       orderBy: fc.constantFrom("key" as const, "partition" as const),
-      picks: fc.infiniteStream(fc.nat(100)),
+      picks: fc.iterator(fc.nat(100)),
     });
     await fc.assert(
-      fc.asyncProperty(scene, async ({ batches, concurrency, orderBy, picks }) => {
+      fc.property(scene, async ({ batches, concurrency, orderBy, picks }) => {
         const { cluster, consumer } = create();
         cluster.partitions.push(new Partition());
         for (const [index, values] of batches.entries()) {

@@ -71,13 +71,13 @@ describe("CreditQueue", () => {
     expect(queue.takeAll().map(({ id }) => id)).toEqual([2]);
   });
 
-  it("keeps within its limits, in order, and serves everyone, under any history", () => {
+  it("keeps within its limits, in order, and serves everyone, under any history", async () => {
     const step = fc.oneof(
       fc.record({ type: fc.constant("add" as const), sizeBytes: fc.nat(150) }),
       fc.record({ type: fc.constant("answer" as const), index: fc.nat(20) }),
       fc.record({ type: fc.constant("giveUp" as const), index: fc.nat(20) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(step, { maxLength: 200 }),
         fc.integer({ min: 1, max: 5 }),

@@ -8,7 +8,7 @@ const bytes = fc.option(fc.oneof(fc.uint8Array(), fc.string({ unit: "binary" }).
 const place = { topic: "t", offset: 7 };
 
 describe("the record format", () => {
-  it("keeps any record, on one line", () => {
+  it("keeps any record, on one line", async () => {
     const record = fc.record({
       partition: fc.nat(),
       timestamp: fc.oneof(fc.constant(-1), fc.maxSafeNat()),
@@ -16,7 +16,7 @@ describe("the record format", () => {
       value: bytes,
       headers: fc.array(fc.record({ key: fc.string({ unit: "binary" }), value: bytes })),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(record, (given) => {
         const line = encodeRecordLine({ ...place, ...given });
         expect(line).not.toMatch(/[\r\n]/);

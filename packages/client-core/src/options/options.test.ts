@@ -107,7 +107,7 @@ describe("readOptions", () => {
     expect(() => read({ signal })).toThrow("INVALID_CONFIG_VALUE: signal: reading it failed");
   });
 
-  it("returns a configuration or throws a MillraceError, whatever comes", () => {
+  it("returns a configuration or throws a MillraceError, whatever comes", async () => {
     const value = fc.anything({
       withBigInt: true,
       withDate: true,
@@ -115,7 +115,7 @@ describe("readOptions", () => {
       withSparseArray: true,
     });
     const name = fc.oneof(fc.constantFrom(...Object.keys(table), "__proto__"), fc.string());
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(value, fc.dictionary(name, value)), (options) => {
         try {
           const { acks, lingerMs, maxInFlight } = read(options);

@@ -29,9 +29,9 @@ describe("BatchBuffers", () => {
     }
   });
 
-  it("gives neither too small nor far too large a buffer, whatever was given", () => {
+  it("gives neither too small nor far too large a buffer, whatever was given", async () => {
     const sizes = fc.array(fc.integer({ min: 8, max: 300 * KIB }), { maxLength: 40 });
-    fc.assert(
+    await fc.assert(
       fc.property(sizes, sizes, (given, asked) => {
         const buffers = new BatchBuffers(1024 * KIB);
         for (const size of given) {
@@ -46,11 +46,11 @@ describe("BatchBuffers", () => {
     );
   });
 
-  it("never has a buffer given out twice, and counts what it keeps", () => {
+  it("never has a buffer given out twice, and counts what it keeps", async () => {
     const steps = fc.array(
       fc.record({ isTake: fc.boolean(), bytes: fc.integer({ min: 400, max: 64 * KIB }) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (all) => {
         const maxBytes = 100 * KIB;
         const buffers = new BatchBuffers(maxBytes);

@@ -19,7 +19,7 @@ function splitDown(batch: ProducerBatch, depth: number): readonly ProducerBatch[
 describe("records sent with one call", () => {
   it("have their own batch's metadata, however they were dealt out and split", async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.nat({ max: 3 }), { minLength: 1, maxLength: 60 }),
         fc.nat({ max: 3 }),
         async (partitions, depth) => {

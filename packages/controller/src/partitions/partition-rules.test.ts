@@ -283,13 +283,13 @@ function apply(model: Model, { name, value }: { name: string; value: unknown }):
   model.run(actions[name] as () => void);
 }
 
-it("loses no committed record, whatever happens to the brokers (Jepsen: RabbitMQ)", () => {
+it("loses no committed record, whatever happens to the brokers (Jepsen: RabbitMQ)", async () => {
   let elections = 0;
   let losses = 0;
   let committed = 0;
   let rescues = 0;
   const flushes = fc.constantFrom("sync", "os");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 3 }), flushes, steps, (replicas, flush, schedule) => {
       const model = new Model(replicas, flush);
       for (const item of schedule) {

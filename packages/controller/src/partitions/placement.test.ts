@@ -36,8 +36,8 @@ const shape = fc
   }));
 
 describe("the placement of replicas", () => {
-  it("gives every partition distinct brokers, and every broker as many to lead", () => {
-    fc.assert(
+  it("gives every partition distinct brokers, and every broker as many to lead", async () => {
+    await fc.assert(
       fc.property(shape, ({ brokers, partitions, factor }) => {
         const all = placed(imageOf(Array(brokers).fill(null)), partitions, factor);
         for (const replicas of all) {
@@ -50,9 +50,9 @@ describe("the placement of replicas", () => {
     );
   });
 
-  it("spreads each partition over as many racks as there are", () => {
+  it("spreads each partition over as many racks as there are", async () => {
     const racks = fc.array(fc.constantFrom("a", "b", "c", "d"), { minLength: 1, maxLength: 9 });
-    fc.assert(
+    await fc.assert(
       fc.property(racks, fc.integer({ min: 1, max: 4 }), (names, factor) => {
         const replicas = Math.min(factor, names.length);
         const wanted = Math.min(replicas, new Set(names).size);

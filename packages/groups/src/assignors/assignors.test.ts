@@ -78,8 +78,8 @@ function expectComplete(
 }
 
 describe.each(["uniform", "range", "roundrobin"])("%s", (name) => {
-  it("gives each partition to one member that wants it, in whatever order they come", () => {
-    fc.assert(
+  it("gives each partition to one member that wants it, in whatever order they come", async () => {
+    await fc.assert(
       fc.property(situations, (input) => {
         const assignment = assign(name, input);
         expectComplete(input, assignment);
@@ -110,8 +110,8 @@ describe.each(["uniform", "range", "roundrobin"])("%s", (name) => {
 });
 
 describe("uniform", () => {
-  it("is as even as any assignment can be, and then moves as little as possible", () => {
-    fc.assert(
+  it("is as even as any assignment can be, and then moves as little as possible", async () => {
+    await fc.assert(
       fc.property(situations, (input) => {
         expect(costOfAssignment(input, assign("uniform", input))).toEqual(leastCost(input));
       }),
@@ -119,8 +119,8 @@ describe("uniform", () => {
     );
   });
 
-  it("changes nothing when nothing changed", () => {
-    fc.assert(
+  it("changes nothing when nothing changed", async () => {
+    await fc.assert(
       fc.property(situations, (input) => {
         const before = assign("uniform", input);
         const members = input.members.map((each) => ({

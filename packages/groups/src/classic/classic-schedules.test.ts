@@ -97,7 +97,7 @@ it("finds together again after any schedule", async () => {
   );
   const schedule = fc.array(fc.tuple(deed, fc.nat(3)), { minLength: 10, maxLength: 60 });
   await fc.assert(
-    fc.asyncProperty(schedule, async (steps) => {
+    fc.property(schedule, async (steps) => {
       let broker = await brokerWith({ a: 4 }, { config });
       const clients = Array.from({ length: 4 }, () => new Client(broker));
       for (const [what, index] of steps) {

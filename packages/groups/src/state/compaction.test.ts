@@ -70,8 +70,8 @@ it("gives the same state whichever records compaction has removed already", asyn
   const isLast = (index: number): boolean => keys.lastIndexOf(keys[index] ?? "") === index;
   const whole = load(records);
   expect(records.length).toBeGreaterThan(30);
-  fc.assert(
-    fc.property(fc.infiniteStream(fc.boolean()), (isStillThere) => {
+  await fc.assert(
+    fc.property(fc.iterator(fc.boolean()), (isStillThere) => {
       const left = records.filter(
         (_, index) => isLast(index) || isStillThere.next().value === true,
       );

@@ -23,10 +23,10 @@ describe("murmur2", () => {
   });
 });
 
-it("gives a text the partition of its UTF-8, whatever text came before", () => {
+it("gives a text the partition of its UTF-8, whatever text came before", async () => {
   const anyUnit = fc.nat(0xffff).map((unit) => String.fromCharCode(unit));
   const texts = fc.oneof(fc.string(), fc.string({ unit: anyUnit, maxLength: 700, size: "max" }));
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (text) => {
       expect(partitionForText(text, 1_000_003)).toBe(
         partitionForKey(new TextEncoder().encode(text), 1_000_003),

@@ -196,14 +196,14 @@ describe("checkCbor", () => {
     expect(touched).toBe(5);
   });
 
-  it("meets arbitrary bytes with a verdict, and cbor-x reads all that it accepts", () => {
+  it("meets arbitrary bytes with a verdict, and cbor-x reads all that it accepts", async () => {
     // Bytes from which deep and odd structures are likely.
     const token = fc.constantFrom(
       ...[0x00, 0x17, 0x18, 0x19, 0x1a, 0x1b, 0x20, 0x3b, 0x40, 0x41, 0x5b, 0x60, 0x61, 0x62, 0x78],
       ...[0x80, 0x81, 0x82, 0x9b, 0x9f, 0xa0, 0xa1, 0xa2, 0xbb, 0xc0, 0xf4, 0xf6, 0xf7, 0xf9, 0xff],
     );
     const soup = fc.array(fc.oneof(token, fc.nat(255)), { maxLength: 60 });
-    fc.assert(
+    await fc.assert(
       fc.property(soup, (numbers) => {
         const hex = toHex(Uint8Array.from(numbers));
         if (problem(hex) === "accepted") {
@@ -214,7 +214,7 @@ describe("checkCbor", () => {
     );
   });
 
-  it("accepts whatever the codec writes of plain values, and gives them back", () => {
+  it("accepts whatever the codec writes of plain values, and gives them back", async () => {
     const leaf = fc.oneof(
       fc.integer({ min: -(2 ** 31), max: 2 ** 31 }),
       fc.boolean(),
@@ -232,7 +232,7 @@ describe("checkCbor", () => {
         }),
       ),
     }));
-    fc.assert(
+    await fc.assert(
       fc.property(tree, (value) => {
         fc.pre(!/__proto__|constructor|prototype/.test(JSON.stringify(value)));
         expect(decodeCbor(encodeCbor(value))).toEqual(value);

@@ -43,9 +43,9 @@ function verdict(read: () => unknown): unknown {
 }
 
 describe("schemas, and the direct and sliced paths derived from them, agree with a plain model on cbor-x", () => {
-  it.each(schemas)("%s: any value, and bytes that are nearly right", (_, schema) => {
+  it.each(schemas)("%s: any value, and bytes that are nearly right", async (_, schema) => {
     const changes = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 3 });
-    fc.assert(
+    await fc.assert(
       fc.property(anyValueOf(schema), changes, (value, changed) => {
         const bytes = encodeCbor(value, schema);
         expect(toHex(bytes)).toBe(toHex(referenceEncode(schema, value)));

@@ -55,9 +55,9 @@ describe("RecordWalker", () => {
     expect(end).toBe(payloadOf(bytes).length);
   });
 
-  it("meets arbitrary bytes with CORRUPT_MESSAGE, and ends", () => {
+  it("meets arbitrary bytes with CORRUPT_MESSAGE, and ends", async () => {
     const header = readBatchHeader(batch());
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), fc.nat(40), (payload, recordCount) => {
         const walker = new RecordWalker({ ...header, recordCount, lastOffset: 140 }, payload);
         try {
@@ -100,8 +100,8 @@ describe("a batch of which records went", () => {
     expect(only).toMatchObject({ offset: 101, timestamp: 4_000, value: null });
   });
 
-  it("has its delete horizon in place of the base timestamp, and the same timestamps", () => {
-    fc.assert(
+  it("has its delete horizon in place of the base timestamp, and the same timestamps", async () => {
+    await fc.assert(
       fc.property(fc.nat(2 ** 42), (horizon) => {
         const bytes = batch();
         const header = readBatchHeader(bytes);

@@ -54,8 +54,8 @@ function plain(source: RecordInput | DecodedRecord): unknown {
 }
 
 describe("encoding and decoding a batch", () => {
-  it("gives back every record, at every initial buffer size, and passes the broker's checks", () => {
-    fc.assert(
+  it("gives back every record, at every initial buffer size, and passes the broker's checks", async () => {
+    await fc.assert(
       fc.property(records, fc.integer({ min: 0, max: 300 }), (inputs, initialBytes) => {
         const bytes = build(inputs, initialBytes);
         const batch = readBatch(bytes, 0, options) as RecordBatch;
@@ -70,8 +70,8 @@ describe("encoding and decoding a batch", () => {
     );
   });
 
-  it("never adds more bytes than estimateBytes announced", () => {
-    fc.assert(
+  it("never adds more bytes than estimateBytes announced", async () => {
+    await fc.assert(
       fc.property(records, (inputs) => {
         const builder = new RecordBatchBuilder();
         for (const input of inputs) {
@@ -235,10 +235,10 @@ describe("batchHeaders", () => {
   });
 });
 
-it("finds the last header of a name without the others", () => {
+it("finds the last header of a name without the others", async () => {
   const names = fc.constantFrom("a", "ab", "é", "");
   const named = fc.array(fc.record({ key: names, value: fc.option(text) }));
-  fc.assert(
+  await fc.assert(
     fc.property(named, names, (headers, name) => {
       const bytes = build([{ key: null, value: null, timestamp: 1, headers }]);
       visitRecords(readBatch(bytes, 0, options) as RecordBatch, undefined, (at) => {
@@ -250,8 +250,8 @@ it("finds the last header of a name without the others", () => {
   );
 });
 
-it("visits the records at chosen offsets, and no others", () => {
-  fc.assert(
+it("visits the records at chosen offsets, and no others", async () => {
+  await fc.assert(
     fc.property(records, fc.array(fc.integer({ min: -2, max: 25 })), (inputs, drawn) => {
       const batch = readBatch(build(inputs), 0, options) as RecordBatch;
       const offsets = drawn.sort((one, other) => one - other);

@@ -240,9 +240,9 @@ describe("validateProducedBatch", () => {
     expect(() => short.advance(1)).toThrow(ProtocolError);
   });
 
-  it("meets arbitrary bytes with a ProtocolError, whatever the CRC says", () => {
+  it("meets arbitrary bytes with a ProtocolError, whatever the CRC says", async () => {
     const trusting = { ...compute, crc32c: () => 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 120 }), (payload) => {
         const bytes = new Uint8Array(61 + payload.length);
         bytes.set(batch().subarray(0, 57));
@@ -259,9 +259,9 @@ describe("validateProducedBatch", () => {
 });
 
 describe("lazy decoding of damaged records", () => {
-  it("throws CORRUPT_MESSAGE and nothing else, and ends", () => {
+  it("throws CORRUPT_MESSAGE and nothing else, and ends", async () => {
     const header = readBatchHeader(batch());
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), fc.nat(40), (payload, recordCount) => {
         const damaged = new RecordBatch({ ...header, recordCount, lastOffset: 40 }, payload);
         try {

@@ -30,8 +30,8 @@ function referenceEncoding(value: number): string {
 }
 
 describe("varints", () => {
-  it("are written as a reference with bigints writes them, at the size announced", () => {
-    fc.assert(
+  it("are written as a reference with bigints writes them, at the size announced", async () => {
+    await fc.assert(
       fc.property(safe, (value) => {
         const bytes = new Uint8Array(12);
         const end = writeVarint(bytes, 1, value);
@@ -42,8 +42,8 @@ describe("varints", () => {
     );
   });
 
-  it("read back as written, as 64-bit values and where they fit as 32-bit ones", () => {
-    fc.assert(
+  it("read back as written, as 64-bit values and where they fit as 32-bit ones", async () => {
+    await fc.assert(
       fc.property(safe, (value) => {
         const reader = read(referenceEncoding(value));
         const isReadable = zigzag(value) <= BigInt(Number.MAX_SAFE_INTEGER);

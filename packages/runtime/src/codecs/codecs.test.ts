@@ -56,8 +56,8 @@ const codecs = [
 ];
 
 describe.each(codecs)("$name", ({ compress, decompress }) => {
-  it("brings back any content, and counts it to the byte", () => {
-    fc.assert(
+  it("brings back any content, and counts it to the byte", async () => {
+    await fc.assert(
       fc.property(content, (bytes) => {
         const packed = compress(bytes);
         expect(decompress(packed, bytes.length)).toEqual(bytes);
@@ -71,8 +71,8 @@ describe.each(codecs)("$name", ({ compress, decompress }) => {
     );
   });
 
-  it("answers any bytes with bounded content or an error of its own", () => {
-    fc.assert(
+  it("answers any bytes with bounded content or an error of its own", async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 400 }),
         fc.array(fc.tuple(fc.nat(399), fc.nat(255)), { maxLength: 6 }),
@@ -248,7 +248,7 @@ describe("zstd in JavaScript", () => {
 
   it("brings back what the reference implementation wrote, at any level", async () => {
     const compress = await loadZstdCompressor();
-    fc.assert(
+    await fc.assert(
       fc.property(content, fc.constantFrom(1, 3, 9, 19), (bytes, level) => {
         expect(decompressZstd(compress(bytes, level), bytes.length)).toEqual(bytes);
       }),
@@ -262,7 +262,7 @@ describe("zstd in JavaScript", () => {
       minLength: 2,
       maxLength: 400,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(words, fc.nat(), fc.constantFrom(1, 3, 7, 12, 19), (list, seed, level) => {
         let state = seed;
         const parts: string[] = [];
@@ -285,7 +285,7 @@ describe("zstd in JavaScript", () => {
     const packed = [1, 9, 19].map((level) =>
       compress(text("to and fro, and 1234567 more; ".repeat(40)), level),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.constantFrom(...packed),
         fc.array(fc.tuple(fc.nat(150), fc.nat(255)), { minLength: 1, maxLength: 4 }),
@@ -367,8 +367,8 @@ describe("ByteCopier", () => {
 });
 
 describe("Kafka's framing", () => {
-  it("takes every LZ4 frame that Millrace writes", () => {
-    fc.assert(
+  it("takes every LZ4 frame that Millrace writes", async () => {
+    await fc.assert(
       fc.property(content, (bytes) => {
         expect(kafkaFramingProblem("lz4", compressLz4(bytes))).toBeUndefined();
       }),

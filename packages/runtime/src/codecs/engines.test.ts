@@ -85,8 +85,8 @@ describe.each(codecs)("$name", ({ write, read, theirWrite, theirRead }) => {
     const decompress = (packed: Uint8Array, maxBytes: number) =>
       atOnce(copyOut(read(workspaces, packed, maxBytes)));
 
-    it("writes what another implementation reads, and reads what that one writes", () => {
-      fc.assert(
+    it("writes what another implementation reads, and reads what that one writes", async () => {
+      await fc.assert(
         fc.property(contents(70_000), (bytes) => {
           expect(bytes.equals(theirRead(compress(bytes)))).toBe(true);
           expect(bytes.equals(decompress(theirWrite(bytes), bytes.length))).toBe(true);
@@ -114,7 +114,7 @@ describe.each(codecs)("$name", ({ write, read, theirWrite, theirRead }) => {
     });
   });
 
-  it("has one outcome for damaged input, whatever the engine and the earlier jobs", () => {
+  it("has one outcome for damaged input, whatever the engine and the earlier jobs", async () => {
     const all = Object.values(engines).flatMap((engine) =>
       [0, 0xff].map((byte) => ({ byte, workspaces: usedWorkspaces(engine, byte) })),
     );
@@ -132,7 +132,7 @@ describe.each(codecs)("$name", ({ write, read, theirWrite, theirRead }) => {
     const edits = fc.array(fc.tuple(fc.nat(), fc.oneof(fc.nat(255), fc.constant(255))), {
       maxLength: 3,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(contents(20), edits, (bytes, changes) => {
         const packed = theirWrite(bytes);
         for (const [at, byte] of changes) {
@@ -146,14 +146,14 @@ describe.each(codecs)("$name", ({ write, read, theirWrite, theirRead }) => {
 });
 
 describe.each(Object.entries(engines))("the folding CRC-32C as %s", (_name, engine) => {
-  it("agrees with the tables at every length, alignment and seed", () => {
+  it("agrees with the tables at every length, alignment and seed", async () => {
     const folding = foldingCrc32c(engine(FOLD_MEMORY_BYTES));
     const source = noise(110_000, 1);
     const nearEdge = fc
       .tuple(fc.constantFrom(2_048, 32_768, 34_816, 65_536), fc.integer({ min: -20, max: 20 }))
       .map(([edge, offset]) => edge + offset);
     const lengths = fc.oneof(nearEdge, fc.nat(100_000));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(9_000), lengths, fc.nat(0xffff_ffff), (from, length, seed) => {
         const bytes = source.subarray(from, from + length);
         expect(folding(bytes, seed)).toBe(crc32c(bytes, seed));

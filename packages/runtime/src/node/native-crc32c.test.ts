@@ -21,14 +21,14 @@ it("loads the fastest CRC once, and not for a few records", () => {
 });
 
 describe("fastestCrc32c", () => {
-  it("agrees with the portable one at every length, alignment and seed, whatever is installed", () => {
+  it("agrees with the portable one at every length, alignment and seed, whatever is installed", async () => {
     const fastest = fastestCrc32c();
     const input = fc.tuple(
       fc.uint8Array({ maxLength: 3_000, size: "max" }),
       fc.nat(8),
       fc.nat(0xffff_ffff),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(input, ([bytes, shift, seed]) => {
         const shifted = new Uint8Array(bytes.length + shift);
         shifted.set(bytes, shift);

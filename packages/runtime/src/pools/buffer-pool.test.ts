@@ -18,8 +18,8 @@ describe("pooled buffers", () => {
     expect(buffers.take(400 * KIB).bytes.buffer === memory).toBe(false);
   });
 
-  it("fit again for the length they were made for, whatever it is", () => {
-    fc.assert(
+  it("fit again for the length they were made for, whatever it is", async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 300 * KIB }), (length) => {
         const buffers = new BufferPool({ maxFreeBytes: 1_000 * KIB });
         const first = buffers.take(length);
@@ -93,9 +93,9 @@ describe("pooled buffers", () => {
     expect(buffers.freeBytes).toBe(0);
   });
 
-  it("never overlap while they are out, whatever is taken and given back", () => {
+  it("never overlap while they are out, whatever is taken and given back", async () => {
     const step = fc.record({ length: fc.integer({ min: 0, max: 400 * KIB }), gives: fc.nat(5) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const buffers = new BufferPool({ maxFreeBytes: 600 * KIB });
         const out: PooledBuffer[] = [];

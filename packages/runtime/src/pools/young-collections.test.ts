@@ -55,7 +55,7 @@ it("moves its members into a new collection after enough removals", async () => 
   expect([...set]).toEqual([99]);
 });
 
-it("iterates like the native collections, whatever changes between two steps", () => {
+it("iterates like the native collections, whatever changes between two steps", async () => {
   const steps = fc.array(
     fc.tuple(
       fc.constantFrom("add", "add", "delete", "delete", "next", "next", "clear"),
@@ -77,7 +77,7 @@ it("iterates like the native collections, whatever changes between two steps", (
       return [members, set.size, set.has(undefined), map.get(1), [...map.values()]];
     });
   };
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (list) => {
       expect(play(new YoungSet(), new YoungMap(), list)).toEqual(play(new Set(), new Map(), list));
     }),

@@ -34,11 +34,11 @@ function createQueue() {
   return { queue, runTo, state };
 }
 
-it("fires each timer that is not cancelled, on time and in order", () => {
+it("fires each timer that is not cancelled, on time and in order", async () => {
   const plans = fc.array(fc.record({ delayMs: fc.nat(20), isCancelled: fc.boolean() }), {
     minLength: 30,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(plans, (list) => {
       const { queue, runTo, state } = createQueue();
       const fired = [];

@@ -88,8 +88,8 @@ function history(steps: readonly (typeof step extends fc.Arbitrary<infer S> ? S 
 }
 
 describe("truncation by leader epochs", () => {
-  it("leaves a follower with all that it has in common with any leader, and nothing else (KIP-101)", () => {
-    fc.assert(
+  it("leaves a follower with all that it has in common with any leader, and nothing else (KIP-101)", async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 14 }), (steps) => {
         history(steps).visit((follower, leader) => {
           const common = commonLength(follower, leader);
@@ -101,8 +101,8 @@ describe("truncation by leader epochs", () => {
     );
   });
 
-  it("would leave a fork in place if only the log ends were compared", () => {
-    const counterexample = fc.check(
+  it("would leave a fork in place if only the log ends were compared", async () => {
+    const search = fc.assert(
       fc.property(fc.array(step, { maxLength: 14 }), (steps) => {
         history(steps).visit((follower, leader) => {
           follower.entries.length = Math.min(follower.entries.length, leader.entries.length);
@@ -111,7 +111,7 @@ describe("truncation by leader epochs", () => {
       }),
       { numRuns: 2_000 },
     );
-    expect(counterexample.failed).toBe(true);
+    await expect(search).rejects.toThrow("Counterexample");
   });
 
   it("asks again when the leader names an epoch that the follower never saw (KIP-279)", () => {

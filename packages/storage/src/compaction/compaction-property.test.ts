@@ -149,7 +149,7 @@ function checkTombstones(state: {
 describe("compaction", () => {
   it("changes no key's last value, no offset, no order and no record that it keeps, however often it runs", async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.nat(1_000_000),
         steps,
         fc.constantFrom(SMALLEST_SEGMENT, 1_200, 100_000),

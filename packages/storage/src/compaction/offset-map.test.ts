@@ -51,8 +51,8 @@ function get(map: OffsetMap, key: string): number {
 }
 
 describe("OffsetMap", () => {
-  it("agrees with a Map, whatever the keys", () => {
-    fc.assert(
+  it("agrees with a Map, whatever the keys", async () => {
+    await fc.assert(
       fc.property(fc.nat(2 ** 40), fc.array(fc.string({ maxLength: 20 })), (baseOffset, keys) => {
         const map = mapOf({ baseOffset, keysMax: keys.length });
         const model = new Map<string, number>();

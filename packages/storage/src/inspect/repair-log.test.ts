@@ -193,7 +193,7 @@ describe("repairLog", () => {
       length: fc.integer({ min: 1, max: 200 }),
     });
     await fc.assert(
-      fc.asyncProperty(fc.array(damage, { minLength: 1, maxLength: 3 }), async (damages) => {
+      fc.property(fc.array(damage, { minLength: 1, maxLength: 3 }), async (damages) => {
         await withStoredLog(async ({ restart, simulation, bases, peek }) => {
           const runtime = restart();
           const { disk } = simulation.node("broker");

@@ -49,8 +49,8 @@ function withFlippedBit(bytes: Uint8Array, bit: number): Uint8Array {
 }
 
 describe("a journal's frame", () => {
-  it("gives back the entries it was made of", () => {
-    fc.assert(
+  it("gives back the entries it was made of", async () => {
+    await fc.assert(
       fc.property(entries, salt, (of, withSalt) => {
         const frame = frameOf(of, withSalt);
         const body = frame.subarray(JOURNAL_FRAME_HEADER_BYTES);
@@ -89,8 +89,8 @@ describe("a journal's frame", () => {
     }
   });
 
-  it("is read without a fault whatever its body holds", () => {
-    fc.assert(
+  it("is read without a fault whatever its body holds", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (body) => {
         for (const entry of decodeJournalEntries(body) ?? []) {
           const end = entry.kind === "extent" ? entry.from + entry.sizeBytes : 0;

@@ -244,7 +244,7 @@ describe("borrowed batches", () => {
       { weight: 1, arbitrary: fc.record({ kind: fc.constant("cut" as const), at: fc.nat(20) }) },
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 40 }), fc.nat(3), async (steps, tails) => {
+      fc.property(fc.array(step, { maxLength: 40 }), fc.nat(3), async (steps, tails) => {
         const check = async ({ manager, log, takenBytes }: Scene): Promise<void> => {
           const held: { readonly slice: LogSlice; readonly content: string }[] = [];
           for (const [index, { kind, at }] of steps.entries()) {

@@ -131,7 +131,7 @@ async function inWorld(
 it("shows each committed record and none that was rolled back", async () => {
   const schedule = fc.array(step, { maxLength: 30, size: "max" });
   await fc.assert(
-    fc.asyncProperty(fc.nat(1_000_000), schedule, async (seed, steps) =>
+    fc.property(fc.nat(1_000_000), schedule, async (seed, steps) =>
       inWorld(seed, {}, async (world) => {
         for (const [serial, next] of steps.entries()) {
           await world.play(next, serial);
@@ -160,7 +160,7 @@ it("keeps the newest committed record of each key when it is compacted", async (
     "delete.retention.ms": "50",
   };
   await fc.assert(
-    fc.asyncProperty(fc.nat(1_000_000), schedule, async (seed, steps) =>
+    fc.property(fc.nat(1_000_000), schedule, async (seed, steps) =>
       inWorld(seed, config, async (world) => {
         for (const [serial, next] of steps.entries()) {
           await world.play(next, serial);

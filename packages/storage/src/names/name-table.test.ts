@@ -20,9 +20,9 @@ it.each([
   expect([...table.sorted()]).toEqual(entries.sort(([one], [other]) => one - other).flat());
 });
 
-it("finds what a list finds, however additions, cuts and queries alternate", () => {
+it("finds what a list finds, however additions, cuts and queries alternate", async () => {
   const step = fc.tuple(fc.constantFrom("add", "add", "add", "cut", "find"), fc.nat(20));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 50, maxLength: 300 }), (steps) => {
       const table = new NameTable(0, 0x9e3779b1);
       const hashes = [];

@@ -164,7 +164,7 @@ async function runSteps(plan: readonly Step[], search: Search): Promise<void> {
 describe("finding records by timestamp", () => {
   it("finds what a linear scan finds, whatever happened to the log", async () => {
     await fc.assert(
-      fc.asyncProperty(steps, (plan) => runSteps(plan, engine)),
+      fc.property(steps, (plan) => runSteps(plan, engine)),
       { numRuns: 60 },
     );
   });
@@ -180,7 +180,7 @@ describe("finding records by timestamp", () => {
       return found && { ...found, offset: first };
     };
     await expect(
-      fc.assert(fc.asyncProperty(steps, (plan) => runSteps(plan, firstOfBatch))),
+      fc.assert(fc.property(steps, (plan) => runSteps(plan, firstOfBatch))),
     ).rejects.toThrow("Property failed");
   });
 
@@ -193,9 +193,9 @@ describe("finding records by timestamp", () => {
       return lookup.call(this, timestamp + 10);
     });
     try {
-      await expect(
-        fc.assert(fc.asyncProperty(steps, (plan) => runSteps(plan, engine))),
-      ).rejects.toThrow("Property failed");
+      await expect(fc.assert(fc.property(steps, (plan) => runSteps(plan, engine)))).rejects.toThrow(
+        "Property failed",
+      );
       expect(planted).toHaveBeenCalled();
     } finally {
       planted.mockRestore();

@@ -67,9 +67,9 @@ describe("the epochs that batches tell of", () => {
     });
   });
 
-  it("are as written but for a single flipped bit, wherever that contradicts two neighbours", () => {
+  it("are as written but for a single flipped bit, wherever that contradicts two neighbours", async () => {
     const rises = fc.array(fc.nat({ max: 3 }), { minLength: 1, maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(rises, fc.nat(), fc.nat({ max: 30 }), (steps, place, bit) => {
         // Each epoch writes two batches at least.
         let epoch = 0;

@@ -8,8 +8,8 @@ const steps = fc.array(fc.tuple(fc.integer({ min: 1, max: 9 }), fc.integer({ min
 });
 
 describe("OffsetIndex", () => {
-  it("looks up what a linear search finds, also after it was encoded and cut", () => {
-    fc.assert(
+  it("looks up what a linear search finds, also after it was encoded and cut", async () => {
+    await fc.assert(
       fc.property(steps, fc.nat(2000), fc.nat(20_000), (entries, offset, cut) => {
         const index = new OffsetIndex(1000);
         const model: { lastOffset: number; position: number }[] = [];
@@ -40,11 +40,11 @@ describe("OffsetIndex", () => {
 });
 
 describe("TimeIndex", () => {
-  it("looks up what a linear search finds and takes only entries that rise", () => {
+  it("looks up what a linear search finds and takes only entries that rise", async () => {
     const entries = fc.array(fc.tuple(fc.nat(1000), fc.integer({ min: 1, max: 9 })), {
       maxLength: 100,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(entries, fc.nat(1000), (added, wanted) => {
         const index = new TimeIndex(10);
         const model: { timestamp: number; offset: number }[] = [];

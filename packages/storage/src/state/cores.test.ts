@@ -26,8 +26,8 @@ import { LogOffsets } from "./log-offsets.js";
 const TOPIC_ID = "0b1f2c3d-4e5f-4a6b-8c7d-9e0f1a2b3c4d";
 
 describe("names", () => {
-  it("go both ways", () => {
-    fc.assert(
+  it("go both ways", async () => {
+    await fc.assert(
       fc.property(fc.maxSafeNat(), (offset) => {
         expect(parseSegmentFileName(segmentFileName(offset, ".log"))).toEqual({
           baseOffset: offset,

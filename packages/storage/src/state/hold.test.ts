@@ -40,9 +40,9 @@ describe("a hold", () => {
     expect(() => other.another()).toThrow("released");
   });
 
-  it("gives the buffer back exactly when a count of the open ones says so, whatever is done", () => {
+  it("gives the buffer back exactly when a count of the open ones says so, whatever is done", async () => {
     const step = fc.record({ at: fc.nat(9), shares: fc.boolean() });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const { pool, hold } = pooled();
         const holds = [{ hold, isOpen: true }];

@@ -48,7 +48,7 @@ describe("ProducerState", () => {
     expect(state.size).toBe(0);
   });
 
-  it("keeps those who wrote last, whatever was taken back or forgotten in between", () => {
+  it("keeps those who wrote last, whatever was taken back or forgotten in between", async () => {
     const steps = fc.array(
       fc.record({
         producerId: fc.nat(4),
@@ -56,7 +56,7 @@ describe("ProducerState", () => {
       }),
       { maxLength: 40 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (all) => {
         const state = new ProducerState();
         let order: number[] = [];
@@ -82,9 +82,9 @@ describe("ProducerState", () => {
     );
   });
 
-  it("agrees with a list of all batches: next is in order, one of the last five a duplicate, others refused", () => {
+  it("agrees with a list of all batches: next is in order, one of the last five a duplicate, others refused", async () => {
     const counts = fc.array(fc.integer({ min: 1, max: 4 }), { minLength: 1, maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         counts,
         fc.integer({ min: 0, max: MODULUS - 1 }),
@@ -117,8 +117,8 @@ describe("ProducerState", () => {
     );
   });
 
-  it("takes steps back in reverse order to exactly where it was", () => {
-    fc.assert(
+  it("takes steps back in reverse order to exactly where it was", async () => {
+    await fc.assert(
       fc.property(fc.nat(8), fc.nat(8), (before, after) => {
         const state = new ProducerState();
         for (let index = 0; index < before; index++) {

@@ -312,7 +312,7 @@ it("any records survive consume into produce", async () => {
     ]);
   const producer = broker.client().producer();
   await fc.assert(
-    fc.asyncProperty(fc.array(record, { minLength: 1, maxLength: 30 }), async (records) => {
+    fc.property(fc.array(record, { minLength: 1, maxLength: 30 }), async (records) => {
       const settings = { "retention.ms": "-1" };
       const [topic, copy] = [await newTopic(3, settings), await newTopic(3, settings)];
       await producer.send(records.map((each) => ({ ...each, topic })));

@@ -32,7 +32,7 @@ async function stream(path: string, headers = {}) {
 
 async function readAll(topic: string, query = "") {
   const records = [];
-  for (let cursor = "-1"; ; ) {
+  for (let cursor = "-1"; ;) {
     const { body } = await call(broker, `${topic}?offset=${cursor}${query}`);
     records.push(...body.records);
     cursor = body.cursor;
@@ -332,7 +332,7 @@ describe("between HTTP and the SDK", () => {
     "bytes, nulls and 64-bit numbers stay the same as %s",
     (encoding) =>
       fc.assert(
-        fc.asyncProperty(fc.array(record, { minLength: 1 }), async (records) => {
+        fc.property(fc.array(record, { minLength: 1 }), async (records) => {
           const [from, to] = [await newTopic(), await newTopic()];
           const producer = client.producer();
           await Promise.all(records.map((each) => producer.send({ topic: from, ...each })));

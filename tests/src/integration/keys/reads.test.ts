@@ -9,7 +9,7 @@ const keyed = useKeyedTopics();
 describe("reading a key", () => {
   it("equals a list for each key, whoever wrote it, whole and in pages", () =>
     fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(
           fc.tuple(
             fc.constantFrom("none", "gzip", "append", "transaction"),

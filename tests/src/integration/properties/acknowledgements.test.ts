@@ -57,13 +57,13 @@ const offsetsOf = (sent: readonly Sent[]): number[] =>
   sent.map(({ outcome }) => (outcome.kind === "acknowledged" ? outcome.offset : -1));
 
 /** The first plans of a fixed sequence: the same at every run, for controls that must find something. */
-const samples = (promises: readonly Promises[], count: number): Plan[] =>
+const samples = (promises: readonly Promises[], count: number): Promise<Plan[]> =>
   fc.sample(plans(promises), { numRuns: count, seed: 20_260_101 });
 
 describe("acknowledgements", () => {
   it("are distinct offsets at which the records are, once each, whatever is retried, cut off or killed (redpanda#3003)", async () => {
     await fc.assert(
-      fc.asyncProperty(plans(idempotent), async (plan) => {
+      fc.property(plans(idempotent), async (plan) => {
         const { sent, log } = await live(plan);
         expect(failuresOf(sent)).toEqual([]);
         expect(acknowledgementProblems(sent, log)).toEqual([]);
@@ -75,7 +75,7 @@ describe("acknowledgements", () => {
 
   it("without idempotence are still distinct offsets at which the records are; copies may lie beside them", async () => {
     await fc.assert(
-      fc.asyncProperty(plans(plain), async (plan) => {
+      fc.property(plans(plain), async (plan) => {
         const { sent, log } = await live(plan);
         expect(failuresOf(sent)).toEqual([]);
         expect(acknowledgementProblems(sent, log)).toEqual([]);
@@ -87,7 +87,7 @@ describe("acknowledgements", () => {
   it("of producers with different promises in one storm are told apart", async () => {
     const all: Promises[] = [...idempotent, ...plain, { acks: 0, idempotent: false }];
     await fc.assert(
-      fc.asyncProperty(plans(all), async (plan) => {
+      fc.property(plans(all), async (plan) => {
         const { sent, log } = await live(plan);
         const isPromised = ({ producer }: Sent): boolean =>
           plan.producers[Number(producer.split("-")[1])]?.options.acks !== 0;
@@ -106,7 +106,7 @@ describe("acknowledgements", () => {
 
   it("of twenty concurrent sends are twenty offsets in the order of the calls, in any storm", async () => {
     await fc.assert(
-      fc.asyncProperty(twenty([{ acks: "all", idempotent: true }]), async (plan) => {
+      fc.property(twenty([{ acks: "all", idempotent: true }]), async (plan) => {
         const { sent, log } = await live(plan);
         expect(log).toHaveLength(20);
         expect(offsetsOf(sent)).toEqual(Array.from({ length: 20 }, (_, index) => index));
@@ -117,7 +117,7 @@ describe("acknowledgements", () => {
 
   it("of twenty concurrent sends are twenty offsets without idempotence, too, in a log that may hold copies", async () => {
     await fc.assert(
-      fc.asyncProperty(twenty(plain), async (plan) => {
+      fc.property(twenty(plain), async (plan) => {
         const { sent, log } = await live(plan);
         expect(new Set(offsetsOf(sent)).size).toBe(20);
         expect(acknowledgementProblems(sent, log)).toEqual([]);
@@ -129,7 +129,7 @@ describe("acknowledgements", () => {
 
   it("of twenty concurrent sends are fewer offsets when two batches get one sequence number", async () => {
     const counts: number[] = [];
-    for (const plan of fc.sample(twenty(idempotent), { numRuns: 10, seed: 20_260_102 })) {
+    for (const plan of await fc.sample(twenty(idempotent), { numRuns: 10, seed: 20_260_102 })) {
       const { sent } = await live(plan, repeatsSequences);
       counts.push(new Set(offsetsOf(sent)).size);
     }
@@ -138,7 +138,7 @@ describe("acknowledgements", () => {
 
   it("are caught when two batches get one sequence number", async () => {
     const problems: string[] = [];
-    for (const plan of samples(idempotent, 5)) {
+    for (const plan of await samples(idempotent, 5)) {
       const { sent, log } = await live(plan, repeatsSequences);
       problems.push(...acknowledgementProblems(sent, log));
     }
@@ -147,7 +147,7 @@ describe("acknowledgements", () => {
 
   it("without idempotence come with copies in the log: the check for those can fail", async () => {
     const problems: string[] = [];
-    for (const plan of samples(plain, 60)) {
+    for (const plan of await samples(plain, 60)) {
       if (problems.length > 0) {
         break;
       }

@@ -105,7 +105,7 @@ async function leftByClients(seed: number, decorate: Decorate, closes = true): P
   await world.run(async () => {
     const options = world.connect("client");
     const client = new ClusterClient({ ...options, runtime: decorate(options.runtime) });
-    const plan = fc.sample(idempotent, { numRuns: 1, seed })[0]?.producers[0];
+    const plan = (await fc.sample(idempotent, { numRuns: 1, seed }))[0]?.producers[0];
     const producer = new PlannedProducer(world, {
       name: "producer-0",
       plan: { ...(plan as Plan["producers"][number]), records: 20 },
@@ -136,7 +136,7 @@ async function leftByClients(seed: number, decorate: Decorate, closes = true): P
 describe("after close() of a producer", () => {
   it("nothing leaves its process, every send is answered, later ones are refused, and no refused record is stored", async () => {
     await fc.assert(
-      fc.asyncProperty(idempotent, closing, async (plan, at) => {
+      fc.property(idempotent, closing, async (plan, at) => {
         const world = new ClientWorld({ seed: plan.seed, partitions: plan.partitions });
         const end = await world.run(() => closeProducer(world, plan, at));
         expect(end).toMatchObject({
@@ -161,7 +161,7 @@ describe("after close() of a producer", () => {
     const traffic = new TrafficCounter();
     await world.run(async () => {
       const options = world.connect("producer-0");
-      const [plan] = fc.sample(idempotent, { numRuns: 1, seed: 5 });
+      const [plan] = await fc.sample(idempotent, { numRuns: 1, seed: 5 });
       const producer = new PlannedProducer(world, {
         name: "producer-0",
         plan: plan?.producers[0] as Plan["producers"][number],
@@ -181,7 +181,7 @@ describe("after close() of a producer", () => {
 describe("after close() of a consumer", () => {
   it("no record comes any more, its loop has ended, and its process says nothing", async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         idempotent,
         closing,
         fc.integer({ min: 0, max: 40 }),
@@ -244,7 +244,7 @@ describe("after close() of a consumer", () => {
 describe("after all clients are closed", () => {
   it("no timer and no connection is left: the world stands still when the broker is gone", async () => {
     await fc.assert(
-      fc.asyncProperty(fc.integer({ min: 1, max: 2 ** 31 }), async (seed) => {
+      fc.property(fc.integer({ min: 1, max: 2 ** 31 }), async (seed) => {
         expect(await leftByClients(seed, (runtime) => runtime)).toEqual([]);
       }),
       { numRuns: 15 },

@@ -176,7 +176,7 @@ async function cutOffProducer(stall: ProducerStall): Promise<ProducerHeld> {
 describe("memory", () => {
   it("of a consumer that stalls, and of the broker for it, stays within maxPrefetchBytes and two batches", async () => {
     await fc.assert(
-      fc.asyncProperty(stalls, async (stall) => {
+      fc.property(stalls, async (stall) => {
         const bound = boundOf(stall);
         const held = await stallConsumer(stall);
         expect(held.producedBytes).toBeGreaterThan(2 * bound);
@@ -206,7 +206,7 @@ describe("memory", () => {
 
   it("of a producer whose broker is out of reach stays within bufferBytes; what does not fit is refused in time", async () => {
     await fc.assert(
-      fc.asyncProperty(producerStalls, async (stall) => {
+      fc.property(producerStalls, async (stall) => {
         const held = await cutOffProducer(stall);
         expect(held.mostUsedBytes).toBeLessThanOrEqual(stall.bufferBytes);
         // The bound is reached: one that is too generous by half would be noticed.

@@ -49,7 +49,7 @@ async function live(plan: Plan, { spoil, partitioner }: Mistakes = {}): Promise<
 }
 
 const idempotent: readonly Promises[] = [{ acks: "all", idempotent: true }];
-const samples = (count: number): Plan[] =>
+const samples = (count: number): Promise<Plan[]> =>
   fc.sample(plans(idempotent), { numRuns: count, seed: 20_260_103 });
 
 const byPlace = (one: Stored, other: Stored): number =>
@@ -58,7 +58,7 @@ const byPlace = (one: Stored, other: Stored): number =>
 describe("a consumer", () => {
   it("sees each key's records in the order of the sends, in the key's murmur2 partition, through any storm", async () => {
     await fc.assert(
-      fc.asyncProperty(plans(idempotent), async (plan) => {
+      fc.property(plans(idempotent), async (plan) => {
         const { sent, followed, reread } = await live(plan);
         expect(keyOrderProblems(followed, plan.partitions)).toEqual([]);
         expect(keyOrderProblems(reread, plan.partitions)).toEqual([]);
@@ -72,7 +72,7 @@ describe("a consumer", () => {
 
   it("is shown wrong orders when batches travel without their producer's number", async () => {
     const problems: string[] = [];
-    for (const plan of samples(30)) {
+    for (const plan of await samples(30)) {
       if (problems.length > 0) {
         break;
       }
@@ -83,7 +83,7 @@ describe("a consumer", () => {
   });
 
   it("is shown keys in foreign partitions when a partitioner does not look at them", async () => {
-    const plan = samples(30).find(({ partitions }) => partitions > 1);
+    const plan = (await samples(30)).find(({ partitions }) => partitions > 1);
     let turn = 0;
     const { followed } = await live(plan as Plan, {
       partitioner: () => turn++ % (plan as Plan).partitions,

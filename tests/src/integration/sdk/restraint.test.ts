@@ -59,7 +59,7 @@ describe("a client that was closed", () => {
 
   it("sends nothing, dials nothing and holds no connection, whenever it was closed", async () => {
     await fc.assert(
-      fc.asyncProperty(moments, async ({ sends, consumes, admins, fault, waitMs }) => {
+      fc.property(moments, async ({ sends, consumes, admins, fault, waitMs }) => {
         await using broker = await createTestBroker({ topics: ["t"] });
         const { runtime, network } = watchedRuntime();
         const client = broker.client({ runtime });
@@ -97,7 +97,7 @@ describe("a client that was closed", () => {
         expect(network.activity).toBe(closed);
         expect(network.open).toBe(0);
       }),
-      { numRuns: 25, interruptAfterTimeLimit: 20_000, markInterruptAsFailure: false },
+      { numRuns: 25, plugins: [fc.interruptAfterTimeLimit(20_000)] },
     );
   });
 });

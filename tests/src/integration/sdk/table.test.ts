@@ -25,7 +25,7 @@ const sorted = (table: Iterable<[string, unknown]>) => Object.fromEntries(table)
 describe("a table", () => {
   it("equals a Map after any writes: at once, in a second table, by its changes, and reloaded", () =>
     fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.tuple(fc.constantFrom("a", "b", "", "é😀"), fc.option(fc.nat()))),
         async (writes) => {
           const topic = await newTopic();

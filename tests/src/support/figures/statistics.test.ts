@@ -12,9 +12,9 @@ describe("percentile", () => {
     expect(percentile([7], 0.001)).toBe(7);
   });
 
-  it("leaves at least its share of the samples at or below it, and less than that below", () => {
+  it("leaves at least its share of the samples at or below it, and less than that below", async () => {
     const samples = fc.array(fc.integer({ min: 0, max: 50 }), { minLength: 1, maxLength: 200 });
-    fc.assert(
+    await fc.assert(
       fc.property(samples, fc.integer({ min: 1, max: 100 }), (values, percent) => {
         const sorted = values.toSorted((left, right) => left - right);
         const found = percentile(sorted, percent / 100);

@@ -29,7 +29,7 @@ describe("lines of a stream of bytes", () => {
     const cut = fc.array(fc.array(fc.constantFrom(0, 10, 13, 65, 66, 255), { maxLength: 6 }));
     const delimiter = fc.constantFrom("\n", "\0", "\r\n", "AB", "ABA");
     await fc.assert(
-      fc.asyncProperty(cut, delimiter, async (pieces, end) => {
+      fc.property(cut, delimiter, async (pieces, end) => {
         const chunks = pieces.map((bytes) => Uint8Array.from(bytes));
         const whole = Buffer.concat(chunks).toString("latin1");
         expect(await linesOf(chunks, { delimiter: end })).toEqual(expected(whole, end));

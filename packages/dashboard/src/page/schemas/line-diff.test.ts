@@ -12,9 +12,9 @@ it("puts equal lines side by side", () => {
   ]);
 });
 
-it("shows every line of both texts, in order", () => {
+it("shows every line of both texts, in order", async () => {
   const lines = fc.array(fc.constantFrom("a", "b", "c", ""), { minLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(lines, lines, (before, after) => {
       const rows = diffLines(before.join("\n"), after.join("\n"));
       expect(rows.flatMap((row) => row.before ?? [])).toEqual(before);

@@ -20,7 +20,7 @@ function frame(opcode: number, payloadBytes: number, isFinal = true): Uint8Array
 const concat = (...parts: Uint8Array[]): Uint8Array => new Uint8Array(Buffer.concat(parts));
 
 describe("FrameMeter", () => {
-  it("holds nothing after whole messages, however the socket cut them", () => {
+  it("holds nothing after whole messages, however the socket cut them", async () => {
     const message = fc.record({
       fragments: fc.array(fc.nat(70_000), { minLength: 1, maxLength: 3 }),
       hasPing: fc.boolean(),
@@ -29,7 +29,7 @@ describe("FrameMeter", () => {
       fc.array(message, { minLength: 1, maxLength: 5 }),
       fc.array(fc.integer({ min: 1, max: 20_000 }), { minLength: 1, maxLength: 20 }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(input, ([messages, cuts]) => {
         const frames = messages.flatMap(({ fragments, hasPing }) =>
           fragments.flatMap((length, index) => [

@@ -161,7 +161,7 @@ function splitter(
 describe("FrameSplitter", () => {
   it("hears with ws behind it what ws alone hears, whatever comes and however it is cut", async () => {
     await fc.assert(
-      fc.asyncProperty(streams, cuts, fc.boolean(), async (frames, sizes, isServer) => {
+      fc.property(streams, cuts, fc.boolean(), async (frames, sizes, isServer) => {
         const alone = new Heard(isServer);
         const behind = new Heard(isServer);
         const split = splitter(behind, isServer);

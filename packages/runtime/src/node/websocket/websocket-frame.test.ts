@@ -12,7 +12,7 @@ describe("writeMessage", () => {
     const lengths = fc.constantFrom(0, 1, 60, 125, 126, 127, 4_095, 4_096, 4_097, 65_535, 65_536);
     const input = fc.tuple(fc.array(lengths, { maxLength: 4 }), fc.boolean());
     await fc.assert(
-      fc.asyncProperty(input, async ([sizes, masked]) => {
+      fc.property(input, async ([sizes, masked]) => {
         const chunks = sizes.map((size, index) => new Uint8Array(size).fill(index + 1));
         const receiver = new Receiver({ isServer: masked });
         const received = new Promise<Buffer>((resolve, reject) => {

@@ -13,8 +13,8 @@ function drain(queue: EventQueue): SimEvent[] {
 }
 
 describe("the event queue", () => {
-  it("gives events by time, and those of one time in the order they were added, less the cancelled", () => {
-    fc.assert(
+  it("gives events by time, and those of one time in the order they were added, less the cancelled", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.nat({ max: 20 }), fc.boolean()), { maxLength: 300 }),
         (plan) => {

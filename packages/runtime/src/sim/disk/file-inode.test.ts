@@ -72,8 +72,8 @@ function neverReaching(seed: number): Prng {
 }
 
 describe("a file's bytes", () => {
-  it("read as a plain array would, through any writes and truncations", () => {
-    fc.assert(
+  it("read as a plain array would, through any writes and truncations", async () => {
+    await fc.assert(
       fc.property(steps, (plan) => {
         const { file, seen } = play(plan);
         expect(sameBytes(contentOf(file.cached), seen)).toBe(true);
@@ -81,8 +81,8 @@ describe("a file's bytes", () => {
     );
   });
 
-  it("are all there after a power loss that keeps everything, and as last synced after one that keeps nothing", () => {
-    fc.assert(
+  it("are all there after a power loss that keeps everything, and as last synced after one that keeps nothing", async () => {
+    await fc.assert(
       fc.property(steps, fc.nat(), (plan, seed) => {
         for (const model of ["everything", "nothing"] as const) {
           const { file, seen, synced } = play(plan);
@@ -95,8 +95,8 @@ describe("a file's bytes", () => {
     );
   });
 
-  it("keep what was synced and not touched since, whatever a power loss does", () => {
-    fc.assert(
+  it("keep what was synced and not touched since, whatever a power loss does", async () => {
+    await fc.assert(
       fc.property(
         fc.nat({ max: 20_000 }),
         fc.array(fc.tuple(fc.nat({ max: 20_000 }), fc.integer({ min: 1, max: 3_000 })), {
@@ -139,9 +139,9 @@ describe("a file's bytes", () => {
     expect(sameBytes(left, expected)).toBe(true);
   });
 
-  it("hold in each sector what some moment of the cache held, for every power loss and failed sync", () => {
+  it("hold in each sector what some moment of the cache held, for every power loss and failed sync", async () => {
     const afterwards = fc.constantFrom("nothing", "sync", "failed sync");
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.nat({ max: 900 }), fc.integer({ min: 1, max: 700 }), afterwards), {
           minLength: 1,

@@ -55,7 +55,7 @@ describe("Avro compatibility", () => {
     expect(compare(avro, record(reader), record(writer)).map(({ path }) => path)).toEqual(paths);
   });
 
-  it("lets avsc read old data whenever it finds no incompatibility", () => {
+  it("lets avsc read old data whenever it finds no incompatibility", async () => {
     const primitive = fc.constantFrom("int", "long", "double", "string", "bytes", "null");
     const simple = fc.oneof(
       primitive,
@@ -87,7 +87,10 @@ describe("Avro compatibility", () => {
       }
     };
     let compatible = 0;
-    for (const [next, old] of fc.sample(fc.tuple(schema, schema), { seed: 1, numRuns: 4000 })) {
+    for (const [next, old] of await fc.sample(fc.tuple(schema, schema), {
+      seed: 1,
+      numRuns: 4000,
+    })) {
       const [reader, writer] = compare(avro, next, old).length === 0 ? [next, old].map(typeOf) : [];
       if (reader !== undefined && writer !== undefined) {
         compatible++;

@@ -84,7 +84,7 @@ describe("JSON Schema compatibility", () => {
     ).toEqual([{ path: "/b", reason: expect.stringContaining("pattern ^[a-z]+$ may match") }]);
   });
 
-  it("decides about a pattern only as a regular expression does", () => {
+  it("decides about a pattern only as a regular expression does", async () => {
     const words = (units) =>
       fc.array(fc.constantFrom(...units), { maxLength: 4 }).map((all) => all.join(""));
     const pattern = words(["^", "a", "b", "\\.", ".", "a*", "b?", "a{0}", "|", "$", ".*", "[ab]"]);
@@ -92,7 +92,7 @@ describe("JSON Schema compatibility", () => {
       const actual = new RegExp(source).test(name);
       return (matches(readPattern(source), name) ?? actual) === actual;
     };
-    fc.assert(fc.property(pattern, words(["a", "b", "."]), decides), { numRuns: 5000 });
+    await fc.assert(fc.property(pattern, words(["a", "b", "."]), decides), { numRuns: 5000 });
   });
 
   it("refuses what takes too long to compare", () => {
@@ -104,7 +104,7 @@ describe("JSON Schema compatibility", () => {
     ]);
   });
 
-  it("lets Ajv accept old data whenever it finds no incompatibility", () => {
+  it("lets Ajv accept old data whenever it finds no incompatibility", async () => {
     const scalars = [null, true, false, -1, 0, 0.5, 1, 2, "", "a", "bb"];
     const members = [null, 0, 0.5, 2, "a", {}, { a: 1 }];
     const pairs = members.flatMap((a) => members.flatMap((b) => [[a, b], { a, b }]));
@@ -143,7 +143,7 @@ describe("JSON Schema compatibility", () => {
       return { schema: fc.array(entry, { minLength: 1, maxLength: 3 }).map(Object.fromEntries) };
     });
     const ajv = new Ajv({ strict: false, validateSchema: false });
-    const pool = fc.sample(schema, { seed: 1, numRuns: 250 }).map((json) => {
+    const pool = (await fc.sample(schema, { seed: 1, numRuns: 250 })).map((json) => {
       const validate = ajv.compile(json);
       return {
         json,

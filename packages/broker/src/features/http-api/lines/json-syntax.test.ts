@@ -18,16 +18,16 @@ describe("isJsonValue", () => {
     ..." \n\t\u0000\ufeff",
   );
 
-  it("agrees with JSON.parse on sequences of tokens", () => {
+  it("agrees with JSON.parse on sequences of tokens", async () => {
     const text = fc.array(token, { maxLength: 7 }).map((tokens) => tokens.join(""));
-    fc.assert(
+    await fc.assert(
       fc.property(text, (each) => check(each) === parses(each)),
       { numRuns: 20_000 },
     );
   });
 
-  it("agrees with JSON.parse on documents with one change", () => {
-    fc.assert(
+  it("agrees with JSON.parse on documents with one change", async () => {
+    await fc.assert(
       fc.property(fc.json(), fc.nat(), fc.nat(1), fc.option(token), (json, at, cut, added) => {
         const index = at % (json.length + 1);
         const text = json.slice(0, index) + (added ?? "") + json.slice(index + cut);

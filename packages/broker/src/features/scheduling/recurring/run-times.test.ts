@@ -6,10 +6,10 @@ import { afterRun, firstTimes, rewound } from "./run-times.js";
 const START_MS = Date.UTC(2027, 0, 4);
 const cron = (text) => ({ cron: text, timeZone: "UTC", everyMs: 0 });
 
-it("repeats no run, however the clock jumps", () => {
+it("repeats no run, however the clock jumps", async () => {
   const recurrence = { cron: "", timeZone: "", everyMs: 7_000 };
   const step = fc.oneof(fc.integer({ min: 0, max: 9_000 }), fc.integer({ min: -1e6, max: 1e6 }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 50, maxLength: 200 }), (steps) => {
       let nowMs = START_MS;
       let times = firstTimes(firstRunOf(recurrence, nowMs), nowMs);
