@@ -192,10 +192,7 @@ const roomyHeap = [
   "--min-semi-space-size=32",
   "--max-semi-space-size=32",
   "--initial-old-space-size=512",
-  // Node.js refuses a flag that its V8 lacks.
-  ...(process.versions.node.startsWith("24.")
-    ? ["--external-memory-accounted-in-global-limit"]
-    : []),
+  "--external-memory-accounted-in-global-limit",
 ];
 
 interface Group {

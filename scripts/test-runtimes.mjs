@@ -35,7 +35,8 @@ function nodePackage() {
 const runtimes = {
   node: {
     packageName: nodePackage(),
-    release: "26.15.1",
+    // The oldest that Millrace supports.
+    release: "26.0.0",
     program: () => join(nodePackage(), "bin", `node${ending}`),
     arguments: [vitest, "run"],
     suites: [...clients, "packages/testing/", "packages/runtime/"],
@@ -50,7 +51,7 @@ const runtimes = {
   },
   deno: {
     packageName: "deno",
-    release: "2.9.6",
+    release: "2.9.10",
     program: (modules) => inScope(modules, "@deno", `deno${ending}`),
     arguments: ["run", "--allow-all", "--node-modules-dir=manual", vitest, "run", "--pool=forks"],
     suites: clients,

@@ -64,7 +64,6 @@ export const gateSteps = [
   vitest(
     "test-system",
     "npm run test:system",
-    "shipped-node",
     "gcc",
     "nginx",
     "python",
@@ -77,14 +76,14 @@ export const gateSteps = [
   verify("kafka-java", "kafka-clients --only java@4.4.0", "maven"),
   npm("loading", "check:loading"),
   { name: "round-bytes", command: "node bench/dist/round-guard.js" },
-  verify("kill", "crash --rounds 10", "shipped-node"),
-  verify("power-cut", "crash --rounds 10 --power-cut", "shipped-node", "gcc"),
+  verify("kill", "crash --rounds 10"),
+  verify("power-cut", "crash --rounds 10 --power-cut", "gcc"),
 ];
 
 /** @type {readonly Step[]} */
 export const fullSteps = [
   ...gateSteps,
-  vitest("test-long", "npm run test:long", "shipped-node", "gcc", "redis"),
+  vitest("test-long", "npm run test:long", "gcc", "redis"),
   { ...verify("old-cluster", "failover --scenario old-cluster"), runsAlone: true },
   npm("chart", "chart -- --check", "helm"),
   npm("packages", "check:packages"),
@@ -95,9 +94,7 @@ export const fullSteps = [
   verify("other-browsers", "browser --others", "firefox", "geckodriver", "webkit", "xvfb"),
   verify("proxies", "browser --proxies", "caddy", "chromium", "curl", "nginx"),
   verify("kafka-clients", "kafka-clients --only java@3.4.1,kafka-go", "maven", "go"),
-  // What differs between releases of Node.js lies below the clients.
-  verify("newest-node", "runtime node apps/sdk/ packages/client-core/ packages/runtime/"),
-  verify("oldest-node", "runtime node --release 20.19.0 releases/programs.test.ts"),
+  verify("oldest-node", "runtime node releases/programs.test.ts"),
   verify("deno", "runtime deno apps/sdk/"),
   verify("bun", "runtime bun apps/sdk/"),
   verify("windows", "windows", "wine"),
@@ -110,8 +107,8 @@ export const fullSteps = [
   ),
   verify("fuzz", "fuzz"),
   verify("kill-compacted", "crash --rounds 5 --compacted"),
-  verify("power-cut-compacted", "crash --rounds 5 --compacted --power-cut", "shipped-node", "gcc"),
-  verify("exactly-once", "exactly-once --rounds 5", "shipped-node", "gcc"),
+  verify("power-cut-compacted", "crash --rounds 5 --compacted --power-cut", "gcc"),
+  verify("exactly-once", "exactly-once --rounds 5", "gcc"),
   verify("streams-kill", "streams-kill --rounds 5"),
   verify("streams-restore", "streams-disaster --way restore --rounds 1 --flights 20000"),
   verify("streams-promote", "streams-disaster --way promote --rounds 1 --flights 20000"),

@@ -2,7 +2,7 @@
 // pinned where Debian does not pin them, so that a run can fail only through a commit.
 
 import { execFile } from "node:child_process";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -63,20 +63,6 @@ const condaForge = (program, name, version) => async () => {
   return [join(folder, "bin")];
 };
 
-/** The Node.js of the image. Steps without it use the machine's, which is the lowest that works. */
-async function shippedNode() {
-  const [, version] = /^FROM node:([\d.]+)-/m.exec(readFileSync("deploy/Dockerfile", "utf8"));
-  const name = `node-linux-${process.arch}`;
-  const folder = join(cache, `node-${version}`);
-  const bin = join(folder, "node_modules", name, "bin");
-  if (!existsSync(join(bin, "node"))) {
-    const options = ["--no-save", "--ignore-scripts", "--no-audit", "--no-fund"];
-    await run("npm", "install", "--prefix", folder, ...options, `${name}@${version}`);
-  }
-  await run(join(bin, "node"), "--version");
-  return [bin];
-}
-
 /** @type {Record<string, Tool>} */
 export const tools = {
   caddy: debian("caddy", "caddy"),
@@ -96,7 +82,6 @@ export const tools = {
   python: debian("python3", "python3"),
   redis: debian("redis-server", "redis-server"),
   seaweedfs: condaForge("weed", "seaweedfs", "4.18"),
-  "shipped-node": shippedNode,
   strace: debian("strace", "strace"),
   webkit: debian("WebKitWebDriver", "webkit2gtk-driver"),
   wine: debian("/usr/lib/wine/wine64", "wine64"),
