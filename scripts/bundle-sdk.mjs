@@ -8,16 +8,12 @@ import { basename, isAbsolute, join } from "node:path";
 import { build } from "rolldown";
 import { asciiOnly, manifestOf, writeCommonJs } from "./commonjs.js";
 import { shrinkModule, targetsOf } from "./embedded-packages.js";
-import { licenceOf } from "./licence.js";
 import { root } from "./packing.js";
 
 const folder = process.argv[2];
 const dir = join(folder, "dist");
 const [sdk, runtime] = [join(root, "apps/sdk"), join(root, "packages/runtime")];
 const manifest = manifestOf(folder);
-
-/** Its own package is more than twice as large as its code, so the bundle has a copy instead. */
-const ZSTD = "@hpcc-js/wasm-zstd";
 
 /** @param {string} id */
 const isOwn = (id) => id.startsWith(".") || isAbsolute(id) || id.startsWith("@millrace/");
@@ -46,7 +42,7 @@ const input = Object.fromEntries([...entries, ...ordered]);
 await build({
   input,
   platform: "neutral",
-  external: (id) => !isOwn(id) && id !== ZSTD,
+  external: (id) => !isOwn(id),
   plugins: [separateFiles],
   checks: { ineffectiveDynamicImport: false },
   output: {
@@ -70,11 +66,7 @@ for (const name of readdirSync(dir).filter((each) => each.endsWith(".cjs"))) {
 }
 
 copyFileSync(join(runtime, "require-ws.cjs"), join(folder, "require-ws.cjs"));
-const licence = licenceOf(join(root, "node_modules", ZSTD));
-writeFileSync(join(dir, "licenses.txt"), `The ES modules include ${ZSTD}:\n\n${licence}`);
-const { [ZSTD]: _, ...dependencies } = manifest.dependencies;
 const added = {
-  dependencies,
   imports,
   files: [...manifest.files, "require-ws.cjs"],
   sideEffects: ordered.map(([name]) => `./dist/${name}.js`),

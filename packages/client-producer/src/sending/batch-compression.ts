@@ -1,6 +1,6 @@
 // Compresses a batch with its writer's codec, or with the one that makes it fit its topic.
 
-import { type BuildOptions, MillraceError, RecordBatchBuilder, reasonOf } from "@millrace/protocol";
+import { type BuildOptions, RecordBatchBuilder } from "@millrace/protocol";
 import type { CompressionCodec, Compute } from "@millrace/runtime";
 import { recordsOf } from "../batches/producer-batch.js";
 import type { Compression } from "../producer-config.js";
@@ -40,23 +40,6 @@ export const needsCompression = (
   maxBytes: number,
 ): boolean => compression !== "none" || (compressToFit && sizeBytes > maxBytes);
 
-const withLoadedZstd = new WeakSet<Compute>();
-
-/** Node before 22.15 loads zstd at its first use. A batch can be tried again only while it is unbuilt. */
-async function loadZstd(compute: Compute): Promise<void> {
-  try {
-    await compute.compress("zstd", Uint8Array.of(0));
-    withLoadedZstd.add(compute);
-  } catch (cause) {
-    const message = `cannot load the library for zstd: ${reasonOf(cause)}`;
-    throw new MillraceError("UNSUPPORTED_COMPRESSION_TYPE", message, {
-      cause,
-      fatal: false,
-      retriable: true,
-    });
-  }
-}
-
 /** Builds the batch. Resolves to the first result that fits, or else to the smallest. */
 export async function compress(
   builder: RecordBatchBuilder,
@@ -69,9 +52,6 @@ export async function compress(
     { codec: config.compression, level: config.compressionLevel },
     ...(config.compressToFit && !fitsPlain ? fittingMethods : []),
   ].filter(({ codec }) => codec !== "none" && compute.codecs.includes(codec));
-  if (methods[0]?.codec === "zstd" && !withLoadedZstd.has(compute)) {
-    await loadZstd(compute);
-  }
   let best: Uint8Array | undefined;
   for (const { isSlow = false, ...method } of methods) {
     if (isSlow && best !== undefined && best.length > CLOSE_RATIO * maxBytes) {

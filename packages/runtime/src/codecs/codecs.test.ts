@@ -1,6 +1,7 @@
 // The codecs of our own, beyond the compute contract: against published values, hand-made frames and lies.
 // Batches that Kafka compressed are read in packages/protocol/src/record-batch/kafka-compressed.test.ts.
 
+import { constants, zstdCompressSync } from "node:zlib";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { createTextDecoder, createTextEncoder } from "../platform.js";
@@ -16,7 +17,6 @@ import { joinSnappyStreams } from "./snappy.js";
 import { atOnce, type Steps } from "./steps.js";
 import { xxh32 } from "./xxh32.js";
 import { xxh64 } from "./zstd/xxh64.js";
-import { loadZstdCompressor } from "./zstd/zstd-compress.js";
 import { decompressZstd as zstdSteps } from "./zstd/zstd-decompress.js";
 
 type Decompress = (bytes: Uint8Array, maxBytes: number) => Uint8Array;
@@ -217,6 +217,11 @@ describe("Snappy", () => {
 });
 
 describe("zstd in JavaScript", () => {
+  const compress = (bytes: Uint8Array, level: number): Uint8Array =>
+    new Uint8Array(
+      zstdCompressSync(bytes, { params: { [constants.ZSTD_c_compressionLevel]: level } }),
+    );
+
   // The checksums that libzstd gives these contents.
   it.each([
     [0, 0x51d8e999],
@@ -247,7 +252,6 @@ describe("zstd in JavaScript", () => {
   });
 
   it("brings back what the reference implementation wrote, at any level", async () => {
-    const compress = await loadZstdCompressor();
     await fc.assert(
       fc.property(content, fc.constantFrom(1, 3, 9, 19), (bytes, level) => {
         expect(decompressZstd(compress(bytes, level), bytes.length)).toEqual(bytes);
@@ -257,7 +261,6 @@ describe("zstd in JavaScript", () => {
   });
 
   it("reads tables, repeated matches and many blocks of long texts", async () => {
-    const compress = await loadZstdCompressor();
     const words = fc.array(fc.string({ minLength: 1, maxLength: 12 }), {
       minLength: 2,
       maxLength: 400,
@@ -281,7 +284,6 @@ describe("zstd in JavaScript", () => {
   });
 
   it("answers any bytes with bounded content or an error of its own", async () => {
-    const compress = await loadZstdCompressor();
     const packed = [1, 9, 19].map((level) =>
       compress(text("to and fro, and 1234567 more; ".repeat(40)), level),
     );
@@ -335,8 +337,7 @@ describe("zstd in JavaScript", () => {
     expect(() => decompressZstd(lie, MIB)).toThrow(expect.objectContaining({ code: "TOO_LARGE" }));
   });
 
-  it("skips skippable frames and reads the frames around them", async () => {
-    const compress = await loadZstdCompressor();
+  it("skips skippable frames and reads the frames around them", () => {
     const frame = compress(text("mill"), 3);
     const skippable = [0x50, 0x2a, 0x4d, 0x18, 3, 0, 0, 0, 1, 2, 3];
     const both = Uint8Array.from([...frame, ...skippable, ...frame]);

@@ -7,5 +7,4 @@
 export { compressLz4, compressSnappy, decompressLz4, decompressSnappy } from "./block-codecs.js";
 export { tooLarge } from "./codec-errors.js";
 export { atOnce, type Steps } from "./steps.js";
-export { loadZstdCompressor, ZSTD_LEVEL_DEFAULT } from "./zstd/zstd-compress.js";
 export { decompressZstd } from "./zstd/zstd-decompress.js";

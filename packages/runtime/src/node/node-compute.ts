@@ -9,8 +9,7 @@ import type { PooledBuffer } from "../pools/buffer-pool.js";
 import { lz4, snappy } from "./compression/block-codecs.js";
 import { type Codec, unpooled } from "./compression/codec.js";
 import { gzip } from "./compression/gzip.js";
-import { nativeZstd } from "./compression/native-zstd.js";
-import { PortableZstd } from "./compression/portable-zstd.js";
+import { zstd } from "./compression/zstd.js";
 import { deferredCrc32c } from "./native-crc32c.js";
 import { plain } from "./plain-bytes.js";
 import { runLimited } from "./run-limited.js";
@@ -27,6 +26,8 @@ const none: Codec = {
     return bytes;
   },
 };
+
+const byName: Readonly<Record<CompressionCodec, Codec>> = { none, gzip, snappy, lz4, zstd };
 
 class NodeCompute implements ServerCompute {
   readonly codecs: readonly CompressionCodec[] = ["none", "gzip", "snappy", "lz4", "zstd"];
@@ -46,11 +47,6 @@ class NodeCompute implements ServerCompute {
       iterations: number,
     ): Promise<Uint8Array> => plain(await derive(password, salt, iterations, 64, "sha512")),
   };
-  readonly #byName: Readonly<Record<CompressionCodec, Codec>>;
-
-  constructor(zstd: Codec) {
-    this.#byName = { none, gzip, snappy, lz4, zstd };
-  }
 
   sha256(bytes: Uint8Array): Uint8Array {
     return plain(createHash("sha256").update(bytes).digest());
@@ -69,11 +65,11 @@ class NodeCompute implements ServerCompute {
   }
 
   compress(codec: CompressionCodec, bytes: Uint8Array, level?: number): Promise<Uint8Array> {
-    return this.#byName[codec].compress(bytes, level);
+    return byName[codec].compress(bytes, level);
   }
 
   decompress(codec: CompressionCodec, bytes: Uint8Array, maxBytes: number): Promise<Uint8Array> {
-    return this.#byName[codec].decompress(bytes, maxBytes);
+    return byName[codec].decompress(bytes, maxBytes);
   }
 
   decompressBorrowed(
@@ -82,14 +78,10 @@ class NodeCompute implements ServerCompute {
     maxBytes: number,
   ): Promise<PooledBuffer> {
     return (
-      this.#byName[codec].decompressBorrowed?.(bytes, maxBytes) ??
+      byName[codec].decompressBorrowed?.(bytes, maxBytes) ??
       this.decompress(codec, bytes, maxBytes).then(unpooled)
     );
   }
 }
 
-/** The Compute of this Node. */
-export const nodeCompute: ServerCompute = new NodeCompute(nativeZstd ?? new PortableZstd());
-
-/** The Compute of a Node whose zlib has no zstd. */
-export const portableZstdCompute: ServerCompute = new NodeCompute(new PortableZstd());
+export const nodeCompute: ServerCompute = new NodeCompute();

@@ -1,6 +1,5 @@
 // The seam's `Compute`, all of it synchronous: a thread pool would finish in an order that no seed
-// decides. WASM is instantiated outside the microtask queue, so importing this module waits for
-// zstd: it is there before the first event of any simulation.
+// decides.
 
 import {
   atOnce,
@@ -9,9 +8,7 @@ import {
   decompressLz4,
   decompressSnappy,
   decompressZstd,
-  loadZstdCompressor,
   tooLarge,
-  ZSTD_LEVEL_DEFAULT,
 } from "../../codecs/index.js";
 import {
   BufferPool,
@@ -21,9 +18,8 @@ import {
   type ServerCompute,
 } from "../../index.js";
 import { aes256Gcm, hmacSha256, pbkdf2Sha256, sha256, sha512 } from "./hashes.js";
-import { gunzip, gzip } from "./zlib.js";
+import { compressZstd, gunzip, gzip } from "./zlib.js";
 
-const compressZstd = await loadZstdCompressor();
 /** It overwrites what is released, which exposes a later use. */
 const spoilingPool = new BufferPool({ maxFreeBytes: 0, spoils: true });
 
@@ -64,7 +60,7 @@ export class SimCompute implements ServerCompute {
       case "lz4":
         return compressLz4(bytes);
       case "zstd":
-        return compressZstd(bytes, level ?? ZSTD_LEVEL_DEFAULT);
+        return compressZstd(bytes, level);
     }
   }
 
