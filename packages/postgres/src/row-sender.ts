@@ -1,6 +1,6 @@
 // Sends the rows of one round, so that no row overtakes a failed one of its key.
 
-import { groupBy, settlesWithin } from "@millrace/runtime";
+import { settlesWithin } from "@millrace/runtime";
 import { defineQueue, type Millrace, type Producer } from "millrace";
 import { Client, Queue } from "millrace/internal";
 import type { OutgoingRow } from "./outbox-row.js";
@@ -39,7 +39,7 @@ export class RowSender implements AsyncDisposable {
 
   async send(rows: readonly OutgoingRow[]): Promise<Outcome> {
     const chains = [
-      ...groupBy(rows, ({ key, position, record }) =>
+      ...Map.groupBy(rows, ({ key, position, record }) =>
         key === null ? position : `${record.topic} ${key}`,
       ).values(),
     ];
@@ -84,7 +84,7 @@ export class RowSender implements AsyncDisposable {
         }
       }),
     );
-    for (let count = -1; !hasEnded && count < sent.length; ) {
+    for (let count = -1; !hasEnded && count < sent.length;) {
       count = sent.length;
       hasEnded = await settlesWithin(sending, clock, this.#patienceMs);
     }

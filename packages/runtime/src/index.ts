@@ -105,4 +105,3 @@ export { inSlices, timeSlices, yieldToEventLoop } from "./timing/time-slices.js"
 export { raceTimeout, settlesWithin } from "./timing/timeouts.js";
 export { counted } from "./util/counted.js";
 export { firstIndexWhere } from "./util/first-index.js";
-export { groupBy } from "./util/group-by.js";

@@ -4,7 +4,6 @@
 import { storedSettings } from "@millrace/controller";
 import { groupsConfigDefaults } from "@millrace/groups";
 import { EARLIEST_TIMESTAMP, type TopicId } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime";
 import type { BrokerConfig } from "../config/broker-config.js";
 import type { InternalTopicServices } from "../partitions/internal-topic.js";
 
@@ -35,7 +34,7 @@ export async function logStartsOf(
     })),
   );
   const byLeader = [
-    ...groupBy(
+    ...Map.groupBy(
       all,
       ({ partition, topicId }) =>
         controller.image.topicsById.get(topicId)?.partitions[partition]?.leader ?? -1,

@@ -11,7 +11,6 @@ import {
   type RequestOf,
   type ResponseOf,
 } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime";
 import type { NodeRequests } from "../nodes/node-requests.js";
 import { inParallel } from "../partitions/in-parallel.js";
 import { UNCOMMITTED } from "../partitions/partition.js";
@@ -100,7 +99,7 @@ export class EpochEnds {
         questions.set(keyOf(place), { ...place, leaderId, leaderEpoch });
       }
     }
-    const byLeader = groupBy([...questions.values()], ({ leaderId }) => leaderId);
+    const byLeader = Map.groupBy([...questions.values()], ({ leaderId }) => leaderId);
     await inParallel([...byLeader], ([leaderId, led]) =>
       this.#askLeader(leaderId, led).catch(() => undefined),
     );
@@ -114,7 +113,7 @@ export class EpochEnds {
   /** A fetch beyond every log returns the end of its `lastFetchedEpoch`, in every release. */
   async #askLeader(leaderId: NodeId, led: readonly Question[]): Promise<void> {
     // A fetch names a partition only once.
-    for (const [epoch, questions] of groupBy(led, (it) => it.epoch)) {
+    for (const [epoch, questions] of Map.groupBy(led, (it) => it.epoch)) {
       const wanted = questions.map(({ leaderEpoch, partition, topicId }) => ({
         topicId,
         partition,

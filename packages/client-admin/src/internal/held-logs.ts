@@ -1,7 +1,7 @@
 // Names the positions that hold retention back, and the groups for which it has stopped waiting.
 
 import { type HoldKind, type PartitionHold, pasteable } from "@millrace/protocol";
-import { counted, groupBy } from "@millrace/runtime";
+import { counted } from "@millrace/runtime";
 import type { ClusterTraffic } from "../cluster-watch.js";
 import { nameOf } from "./partition-lag.js";
 import { sumOf } from "./removal-losses.js";
@@ -61,7 +61,7 @@ const bytesText = (bytes: number): string => counted(bytes, "byte");
 export function heldLogProblems({ nodes }: ClusterTraffic): WorkProblem[] {
   const all = nodes.flatMap((node) => node?.heldLogs ?? []);
   const largestFirst = all.toSorted((one, other) => other.heldBytes - one.heldBytes);
-  const byHolder = groupBy(largestFirst, ({ holder, topic }) => `${topic} ${holder}`);
+  const byHolder = Map.groupBy(largestFirst, ({ holder, topic }) => `${topic} ${holder}`);
   const lists = [...byHolder.values()];
   const named = lists.slice(0, LINES_MAX).flatMap(([held, ...others]): WorkProblem | [] => {
     if (held === undefined) {

@@ -17,7 +17,7 @@ import {
   MillraceError,
   TOO_MANY_MARKS,
 } from "@millrace/protocol";
-import { type AbortSignalLike, groupBy } from "@millrace/runtime";
+import type { AbortSignalLike } from "@millrace/runtime";
 import type { DeadLetter } from "../processing/dead-letters.js";
 import type { FailedRecord } from "./failed-record.js";
 import {
@@ -132,7 +132,7 @@ export class DeadLetterTopic {
    */
   checkFinish(letters: readonly FailedRecord[]): void {
     const places = this.#without(letters).flatMap((letter) => listingOf(letter)?.place ?? []);
-    for (const [partition, open] of groupBy(places, (place) => place.partition)) {
+    for (const [partition, open] of Map.groupBy(places, (place) => place.partition)) {
       open.sort((one, other) => one.offset - other.offset);
       const gaps = open.map(({ from }, at) => ({
         from: (open[at - 1]?.offset ?? -1) + 1,

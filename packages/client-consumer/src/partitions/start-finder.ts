@@ -3,7 +3,6 @@
 
 import { brokersNowMs, errorFromItem } from "@millrace/client-core";
 import { isMillraceError } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime";
 import type { ClusterPort } from "../cluster-port.js";
 import type { ConsumerConfig } from "../consumer-config.js";
 import type { Gap } from "../consumer-events.js";
@@ -111,7 +110,7 @@ export class StartFinder {
       }
     };
     await Promise.all(
-      Array.from(groupBy(open, ({ target }) => target).values(), (positions) =>
+      Array.from(Map.groupBy(open, ({ target }) => target).values(), (positions) =>
         ask(positions).catch((error: unknown) => {
           for (const { state } of positions) {
             this.#retryOrThrow(state, error);

@@ -3,7 +3,7 @@
 
 import { readOptions, refusal, warnerOf } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
-import { contextsOf, groupBy, settlesWithin } from "@millrace/runtime";
+import { contextsOf, settlesWithin } from "@millrace/runtime";
 import type { ReaderCloseOptions } from "../attempts/close-options.js";
 import { stopReasons } from "../attempts/stop-reasons.js";
 import { refuseStream } from "../attempts/stream-check.js";
@@ -248,7 +248,7 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
         link.config.topics.map((topic) => ({ topic, partition: null, ...activity })),
       );
     }
-    const jobs = groupBy(this.#locks.held, ({ assignedPartition }) => assignedPartition);
+    const jobs = Map.groupBy(this.#locks.held, ({ assignedPartition }) => assignedPartition);
     const partitions = fetcher.assignedPartitions.map((assignedPartition) => {
       // The jobs are in the order in which they began.
       const sinceMs = jobs.get(assignedPartition)?.[0]?.startedAtMs;

@@ -11,7 +11,7 @@
 import { errorFromItem } from "@millrace/client-core";
 import { MillraceError, type NodeId, queueActions } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
-import { groupBy, YoungMap, YoungSet } from "@millrace/runtime";
+import { YoungMap, YoungSet } from "@millrace/runtime";
 import { asMillraceError } from "../partitions/partition-failure.js";
 import type { QueueLink } from "./queue-link.js";
 import type { Job, QueuePartition, Settle } from "./queue-record.js";
@@ -157,7 +157,7 @@ export class QueueLocks {
     const renewals = [...this.#held]
       .filter(wantsLock)
       .map((job) => ({ job, action: queueActions.renew, delayMs: 0, giveUpAtMs: 0 }));
-    for (const [nodeId, some] of groupBy(renewals, ({ job }) =>
+    for (const [nodeId, some] of Map.groupBy(renewals, ({ job }) =>
       link.leaderOf(job.assignedPartition),
     )) {
       void this.#renewAt(nodeId, some, maxWaitMs);
@@ -294,7 +294,7 @@ export class QueueLocks {
   }
 
   #send(): void {
-    const byLeader = groupBy(this.#unsent, ({ job }) => this.#link.leaderOf(job.assignedPartition));
+    const byLeader = Map.groupBy(this.#unsent, ({ job }) => this.#link.leaderOf(job.assignedPartition));
     this.#isSendDue = false;
     this.#unsent = [];
     for (const [nodeId, outcomes] of byLeader) {
@@ -369,7 +369,7 @@ export class QueueLocks {
     onTransfer?: () => void,
   ): Promise<Map<Outcome, MillraceError>> {
     const { channel, client, config, name } = this.#link;
-    const lists = [...groupBy(outcomes, ({ job }) => job.assignedPartition)];
+    const lists = [...Map.groupBy(outcomes, ({ job }) => job.assignedPartition)];
     const partitions = lists.map(([assignedPartition, some]) => ({
       topicId: assignedPartition.topicId,
       partition: assignedPartition.partition,

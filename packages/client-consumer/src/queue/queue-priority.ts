@@ -2,7 +2,6 @@
 // leaders the worker keeps the order: it asks no leader for a rank while another has a better one.
 
 import type { NodeId } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime";
 import type { QueueLink } from "./queue-link.js";
 import type { QueuePartition } from "./queue-record.js";
 
@@ -40,7 +39,9 @@ export class QueuePriority {
 
   /** Returns the partitions that may be asked now. */
   choose(usable: readonly QueuePartition[]): QueuePartition[] {
-    this.#byLeader = groupBy(usable, (assignedPartition) => this.#link.leaderOf(assignedPartition));
+    this.#byLeader = Map.groupBy(usable, (assignedPartition) =>
+      this.#link.leaderOf(assignedPartition),
+    );
     const waiting = [...this.#byLeader.keys()].map((nodeId) => this.#waitingRank(nodeId));
     return [...this.#byLeader.values()].flatMap((assignedPartitions, index) => {
       const bestElsewhere = Math.min(...waiting.toSpliced(index, 1));

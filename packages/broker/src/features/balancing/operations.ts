@@ -1,7 +1,6 @@
 // The balancer's requests.
 
 import type { Balancer } from "@millrace/controller";
-import { groupBy } from "@millrace/runtime";
 import type { NativeOperation } from "../../handlers/base/handler.js";
 import { topicText } from "../../requests/audit-texts.js";
 import { onCluster } from "../../requests/authorization.js";
@@ -62,7 +61,7 @@ export const describeDisk: NativeOperation<"describeDisk", Services> = {
   quota: "exempt",
   async handle(broker) {
     const used = [...broker.partitions].filter(({ log }) => log.sizeBytes > 0);
-    const topics = [...groupBy(used, ({ topicId }) => topicId)].map(([topicId, own]) => ({
+    const topics = [...Map.groupBy(used, ({ topicId }) => topicId)].map(([topicId, own]) => ({
       topicId,
       logs: own.map(({ log, partition }) => ({ partition, bytes: log.sizeBytes })),
     }));

@@ -8,7 +8,6 @@ import {
   type HoldKind,
   type ResponseOf,
 } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime";
 import type { NativeOperation } from "../../handlers/base/handler.js";
 import { within } from "../../util/within.js";
 import { hasEnded } from "./ended-holds.js";
@@ -101,7 +100,7 @@ export const describeHolds: NativeOperation<
   quota: "exempt",
   async handle({ controller, groups, rules, runtime }, { partitions }, { caller }) {
     const indexed = partitions.map((place, index) => ({ ...place, index }));
-    const asked = groupBy(indexed, ({ topicId }) => topicId);
+    const asked = Map.groupBy(indexed, ({ topicId }) => topicId);
     const lowest = new LowestHolders();
     const steps = caller.steps();
     const shards: number[] = [];

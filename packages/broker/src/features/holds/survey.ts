@@ -9,7 +9,6 @@ import {
   type OffsetRange,
   type ResponseOf,
 } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime";
 import { inParallel } from "../../partitions/in-parallel.js";
 import type { Partition } from "../../partitions/partition.js";
 import { knownEnd } from "../queues/shared.js";
@@ -97,7 +96,7 @@ export class HoldSurvey {
     );
     const bodies = responses.flatMap((it) => (it.status === "fulfilled" ? [it.value.body] : []));
     const answered = new Set(bodies.flatMap((body) => body.shards));
-    const positions = groupBy(
+    const positions = Map.groupBy(
       bodies.flatMap(({ holders }) => holders),
       ({ index }) => index,
     );

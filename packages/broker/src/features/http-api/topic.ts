@@ -2,7 +2,6 @@
 
 import type { TopicImage } from "@millrace/controller";
 import { MillraceError } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime";
 
 /** @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION` */
 export function assertPartition({ name, partitions }: TopicImage, partition: number): void {
@@ -19,7 +18,7 @@ export function byLeader<Item extends { readonly partition: number }>(
   topic: TopicImage,
   items: readonly Item[],
 ): [leader: number, items: Item[]][] {
-  return [...groupBy(items, ({ partition }) => topic.partitions[partition]?.leader ?? -1)];
+  return [...Map.groupBy(items, ({ partition }) => topic.partitions[partition]?.leader ?? -1)];
 }
 
 export const noLeader = (topic: string, partition: number | undefined): MillraceError =>

@@ -2,7 +2,6 @@
 
 import { AbortSource } from "@millrace/client-core";
 import { type Mirror, mirrorsOf } from "@millrace/controller";
-import { groupBy } from "@millrace/runtime";
 import type { Partition } from "../../partitions/partition.js";
 import { hasSlept } from "../../util/has-slept.js";
 import { Copier } from "./copy/copier.js";
@@ -155,7 +154,7 @@ export class MirrorRunner {
           : [{ cause: "diverged", subject: topic.name, message: divergence }],
     );
     const all = [...diverged, ...this.#workers.flatMap(({ problems }) => problems.list())];
-    return [...groupBy(all, ({ message }) => message)].map(([, same]) => same[0] as Problem);
+    return [...Map.groupBy(all, ({ message }) => message)].map(([, same]) => same[0] as Problem);
   }
 
   #publish(problems: readonly Problem[]): void {

@@ -1,7 +1,7 @@
 // The metrics of groups, from the same figures as health.
 
 import { DEAD_LETTER_MARKS_PREFIX, marksSupersededLetters } from "@millrace/protocol";
-import { groupBy, timeSlices } from "@millrace/runtime";
+import { timeSlices } from "@millrace/runtime";
 import { finishedIn } from "../../coordinators/group-lags.js";
 import type { MetricsText } from "../../monitoring/metrics-text.js";
 import { addVerdict } from "../../monitoring/verdict-metric.js";
@@ -41,7 +41,7 @@ function addGroup(text: MetricsText, surveyed: SurveyedGroup, nowMs: number): vo
       0,
       (place.measure?.lag ?? 0) - (isQueue ? finishedIn(surveyed.facts.progressOf(place)) : 0),
     );
-  for (const [topic, places] of groupBy(
+  for (const [topic, places] of Map.groupBy(
     marksSupersededLetters(group) ? [] : measured,
     (it) => it.topic,
   )) {

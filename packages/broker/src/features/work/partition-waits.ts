@@ -11,7 +11,6 @@ import {
   STUCK_AFTER_MS,
   type Wait,
 } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime";
 import { partitionKey } from "../../util/partition-map.js";
 import type { Place, SurveyedGroup } from "./places.js";
 
@@ -59,8 +58,8 @@ export function lagRow({ commit, measure, memberId, partition, topic }: Place): 
 
 const byPartition = ({ held, stated }: Report) => ({
   stated,
-  held: groupBy(held, partitionKey),
-  waits: groupBy(knownWaits(stated?.waits ?? []), partitionKey),
+  held: Map.groupBy(held, partitionKey),
+  waits: Map.groupBy(knownWaits(stated?.waits ?? []), partitionKey),
 });
 
 /** A partition with records to process, and what the coordinator knows about it. */

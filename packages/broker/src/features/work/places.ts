@@ -3,7 +3,6 @@
 
 import type { FetchedOffset, GroupCoordinator, GroupFacts } from "@millrace/groups";
 import { POSITIONS_MAX, type TopicId } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime";
 import { withClassicPartitions } from "../../handlers/groups/classic-partitions.js";
 import type { Steps } from "../../requests/caller.js";
 import { type PartitionName, partitionKey } from "../../util/partition-map.js";
@@ -106,7 +105,7 @@ export async function surveyGroups(
     }
     await steps.next();
   }
-  const byLeader = groupBy(
+  const byLeader = Map.groupBy(
     [...questions.values()],
     ({ partition, topicId }) => broker.partitions.currentLeader(topicId, partition)?.leaderId,
   );

@@ -1,7 +1,6 @@
 // Requests that name thousands of things are served a hundred at a time, and others have their turn
 // between.
 
-import { groupBy } from "@millrace/runtime";
 import type { Caller } from "../../requests/caller.js";
 
 const PART_LENGTH = 100;
@@ -37,7 +36,7 @@ function* partsOf<Item>(
   items: readonly Item[],
   nameOf: ((item: Item) => string) | undefined,
 ): Generator<readonly number[]> {
-  const byName = nameOf && [...groupBy(items.keys(), (index) => nameOf(items[index] as Item))];
+  const byName = nameOf && [...Map.groupBy(items.keys(), (index) => nameOf(items[index] as Item))];
   const count = (byName ?? items).length;
   for (let from = 0; from < count; from += PART_LENGTH) {
     const length = Math.min(PART_LENGTH, count - from);

@@ -1,6 +1,5 @@
 // Log directories for Kafka's tools. A broker has exactly one.
 
-import { groupBy } from "@millrace/runtime";
 import type { Needs } from "../../broker-services.js";
 import { onCluster } from "../../requests/authorization.js";
 import type { KafkaOperation } from "../translation/handler.js";
@@ -33,7 +32,7 @@ export const describeLogDirs: KafkaOperation<"describeLogDirs", Services> = {
           logDir: LOG_DIRECTORY,
           totalBytes: diskCapacityBytes,
           usableBytes: diskFreeBytes,
-          topics: [...groupBy(found, ({ topic }) => topic)].map(([name, own]) => ({
+          topics: [...Map.groupBy(found, ({ topic }) => topic)].map(([name, own]) => ({
             name,
             partitions: own.map(({ log, partition }) => ({
               partitionIndex: partition,

@@ -3,7 +3,6 @@
 import type { PartitionImage } from "@millrace/controller";
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { errorCode, type ResponseOf as NativeResponseOf } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime";
 import type { Needs } from "../../broker-services.js";
 import { topicText } from "../../requests/audit-texts.js";
 import { onCluster } from "../../requests/authorization.js";
@@ -42,10 +41,12 @@ export const electLeaders: KafkaOperation<"electLeaders", Services> = {
       errorMessage: elected.errorMessage,
     });
     return {
-      replicaElectionResults: [...groupBy(partitions, ({ name }) => name)].map(([topic, own]) => ({
-        topic,
-        partitionResult: own.map(result),
-      })),
+      replicaElectionResults: [...Map.groupBy(partitions, ({ name }) => name)].map(
+        ([topic, own]) => ({
+          topic,
+          partitionResult: own.map(result),
+        }),
+      ),
     };
   },
   refuse: ({ topicPartitions }, problem) => ({
@@ -157,7 +158,7 @@ export const listPartitionReassignments: KafkaOperation<"listPartitionReassignme
     );
     return {
       ...noProblem,
-      topics: [...groupBy(moving, ({ name }) => name)].map(([name, own]) => ({
+      topics: [...Map.groupBy(moving, ({ name }) => name)].map(([name, own]) => ({
         name,
         partitions: own.map((one) => ({ ...one, partitionIndex: one.partition })),
       })),

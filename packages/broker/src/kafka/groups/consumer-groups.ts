@@ -3,7 +3,7 @@
 
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { isMillraceError, MillraceError, type TopicId } from "@millrace/protocol";
-import { groupBy, randomUuid } from "@millrace/runtime";
+import { randomUuid } from "@millrace/runtime";
 import type { Needs } from "../../broker-services.js";
 import { connectionOf } from "../../handlers/groups/groups.js";
 import { groupResource, topicResource } from "../../requests/authorization.js";
@@ -45,7 +45,7 @@ interface Partitions {
 
 /** One entry a topic, whatever epochs its partitions have. */
 const byTopic = (entries: readonly Partitions[]): Partitions[] =>
-  [...groupBy(entries, ({ topicId }) => topicId)].map(([topicId, own]) => ({
+  [...Map.groupBy(entries, ({ topicId }) => topicId)].map(([topicId, own]) => ({
     topicId,
     partitions: own.flatMap(({ partitions }) => partitions),
   }));

@@ -3,7 +3,6 @@
 import { aclPrincipals, type MetadataImage, parseAcls, storedAcls } from "@millrace/controller";
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { type AclRule, aclOperations, MillraceError } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime";
 import type { Steps } from "../../requests/caller.js";
 import { NAME_LENGTH_MAX, PRINCIPAL_LENGTH_MAX } from "../translation/text-limits.js";
 
@@ -138,8 +137,8 @@ export class RuleIndex {
 
   constructor(rules: readonly KafkaRule[]) {
     this.#all = rules;
-    this.#byName = groupBy(rules, (rule) => rule.resourceName);
-    this.#byPrincipal = groupBy(rules, (rule) => rule.principal);
+    this.#byName = Map.groupBy(rules, (rule) => rule.resourceName);
+    this.#byPrincipal = Map.groupBy(rules, (rule) => rule.principal);
   }
 
   /** Returns the matching rules. A rule is the same object in the results of all searches. */

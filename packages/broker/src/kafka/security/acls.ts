@@ -3,7 +3,6 @@
 // exist here.
 
 import type { AclRule } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime";
 import type { Needs } from "../../broker-services.js";
 import { inParts } from "../../handlers/base/in-parts.js";
 import { assertNoToken } from "../../handlers/security/authenticate.js";
@@ -33,7 +32,7 @@ export const describeAcls: KafkaOperation<"describeAcls", Services> = {
     const rules = await kafkaRules(controller.image, caller.steps());
     const matching = rules.filter((rule) => matches(filter, rule));
     const byResource = [
-      ...groupBy(matching, (rule) =>
+      ...Map.groupBy(matching, (rule) =>
         [rule.resourceType, rule.patternType, rule.resourceName].join(" "),
       ),
     ];

@@ -10,7 +10,6 @@ import {
 } from "@millrace/controller";
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { errorCode, MillraceError } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime";
 import type { Needs } from "../../broker-services.js";
 import { assertNoToken } from "../../handlers/security/authenticate.js";
 import { onCluster } from "../../requests/authorization.js";
@@ -159,7 +158,7 @@ async function alter(
 }
 
 function byUser({ deletions, upsertions }: Request): Map<string, Alteration[]> {
-  return groupBy([...deletions, ...upsertions], ({ name }) => name);
+  return Map.groupBy([...deletions, ...upsertions], ({ name }) => name);
 }
 
 export const alterUserScramCredentials: KafkaOperation<"alterUserScramCredentials", Services> = {

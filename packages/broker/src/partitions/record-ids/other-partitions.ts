@@ -3,7 +3,6 @@
 
 import { partitionsAddedAtMs } from "@millrace/controller";
 import { type Duplicates, decodeDuplicates, MillraceError, reasonOf } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime";
 import type { LogId } from "@millrace/storage";
 import { noNodes } from "../../nodes/node-requests.js";
 import type { BrokerIds } from "./broker-ids.js";
@@ -47,7 +46,7 @@ export async function findElsewhere(
   const recordIds = records.map(({ id }) => id);
   const contents = records.map(({ checksum, digest = "" }) => ({ checksum, digest }));
   const options = { channel: "record-ids", timeoutMs: TIMEOUT_MS } as const;
-  const byLeader = [...groupBy(others, ({ leader }) => leader)];
+  const byLeader = [...Map.groupBy(others, ({ leader }) => leader)];
   const responses = Array.from(byLeader, async ([leader, led]) => {
     const partitions = led.map(({ partition }) => partition);
     try {

@@ -8,7 +8,7 @@ import {
   type LetterCause,
   listLetters,
 } from "@millrace/client-consumer";
-import { counted, groupBy } from "@millrace/runtime";
+import { counted } from "@millrace/runtime";
 import { withClient } from "../../client.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
@@ -56,7 +56,7 @@ const jobColumn: Column<FailedRecord> = {
 
 /** Adds up the groups. The most frequent cause comes first. */
 const ofAllGroups = (causes: readonly LetterCause[]): LetterCause[] =>
-  [...groupBy(causes, ({ kind, source }) => JSON.stringify([source, kind])).values()]
+  [...Map.groupBy(causes, ({ kind, source }) => JSON.stringify([source, kind])).values()]
     .map((own) => own.reduce((sum, row) => joinCauses(sum, row)))
     .sort((one, other) => other.count - one.count);
 

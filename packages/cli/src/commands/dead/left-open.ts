@@ -2,7 +2,7 @@
 
 import { countOf, type LetterOutcome, refusalIn, type Settled } from "@millrace/client-consumer";
 import { pasteable } from "@millrace/protocol";
-import { counted, groupBy, printable } from "@millrace/runtime";
+import { counted, printable } from "@millrace/runtime";
 import { CliError } from "../../cli-error.js";
 import type { CommandContext } from "../../context.js";
 
@@ -23,7 +23,7 @@ function sourcelessError(topic: string, outcomes: readonly LetterOutcome[]): Cli
 }
 
 function withheldError(topic: string, outcomes: readonly LetterOutcome[]): CliError {
-  const withheld = groupBy(outcomes, (outcome) => outcome.topic);
+  const withheld = Map.groupBy(outcomes, (outcome) => outcome.topic);
   const listed = [...withheld]
     .slice(0, LISTED_MAX)
     .map(([source, own]) => `${counted(total(own), "letter")} for ${printable(source, 249)}`);

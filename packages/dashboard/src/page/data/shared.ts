@@ -35,4 +35,3 @@ export {
   parseDelayedId,
   pasteable,
 } from "@millrace/protocol";
-export { groupBy } from "@millrace/runtime";

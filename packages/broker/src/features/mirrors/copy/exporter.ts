@@ -4,7 +4,7 @@
 
 import type { Mirror } from "@millrace/controller";
 import { MillraceError, type NodeId } from "@millrace/protocol";
-import { Budget, groupBy, joined } from "@millrace/runtime";
+import { Budget, joined } from "@millrace/runtime";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import { ensureDownload } from "../../../partitions/ensure-download.js";
 import { COMMITTED, type Partition } from "../../../partitions/partition.js";
@@ -185,7 +185,7 @@ export class Exporter implements Worker {
         ?.partitions.find(({ partitionIndex }) => partitionIndex === partition.partition)
         ?.leaderId ?? -1;
     const sent = await Promise.all(
-      [...groupBy(full, leaderOf)].map(([leaderId, led]) => this.#produce(leaderId, led)),
+      [...Map.groupBy(full, leaderOf)].map(([leaderId, led]) => this.#produce(leaderId, led)),
     );
     if (sent.flat().length < full.length) {
       this.#topics = undefined;
@@ -194,7 +194,7 @@ export class Exporter implements Worker {
   }
 
   async #produce(leaderId: NodeId, parcels: readonly Parcel[]): Promise<Parcel[]> {
-    const topicData = [...groupBy(parcels, ({ cursor }) => cursor.partition.topic)].map(
+    const topicData = [...Map.groupBy(parcels, ({ cursor }) => cursor.partition.topic)].map(
       ([name, own]) => ({
         name,
         partitionData: own.map(({ batch, cursor }) => ({

@@ -1,7 +1,6 @@
 // Copies the delayed records that the source got between two cuts. Finished ones are only listed:
 // they must wait here until the later cut is stored, because the earlier one still counts them.
 
-import { groupBy } from "@millrace/runtime";
 import type { StoredCut, StoredTopic } from "../../../cuts/stored-cut.js";
 import type { OwnDelayLog, WaitingCopy } from "../../scheduling/shared.js";
 import { addSchemaIds, type SchemaId } from "../schemas/record-ids.js";
@@ -26,7 +25,7 @@ async function admitSchemas(
   { arrival, schemas }: DelayedCopy,
   records: readonly WaitingCopy[],
 ): Promise<void> {
-  for (const [topicId, own] of groupBy(records, (record) => record.topicId)) {
+  for (const [topicId, own] of Map.groupBy(records, (record) => record.topicId)) {
     const ids = new Set<SchemaId>();
     for (const record of own) {
       addSchemaIds(ids, record);

@@ -3,7 +3,6 @@
 
 import type { AlterMirrorRequest } from "@millrace/controller";
 import { errorName } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime";
 import { demandSuccess } from "../../cluster-requests.js";
 import type { SourceView } from "../sources/source.js";
 import type { OwnTopic } from "../topics.js";
@@ -26,7 +25,7 @@ export function withSourceStarts(pass: Pass, view: SourceView): AlterMirrorReque
 /** Deletes a promoted topic's records before its starts. @throws MillraceError */
 export async function trimToStarts({ own }: Pass, { entry, topic }: OwnTopic): Promise<void> {
   const trimmed = topic.partitions.filter(({ partition }) => (entry.starts[partition] ?? 0) > 0);
-  for (const [leader, led] of groupBy(trimmed, (each) => each.leader)) {
+  for (const [leader, led] of Map.groupBy(trimmed, (each) => each.leader)) {
     const partitions = led.map(({ partition }) => ({
       topicId: topic.topicId,
       partition,

@@ -3,7 +3,6 @@
 import type { MetadataImage } from "@millrace/controller";
 import { blankEntry, type Mirror } from "@millrace/controller";
 import type { ResponseOf } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime";
 import { rewindableCut, type StoredCut } from "../../../cuts/stored-cut.js";
 import type { MetricsText } from "../../../monitoring/metrics-text.js";
 import { emptySelection } from "../notes.js";
@@ -31,7 +30,7 @@ export function describeMirror(
   const { address, bytesPerSecond, isOutbound, isSourceBlocked, name, pattern, state } = mirror;
   const reports = allReports.filter((report) => report.name === name);
   const reported = reports.flatMap(({ partitions }) => partitions);
-  const byTopic = groupBy(reported, ({ topicId }) => topicId);
+  const byTopic = Map.groupBy(reported, ({ topicId }) => topicId);
   const own = isOutbound
     ? matchingTopics(image, pattern).map((topic) => ({ topic, entry: blankEntry }))
     : topicsOf(image, mirror).filter(
@@ -60,7 +59,7 @@ export function describeMirror(
     delayedRecords: mirror.delayedRecords,
     state: isEnding(mirror) ? "promoting" : isReversing(image, mirror) ? "reversing" : state,
     topics: topics.sort((one, other) => (one.name < other.name ? -1 : 1)),
-    problems: [...groupBy(problems, ({ message }) => message)].map(
+    problems: [...Map.groupBy(problems, ({ message }) => message)].map(
       ([, same]) => same[0] as Problem,
     ),
     schemas: schemaScope(mirror),

@@ -1,7 +1,6 @@
 // Apache Kafka as a source. Its batches are in the same format, so they arrive untouched.
 
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, type NodeId } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime";
 import { demandSuccess } from "../../cluster-requests.js";
 import { copiedKeys, partitionName } from "../topics.js";
 import type { KafkaCluster, KafkaTopic } from "./kafka-cluster.js";
@@ -55,7 +54,9 @@ export class KafkaSource implements Source {
     const [configs, leaders] = await Promise.all([
       this.#configs(controllerId, topics),
       Promise.allSettled(
-        [...groupBy(all, ({ leaderId }) => leaderId)].map(([id, led]) => this.#partitions(id, led)),
+        [...Map.groupBy(all, ({ leaderId }) => leaderId)].map(([id, led]) =>
+          this.#partitions(id, led),
+        ),
       ),
     ]);
     const failure = leaders.find((each) => each.status === "rejected");
@@ -90,7 +91,7 @@ export class KafkaSource implements Source {
     wanted: readonly WantedPartition[],
     maxBytes: number,
   ): Promise<(FetchedPartition | undefined)[]> {
-    const topics = [...groupBy(wanted, ({ topic }) => topic)].map(([topic, partitions]) => ({
+    const topics = [...Map.groupBy(wanted, ({ topic }) => topic)].map(([topic, partitions]) => ({
       topic,
       topicId: partitions[0]?.topicId as string,
       partitions: partitions.map(({ leaderEpoch, offset, partition }) => ({
@@ -176,7 +177,7 @@ export class KafkaSource implements Source {
   /** Returns one leader's partitions by name, without those that it does not lead any more. */
   async #partitions(leaderId: NodeId, led: readonly Led[]): Promise<[string, SourcePartition][]> {
     const list = async (timestamp: number, isolationLevel = 0): Promise<Map<string, number>> => {
-      const topics = [...groupBy(led, ({ topic }) => topic)].map(([name, partitions]) => ({
+      const topics = [...Map.groupBy(led, ({ topic }) => topic)].map(([name, partitions]) => ({
         name,
         partitions: partitions.map(({ leaderEpoch, partitionIndex }) => ({
           partitionIndex,

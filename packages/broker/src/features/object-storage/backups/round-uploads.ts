@@ -8,7 +8,7 @@ import {
   type RequestOf,
   UPLOADED_PARTITIONS_MAX,
 } from "@millrace/protocol";
-import { groupBy, randomUuid } from "@millrace/runtime";
+import { randomUuid } from "@millrace/runtime";
 import type { SnapshotPartition } from "../archive/formats.js";
 import { type BackupContext, problemText } from "../uploads/uploader.js";
 
@@ -47,7 +47,7 @@ export class RoundUploads {
       }
       this.assertController();
       await Promise.all(
-        [...groupBy(open, leaderOf)].map(([id, own]) => this.#uploadOn(id, own, job)),
+        [...Map.groupBy(open, leaderOf)].map(([id, own]) => this.#uploadOn(id, own, job)),
       );
       open = open.filter(
         (it) => it.problem !== null && controller.image.topicsById.has(it.topicId),

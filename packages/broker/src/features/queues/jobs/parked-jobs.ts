@@ -6,7 +6,7 @@
 // their own, so that a new leader need not rewrite their due times.
 
 import type { Offset, QueuePage } from "@millrace/protocol";
-import { firstIndexWhere, groupBy } from "@millrace/runtime";
+import { firstIndexWhere } from "@millrace/runtime";
 import { ChangedPages } from "./changed-pages.js";
 import {
   ALWAYS_DUE_MS,
@@ -354,7 +354,7 @@ export class ParkedJobs extends ChangedPages {
   }
 
   #insert(jobs: readonly ParkedJob[]): void {
-    for (const [number, more] of groupBy(jobs, ({ offset }) => pageNumberOf(offset))) {
+    for (const [number, more] of Map.groupBy(jobs, ({ offset }) => pageNumberOf(offset))) {
       const page = this.#pages[this.#indexOf(number * PAGE_OFFSETS)];
       const all = page?.number === number ? [...jobsOf(page), ...more] : more;
       this.#set(

@@ -15,7 +15,6 @@ import {
   replayGroupIn,
   replayOriginIn,
 } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import { headerText } from "../../../util/header-text.js";
 import { askNode, delayLogTopic, leaderOf } from "../answers/job/peer-requests.js";
@@ -101,7 +100,7 @@ export class JobHistory {
     const history = new JobHistory(reader, delayed, logs);
     const places = new Set(own.flatMap(([, jobs]) => jobs.flatMap((it) => [it.place, it.first])));
     const dated = [...places].filter(({ timestamp }) => Number.isSafeInteger(timestamp));
-    const byPartition = groupBy(
+    const byPartition = Map.groupBy(
       dated.sort((one, other) => one.offset - other.offset),
       (it) => it.partition,
     );

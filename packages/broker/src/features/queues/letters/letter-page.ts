@@ -11,7 +11,7 @@ import {
   rangesAt,
   recordIdProblem,
 } from "@millrace/protocol";
-import { Budget, groupBy } from "@millrace/runtime";
+import { Budget } from "@millrace/runtime";
 import { type LetterFilter, matcherOf } from "./letter-filter.js";
 import { type LetterTopic, StoredLetter } from "./letter-topic.js";
 import type { FoundBatch, FoundRecord } from "./peer-log.js";
@@ -63,7 +63,7 @@ async function candidatesOf(
 ): Promise<OffsetRange[][] | undefined> {
   const { jobIds, places, source } = filter;
   if (places !== undefined) {
-    const byPartition = groupBy(places, ({ partition }) => partition);
+    const byPartition = Map.groupBy(places, ({ partition }) => partition);
     return topic.logs.map(({ partition }) =>
       mergeRanges(
         (byPartition.get(partition) ?? []).map(({ from, offset }) => ({

@@ -4,7 +4,6 @@
 
 import { aclPrincipals, type TopicImage, tokens } from "@millrace/controller";
 import { type DecodedRecord, originalHeaders, rangesAt } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime";
 import { narrowed } from "../../../security/permissions.js";
 import { sameBytes } from "../../../util/same-bytes.js";
 import type { LetterTopic, StoredLetter } from "./letter-topic.js";
@@ -52,13 +51,13 @@ export async function findProven(
   source: TopicImage,
   letters: readonly StoredLetter[],
 ): Promise<Set<StoredLetter>> {
-  const harmless = [...groupBy(letters, ({ group }) => group)].flatMap(([group, own]) =>
+  const harmless = [...Map.groupBy(letters, ({ group }) => group)].flatMap(([group, own]) =>
     group !== null && mayWritersRepeat(topic, source.name, group) ? own : [],
   );
   const proven = new Set<StoredLetter>();
-  for (const [partition = -1, own] of groupBy(harmless, ({ place }) => place?.partition)) {
+  for (const [partition = -1, own] of Map.groupBy(harmless, ({ place }) => place?.partition)) {
     if (source.partitions[partition] !== undefined) {
-      const claims = groupBy(own, ({ place }) => place?.offset ?? 0);
+      const claims = Map.groupBy(own, ({ place }) => place?.offset ?? 0);
       const log = await PeerLog.open(topic.broker, source, partition);
       for await (const record of log.records(rangesAt([...claims.keys()]))) {
         for (const letter of claims.get(record.offset)?.filter((it) => isCopyOf(it, record)) ??

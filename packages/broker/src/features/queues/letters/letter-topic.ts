@@ -23,7 +23,6 @@ import {
   supersededMarksGroup,
   TOO_MANY_MARKS,
 } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime";
 import type { Steps } from "../../../requests/caller.js";
 import type { Call } from "../../../requests/operation.js";
 import { cut } from "../../../util/cut.js";
@@ -180,7 +179,7 @@ export class LetterTopic {
 
   /** @throws MillraceError `OFFSET_METADATA_TOO_LARGE` if the marks of these letters would not fit */
   checkFinish(letters: readonly Marked[]): void {
-    for (const [partition, own] of groupBy(letters, (it) => it.partition)) {
+    for (const [partition, own] of Map.groupBy(letters, (it) => it.partition)) {
       const all = mergeRanges([...(this.#finished.get(partition) ?? []), ...own]);
       if (encodeMarks(all) === undefined) {
         const message = `${this.image.name}-${partition}: finished and open letters would alternate ${all.length} times, and ${TOO_MANY_MARKS}`;
@@ -271,7 +270,7 @@ export class LetterTopic {
     };
     await Promise.all(
       Array.from(
-        groupBy(letters, (it) => it.partition),
+        Map.groupBy(letters, (it) => it.partition),
         commit,
       ),
     );

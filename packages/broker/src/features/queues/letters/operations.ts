@@ -8,7 +8,6 @@ import {
   type RequestOf,
   type ResponseOf,
 } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime";
 import type { HandlerResponse, NativeOperation } from "../../../handlers/base/handler.js";
 import { groupResource } from "../../../requests/authorization.js";
 import type { Call } from "../../../requests/operation.js";
@@ -90,7 +89,7 @@ async function causesOf(
     lastMs: Math.max(0, Math.min(Math.floor(failedAtMs), Number.MAX_SAFE_INTEGER)),
   }));
   return Array.from(
-    groupBy(rows, (it) => JSON.stringify([it.kind, it.source, it.group])).values(),
+    Map.groupBy(rows, (it) => JSON.stringify([it.kind, it.source, it.group])).values(),
     (own) => {
       const last = own.reduce((one, other) => (other.lastMs > one.lastMs ? other : one));
       return {

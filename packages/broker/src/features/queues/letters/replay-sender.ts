@@ -12,7 +12,6 @@ import {
   type ReplayHeader,
   type RequestOf,
 } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import type { Call } from "../../../requests/operation.js";
 import { askNode, leaderOf } from "../answers/job/peer-requests.js";
@@ -90,7 +89,7 @@ export class ReplaySender {
         own.filter(({ result }) => result === undefined),
       );
     };
-    const byPartition = groupBy(replays, ({ letter }) => this.#partitionOf(letter));
+    const byPartition = Map.groupBy(replays, ({ letter }) => this.#partitionOf(letter));
     for (const outcome of await Promise.allSettled(Array.from(byPartition, sendTo))) {
       if (outcome.status === "rejected") {
         throw outcome.reason;
@@ -102,7 +101,7 @@ export class ReplaySender {
   async #checkOtherPartitions(replays: readonly Replay[]): Promise<void> {
     const { partitions, topicId } = this.#topic;
     const shared = partitions.length > 1 ? replays.filter(({ letter }) => letter.hasOwnId) : [];
-    const byPartition = [...groupBy(shared, ({ letter }) => this.#partitionOf(letter))];
+    const byPartition = [...Map.groupBy(shared, ({ letter }) => this.#partitionOf(letter))];
     const check = async ({ partition }: { readonly partition: number }): Promise<void> => {
       const others = byPartition.flatMap(([own, some]) => (own === partition ? [] : some));
       const guards = this.#guardsOf(partition, others);

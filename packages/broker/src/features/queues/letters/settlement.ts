@@ -16,7 +16,7 @@ import {
   type RequestOf,
   recordIdProblem,
 } from "@millrace/protocol";
-import { Budget, groupBy } from "@millrace/runtime";
+import { Budget } from "@millrace/runtime";
 import type { Access } from "../../../security/access.js";
 import { itemError } from "../../../util/wire-error.js";
 import { mayUseKey } from "../../scheduling/shared.js";
@@ -92,7 +92,7 @@ export class Settlement {
     const topic = this.#topic;
     let letters = this.#page.chosen;
     if (action === "dropSuperseded") {
-      for (const [name, own] of groupBy(letters, ({ origin }) => origin?.topic ?? "")) {
+      for (const [name, own] of Map.groupBy(letters, ({ origin }) => origin?.topic ?? "")) {
         const source = this.#visible(name);
         if (
           source &&
@@ -118,7 +118,7 @@ export class Settlement {
 
   async replay(): Promise<void> {
     const { to } = this.#request;
-    const byTarget = groupBy(this.#page.chosen, ({ origin }) => to ?? origin?.topic);
+    const byTarget = Map.groupBy(this.#page.chosen, ({ origin }) => to ?? origin?.topic);
     // An earlier attempt may have finished all letters, so that none names its target.
     for (const name of this.isRepeated ? this.#likelyTargets() : []) {
       byTarget.set(name, byTarget.get(name) ?? []);
@@ -202,7 +202,7 @@ export class Settlement {
         jobs.add(letter);
       }
     }
-    for (const [groupId, ofQueue] of groupBy([...jobs], ({ group }) => group ?? "")) {
+    for (const [groupId, ofQueue] of Map.groupBy([...jobs], ({ group }) => group ?? "")) {
       const failures = ofQueue.flatMap((letter): Failure | [] => {
         const { first, hasOwnId, jobId = "", place } = letter;
         return place === undefined || recordIdProblem(jobId)
@@ -215,7 +215,7 @@ export class Settlement {
         this.#access,
       );
       const ends = await judgeFailures(this.#topic, reader, failures);
-      for (const ofId of groupBy(failures, ({ jobId }) => jobId).values()) {
+      for (const ofId of Map.groupBy(failures, ({ jobId }) => jobId).values()) {
         for (const failure of ofId.sort(oldestJobFirst)) {
           this.#jobs.set(failure.letter, { failure, ends, ofId });
         }
@@ -346,7 +346,7 @@ export class Settlement {
       one.offset - other.offset;
     return new Map(
       Array.from(
-        groupBy(page.aboutRecordOf(letter), (it) => it.checksum),
+        Map.groupBy(page.aboutRecordOf(letter), (it) => it.checksum),
         ([checksum, letters]) => {
           const [sender] = letters.filter((it) => page.isChosen(it)).sort(jobsFirst);
           return [checksum, { letters, sender }];
@@ -394,7 +394,7 @@ export class Settlement {
 
   /** Resolves to the replay of each; undefined for a letter that retention has deleted meanwhile. */
   async #replaysOf({ name }: TopicImage, due: readonly Due[]): Promise<(Replay | undefined)[]> {
-    const brief = groupBy(
+    const brief = Map.groupBy(
       due.filter(({ letter }) => letter.isBrief),
       ({ letter }) => letter.partition,
     );

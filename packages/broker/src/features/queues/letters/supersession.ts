@@ -8,7 +8,6 @@
 // - A stored judgement counts once the history has a gap. Until then the newer job may still fail or be removed.
 
 import { isMillraceError, parseDelayedJobId } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import { answerForId, answerForPlace, type FindJobResponse } from "../answers/job/job-answer.js";
 import { DONE, FAILED } from "../answers/job/job-rules.js";
@@ -184,7 +183,7 @@ export async function judgeFailures(
   reader: QueueReader,
   all: readonly Failure[],
 ): Promise<number[]> {
-  const byId = groupBy(all, ({ jobId }) => jobId);
+  const byId = Map.groupBy(all, ({ jobId }) => jobId);
   const history = await JobHistory.of(reader, byId);
   const { delayed, isWhole } = history;
   const isPlain = (jobId: string, jobs: readonly Failure[]): boolean =>

@@ -1,7 +1,6 @@
 // Fits the positions of groups and queues to topics that a promotion or a reversal has truncated.
 
 import { isMillraceError } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime";
 import { type StoredCut, topicsAtCut } from "../../../cuts/stored-cut.js";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import { type PartitionName, partitionKey } from "../../../util/partition-map.js";
@@ -20,7 +19,7 @@ export async function restoreGroups(pass: Switch, cut: StoredCut | undefined): P
   const atCut = topicsAtCut(cut, pass.image, pass.mirror);
   const rewound = new Set(pass.topics("copying").map(({ topic }) => topic.topicId));
   const stored = cut.positions.filter(({ topicId }) => atCut.has(topicId));
-  const positions = groupBy(stored, ({ groupId }) => groupId);
+  const positions = Map.groupBy(stored, ({ groupId }) => groupId);
   const ownGroups = new Set(cut.ownGroups);
   const here = new Map(
     (await own.groups()).map(({ groupId, type }) => [groupId, type === "share"]),

@@ -5,7 +5,7 @@
 import { textBytes } from "@millrace/client-core";
 import type { Offset, TopicId } from "@millrace/protocol";
 import { decodeDuplicates } from "@millrace/protocol";
-import { Budget, groupBy, retry, stallReport } from "@millrace/runtime";
+import { Budget, retry, stallReport } from "@millrace/runtime";
 import type { SchedulerContext } from "../context.js";
 import type { Doubt } from "../waiting/conflicts.js";
 
@@ -49,7 +49,7 @@ export class ReceiptChecks {
   /** Resolves when the doubts have their answers, or have ended otherwise. It never rejects. */
   async ask(doubts: readonly Doubt[]): Promise<void> {
     const fresh = doubts.filter(({ record }) => !this.#checks.has(record.offset));
-    const byTarget = groupBy(fresh, ({ receipt }) => `${receipt.topicId} ${receipt.partition}`);
+    const byTarget = Map.groupBy(fresh, ({ receipt }) => `${receipt.topicId} ${receipt.partition}`);
     for (const [, all] of byTarget) {
       let answered = Promise.resolve();
       for (let from = 0; from < all.length; from += IDS_PER_REQUEST.limit) {

@@ -3,7 +3,6 @@
 
 import { textBytes } from "@millrace/client-core";
 import { decodeDuplicates, LATEST_TIMESTAMP, type Offset, type TopicId } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime";
 import { haveIdsMoved } from "../../../partitions/record-ids/other-partitions.js";
 import { within } from "../../../util/within.js";
 import type { SchedulerServices } from "../delivery/spool.js";
@@ -62,7 +61,7 @@ export async function takenIds(
   const { deduplicationWindowMs: windowMs = 0 } = hosted.config(name);
   const asked = haveIdsMoved(hosted.recordIds, topicId, windowMs)
     ? partitions.map(({ partition }) => ask(partition, entries))
-    : [...groupBy(entries, ({ partition }) => partition)].map(([partition, some]) =>
+    : [...Map.groupBy(entries, ({ partition }) => partition)].map(([partition, some]) =>
         ask(partition, some),
       );
   const answers = await Promise.all(asked.map((answer) => answer.catch(() => false)));
@@ -76,7 +75,7 @@ export async function topicEndsOf(
 ): Promise<Offset[]> {
   const all = controller.image.topicsById.get(topicId)?.partitions ?? [];
   const ends = all.map(() => -1);
-  const asked = [...groupBy(all, ({ leader }) => leader)].map(async ([leaderId, led]) => {
+  const asked = [...Map.groupBy(all, ({ leader }) => leader)].map(async ([leaderId, led]) => {
     const partitions = led.map(({ partition }) => ({
       topicId,
       partition,

@@ -5,7 +5,6 @@ import { useState } from "preact/hooks";
 import { count } from "../../data/format.js";
 import type { LetterCause } from "../../data/records.js";
 import { setQuery } from "../../data/router.js";
-import { groupBy } from "../../data/shared.js";
 import { LateInput } from "../../records/toolbar.js";
 import { Select } from "../../ui/select.js";
 import { shownCause } from "./shown-cause.js";
@@ -51,7 +50,7 @@ export function Causes({
 }): JSX.Element {
   const [most, setMost] = useState(CAUSES_SHOWN);
   const kinds = Array.from(
-    groupBy(causes, ({ kind }) => kind),
+    Map.groupBy(causes, ({ kind }) => kind),
     ([kind, rows]) => ({ kind, total: totalOf(rows) }),
   ).sort((one, other) => other.total - one.total);
   return (

@@ -12,7 +12,7 @@ import {
   type ResponseOf,
 } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
-import { groupBy, jobClock, SharedRun } from "@millrace/runtime";
+import { jobClock, SharedRun } from "@millrace/runtime";
 import { openRecords } from "../../../../coordinators/group-lags.js";
 import { BatchCursor } from "../../../../partitions/batch-cursor.js";
 import { COMMITTED, type Isolation, type Partition } from "../../../../partitions/partition.js";
@@ -84,7 +84,7 @@ export async function describeGroupQueues(
 ): Promise<QueueFigures[]> {
   const started = await broker.groups.of(groupId).queuePartitions(groupId);
   const { image } = broker.controller;
-  const byTopic = groupBy(started, ({ topicId }) => topicId);
+  const byTopic = Map.groupBy(started, ({ topicId }) => topicId);
   const partitionsOf = (topicId: string): readonly PartitionName[] => {
     const some = byTopic.get(topicId) ?? [];
     const all = image.topicsById.get(topicId)?.partitions ?? [];
@@ -94,7 +94,7 @@ export async function describeGroupQueues(
     ? started
     : coveredTopics(image, groupId, started).flatMap(partitionsOf);
   const byLeader = [
-    ...groupBy(
+    ...Map.groupBy(
       partitions.map(({ partition, topicId }) => ({ topicId, partition })),
       (it) => broker.partitions.currentLeader(it.topicId, it.partition)?.leaderId ?? broker.nodeId,
     ),

@@ -17,7 +17,7 @@ import {
   WATCHED_JOBS_MAX,
 } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
-import { assertInvariant, Budget, groupBy, YoungMap, YoungSet } from "@millrace/runtime";
+import { assertInvariant, Budget, YoungMap, YoungSet } from "@millrace/runtime";
 import { itemError } from "../../../../util/wire-error.js";
 import type { QueueReader } from "../job/queue-reader.js";
 import {
@@ -313,7 +313,7 @@ export class WaitSession implements FeedListener {
     const placed = this.#toWatch
       .splice(-WATCHED_PER_TICK)
       .filter((wait) => wait.record !== null && !wait.isAsked && this.#has(wait));
-    for (const [partition, waits] of groupBy(placed, ({ record }) => record?.partition ?? 0)) {
+    for (const [partition, waits] of Map.groupBy(placed, ({ record }) => record?.partition ?? 0)) {
       void this.#watch(partition, waits);
     }
     this.#tickLater();

@@ -10,7 +10,6 @@ import {
   type ResponseOf,
   type TopicId,
 } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime";
 import { itemError, noError } from "../../../../util/wire-error.js";
 import { within } from "../../../../util/within.js";
 import { asWriter } from "../../../scheduling/shared.js";
@@ -148,7 +147,7 @@ async function changeStored(
 ): Promise<void> {
   const { broker, groupId, topic } = reader;
   const current = await Promise.all(unfinished.map((found) => adoptResult(reader, found)));
-  for (const [partition, some] of groupBy(current.filter(isUnfinished), (it) => it.partition)) {
+  for (const [partition, some] of Map.groupBy(current.filter(isUnfinished), (it) => it.partition)) {
     const jobs = some.map(({ job: { offset, timestamp } }) => ({ offset, timestamp }));
     const request = { groupId, topicId: topic.topicId, partition, change, jobs };
     const { results } = await askNode(

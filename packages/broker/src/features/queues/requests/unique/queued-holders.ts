@@ -2,7 +2,6 @@
 
 import type { DecodedRecord } from "@millrace/protocol";
 import { delayedJobId, EXPIRY_HEADER, jobStates } from "@millrace/protocol";
-import { groupBy } from "@millrace/runtime";
 import { inParallel } from "../../../../partitions/in-parallel.js";
 import type { Partition } from "../../../../partitions/partition.js";
 import { headerText } from "../../../../util/header-text.js";
@@ -95,7 +94,7 @@ async function findUnfinished(
     }
   });
   const candidates: [id: string, jobs: FoundJob[]][] = [];
-  for (const [id, jobs] of groupBy(unexpired, ({ job }) => job.recordId ?? "")) {
+  for (const [id, jobs] of Map.groupBy(unexpired, ({ job }) => job.recordId ?? "")) {
     const hasCopies = !jobs.every((it) => ownsName(it, id));
     candidates.push([id, hasCopies ? await rightfulAmong(reading, id, jobs) : jobs]);
   }

@@ -8,7 +8,7 @@
 //      in the topic, and a fencing token in the delay log.
 
 import { delayedIdOf, MillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
-import { assertInvariant, groupBy } from "@millrace/runtime";
+import { assertInvariant } from "@millrace/runtime";
 import { Sender } from "../../../../partitions/appending/sender.js";
 import type { Partition } from "../../../../partitions/partition.js";
 import { InternalProducer } from "../../../../partitions/producers/internal-producer.js";
@@ -75,7 +75,7 @@ export class UniqueTurn {
   async run(jobs: readonly SentJob[]): Promise<ReadonlyMap<SentJob, UniqueOutcome>> {
     await this.#search(jobs).catch((error: unknown) => this.#settle(jobs, refused(error)));
     const free = jobs.filter((job) => !this.#outcomes.has(job));
-    const rivals = [...groupBy(free, ({ recordId }) => recordId).values()];
+    const rivals = [...Map.groupBy(free, ({ recordId }) => recordId).values()];
     const winners = rivals.map(([first]) => first as SentJob);
     await this.#store(winners);
     for (const [index, winner] of winners.entries()) {
@@ -218,7 +218,7 @@ export class UniqueTurn {
     jobs: readonly SentJob[],
     work: (partition: number, jobs: readonly SentJob[]) => Promise<void>,
   ): Promise<void> {
-    const byPartition = groupBy(jobs, ({ recordId }) => this.#delayPartitionOf(recordId));
+    const byPartition = Map.groupBy(jobs, ({ recordId }) => this.#delayPartitionOf(recordId));
     await Promise.all(Array.from(byPartition, ([partition, some]) => work(partition, some)));
   }
 
