@@ -19,11 +19,9 @@ function tuneCollector(): void {
   // Requests outlive a young collection while they wait for the disk. V8 would then allocate their like as old objects,
   // which only a full collection frees.
   process.getBuiltinModule("node:v8").setFlagsFromString("--no-allocation-site-pretenuring");
-  // From Node 24 on, the young generation grows at least twice as large, and dead buffers wait longer for a collection. Its
-  // size cannot be set once the process runs. So a young collection begins when it is 40 % full, instead of 80 %.
-  if (Number.parseInt(process.versions.node, 10) >= 24) {
-    process.getBuiltinModule("node:v8").setFlagsFromString("--minor-gc-task-trigger=40");
-  }
+  // The young generation grows large, and dead buffers wait long for its collection. Its size cannot be set once the
+  // process runs. So a young collection begins when it is 40 % full, instead of 80 %.
+  process.getBuiltinModule("node:v8").setFlagsFromString("--minor-gc-task-trigger=40");
 }
 
 // Once a flag has changed, V8 refuses the precompiled code of Node's own modules. A command that ends within a second

@@ -1,7 +1,6 @@
 /**
- * Defines `Symbol.dispose` and `Symbol.asyncDispose` where they are missing, as in Safari and in the
- * sandbox of Jest 29. It must run before any class with such a method is defined. Other polyfills use
- * the same registry symbols.
+ * Defines `Symbol.dispose` and `Symbol.asyncDispose` where they are missing, as in Safari. It must
+ * run before any class with such a method is defined. Other polyfills use the same registry symbols.
  */
 export function defineDisposeSymbols(): void {
   for (const name of ["dispose", "asyncDispose"] as const) {

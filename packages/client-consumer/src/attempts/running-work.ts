@@ -1,8 +1,8 @@
 // Tells a client's shutdown which readers may belong to a running handler or loop body. Such a reader
 // must stay open, because that work would take the end of its loop for the end of its records.
 //
-// An async context could name a reader's opener, but browsers have none, and up to Node 22 it slows
-// down every promise. So the order decides: work can have opened only what began after it.
+// An async context could name a reader's opener, but browsers have none. So the order decides:
+// work can have opened only what began after it.
 //
 // Such a reader may as well be the program's own, whose endless loop or run must not throw. When the
 // shutdown closes it, it therefore ends only after the client, when nothing can be committed any more.

@@ -1,4 +1,4 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { nodeClock, nodeNetwork } from "../node/index.js";
 import { BrowserConnection } from "./browser-connection.js";
 import { createBrowserRuntime } from "./browser-runtime.js";
@@ -84,9 +84,17 @@ describe("a browser's connection", () => {
 });
 
 describe("a browser's network", () => {
-  it("says so where there is no WebSocket", async () => {
+  it.each([
+    ["connects with the platform's WebSocket", WebSocket, "connected"],
+    [
+      "says so where there is no WebSocket",
+      undefined,
+      "this platform has no WebSocket; pass one as an option",
+    ],
+  ])("%s", async (_, webSocket, expected) => {
+    vi.stubGlobal("WebSocket", webSocket);
+    onTestFinished(() => void vi.unstubAllGlobals());
     const { network } = createBrowserRuntime();
-    const hasOwn = "WebSocket" in globalThis;
     const listener = await nodeNetwork.listen({
       host: "127.0.0.1",
       port: 0,
@@ -111,10 +119,7 @@ describe("a browser's network", () => {
         () => "connected",
         (error: Error) => error.message,
       );
-    // Node 22 and later have one.
-    expect(outcome).toBe(
-      hasOwn ? "connected" : "this platform has no WebSocket; pass one as an option",
-    );
+    expect(outcome).toBe(expected);
     await listener.close(0);
   });
 });

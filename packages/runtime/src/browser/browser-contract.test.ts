@@ -1,5 +1,4 @@
 import { describe, expect, it } from "vitest";
-import { WebSocket } from "ws";
 import {
   clockContract,
   computeContract,
@@ -10,12 +9,10 @@ import {
 } from "../contract/index.js";
 import { silentLogger } from "../logger.js";
 import { nodeNetwork } from "../node/index.js";
-import { createBrowserRuntime, type WebSocketClass } from "./index.js";
+import { createBrowserRuntime } from "./index.js";
 
 const vitest = { describe, it, expect };
-// Node 20 has no WebSocket of its own; the class of ws has the same interface.
-const webSocket = WebSocket as unknown as WebSocketClass;
-const runtime = createBrowserRuntime({ logger: silentLogger, webSocket });
+const runtime = createBrowserRuntime({ logger: silentLogger });
 
 describe("the browser runtime", () => {
   clockContract(vitest, { create: () => runtime.clock });

@@ -75,20 +75,6 @@ export async function rejectionCode(work: Promise<unknown>): Promise<unknown> {
   return error instanceof Error && "code" in error ? error.code : error;
 }
 
-/** A promise with its handles outside. */
-export interface Deferred<Value> {
-  readonly promise: Promise<Value>;
-  resolve(value: Value): void;
-}
-
-export function deferred<Value>(): Deferred<Value> {
-  let resolve: (value: Value) => void = () => {};
-  const promise = new Promise<Value>((fulfil) => {
-    resolve = fulfil;
-  });
-  return { promise, resolve };
-}
-
 /**
  * Bytes that differ from their neighbours and repeat only after a long while, so that a shift is
  * seen.

@@ -7,7 +7,6 @@ import { type AbortSignalLike, createTextDecoder } from "../platform.js";
 import {
   type ContractHarness,
   caseRunner,
-  deferred,
   patternBytes,
   rejectionOf,
   sameBytes,
@@ -36,7 +35,7 @@ async function wholeText({ body, stream }: HttpResponse): Promise<string> {
 
 /** Yields one chunk, and ends when the signal aborts. */
 async function* idleStream(signal: AbortSignalLike | undefined): AsyncGenerator<Chunk> {
-  const aborted = deferred<void>();
+  const aborted = Promise.withResolvers<void>();
   signal?.addEventListener("abort", () => aborted.resolve());
   yield "first";
   await aborted.promise;

@@ -19,7 +19,7 @@ const codes: Readonly<Record<string, FileErrorCode>> = {
   ENFILE: "TOO_MANY_OPEN_FILES",
 };
 
-/** The errno name of a system error, as Node reports it; Node 20 has only a number for `EDQUOT`. */
+/** The errno name of a system error, as Node reports it; Node has only a number for `EDQUOT`. */
 export function errnoOf(error: unknown): string | undefined {
   if (isError(error) && "errno" in error && error.errno === -constants.errno.EDQUOT) {
     return "EDQUOT";

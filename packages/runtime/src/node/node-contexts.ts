@@ -16,8 +16,9 @@ class Context extends AsyncResource {
 }
 
 /**
- * Up to Node 22, `enterWith` changes the current resource. With `AsyncLocalStorage.snapshot()`, one
- * call's store would therefore reach the next call, so each call gets a resource of its own.
+ * Each call gets a resource of its own. With `AsyncLocalStorage.snapshot()`, one call's state would
+ * reach the next in a library that keeps it by `executionAsyncResource()`, and through `enterWith`
+ * under `--no-async-context-frame`.
  */
 const inOwnResource = <T>(work: () => T): T =>
   new Context(RESOURCE_TYPE, NO_TRIGGER).runInAsyncScope(work);

@@ -1,6 +1,5 @@
-// Recognises @platformatic/kafka 1, the only line of that client that runs on Node 20. It
-// mishandles two kinds of Kafka's responses, so it gets others that Kafka also sends. It names its
-// software only on its first connection.
+// Recognises @platformatic/kafka 1. It mishandles two kinds of Kafka's responses, so it gets others
+// that Kafka also sends. It names its software only on its first connection.
 
 import type { RequestOf } from "@millrace/kafka-protocol";
 import type { KafkaCall } from "../translation/handler.js";

@@ -13,7 +13,7 @@ export function toUint8Array(data: Buffer | ArrayBuffer | Buffer[]): Uint8Array 
     : new Uint8Array(data);
 }
 
-/** Smaller messages share memory, whatever Node's pool is: 8 KiB in Node 20, 64 KiB in Node 26. */
+/** Only smaller messages share memory. Node's pool of 64 KiB would take those below 32 KiB. */
 const OWN_MEMORY_BYTES = 4_096;
 
 /** Memory for a message, not cleared. A large one is kept alive by nothing but itself. */
