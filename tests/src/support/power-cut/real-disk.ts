@@ -48,7 +48,7 @@ export function powerCutProblem(): string | undefined {
     execFileSync("gcc", ["--version"], { stdio: "ignore" });
     return undefined;
   } catch {
-    return "power cuts need gcc (apt-get install gcc libc6-dev)";
+    return "power cuts need GCC 16";
   }
 }
 
@@ -63,8 +63,10 @@ export function buildShim(): string {
   }
   const library = join(scratchFolder("shim"), "shim.so");
   execFileSync("gcc", [
+    "-std=c23",
     "-O2",
     "-Wall",
+    "-Wextra",
     "-shared",
     "-fPIC",
     "-o",

@@ -32,10 +32,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#define MAGIC 0x4d4c5243u
-#define DESCRIPTORS 65536
+constexpr uint32_t MAGIC = 0x4d4c5243;
+constexpr int DESCRIPTORS = 65536;
 
-enum operation {
+enum operation : uint8_t {
   OPERATION_CREATE = 1,
   OPERATION_WRITE = 2,
   OPERATION_TRUNCATE = 3,
@@ -58,6 +58,7 @@ struct header {
   uint32_t pad;
   uint64_t offset;
 };
+static_assert(sizeof(struct header) == 32);
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static int journal = -1;
@@ -67,19 +68,19 @@ static char *paths[DESCRIPTORS];
 static long fail_sync = -1;
 static long sync_count = 0;
 /* By how much the wall clock is wrong, in milliseconds. Whoever started the process changes it in the file. */
-static const volatile int64_t *clock_error = NULL;
+static const volatile int64_t *clock_error = nullptr;
 
 /* The least duration of a sync, in milliseconds. It is changed in the same way, also while a sync waits. */
-static const volatile int64_t *sync_delay = NULL;
+static const volatile int64_t *sync_delay = nullptr;
 
-/* Maps the number in the file that the variable names; NULL if it is not set. */
+/* Maps the number in the file that the variable names; nullptr if it is not set. */
 static const volatile int64_t *shared_number(const char *variable) {
   const char *path = getenv(variable);
-  if (path == NULL) {
-    return NULL;
+  if (path == nullptr) {
+    return nullptr;
   }
   int fd = (int)syscall(SYS_openat, AT_FDCWD, path, O_RDONLY | O_CLOEXEC);
-  void *memory = fd < 0 ? MAP_FAILED : mmap(NULL, sizeof(int64_t), PROT_READ, MAP_SHARED, fd, 0);
+  void *memory = fd < 0 ? MAP_FAILED : mmap(nullptr, sizeof(int64_t), PROT_READ, MAP_SHARED, fd, 0);
   if (memory == MAP_FAILED) {
     abort();
   }
@@ -87,45 +88,45 @@ static const volatile int64_t *shared_number(const char *variable) {
   return memory;
 }
 
-__attribute__((constructor)) static void start(void) {
+[[gnu::constructor]] static void start(void) {
   clock_error = shared_number("POWER_CUT_CLOCK");
   sync_delay = shared_number("POWER_CUT_SYNC_DELAY");
   const char *journal_path = getenv("POWER_CUT_JOURNAL");
   const char *fail = getenv("POWER_CUT_FAIL_SYNC");
   directory = getenv("POWER_CUT_DIRECTORY");
-  if (journal_path == NULL || directory == NULL) {
-    directory = NULL;
+  if (journal_path == nullptr || directory == nullptr) {
+    directory = nullptr;
     return;
   }
   directory_length = strlen(directory);
-  if (fail != NULL) {
+  if (fail != nullptr) {
     fail_sync = atol(fail);
   }
   journal = (int)syscall(SYS_openat, AT_FDCWD, journal_path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
 }
 
-/* The absolute path when it is below the directory (or the directory itself), else NULL. The caller frees. */
+/* The absolute path when it is below the directory (or the directory itself), else nullptr. The caller frees. */
 static char *watched(const char *path) {
   char full[PATH_MAX];
-  if (directory == NULL || journal < 0 || path == NULL) {
-    return NULL;
+  if (directory == nullptr || journal < 0 || path == nullptr) {
+    return nullptr;
   }
   if (path[0] == '/') {
     snprintf(full, sizeof full, "%s", path);
   } else {
     char cwd[PATH_MAX];
-    if (getcwd(cwd, sizeof cwd) == NULL) {
-      return NULL;
+    if (getcwd(cwd, sizeof cwd) == nullptr) {
+      return nullptr;
     }
     if (snprintf(full, sizeof full, "%s/%s", cwd, path) >= (int)sizeof full) {
-      return NULL;
+      return nullptr;
     }
   }
   if (strncmp(full, directory, directory_length) != 0) {
-    return NULL;
+    return nullptr;
   }
   if (full[directory_length] != '/' && full[directory_length] != '\0') {
-    return NULL;
+    return nullptr;
   }
   return strdup(full);
 }
@@ -172,12 +173,12 @@ static void remember(int fd, char *path) {
 }
 
 static char *path_of(int fd) {
-  char *path = NULL;
-  if (journal < 0 || fd < 0 || fd >= DESCRIPTORS || paths[fd] == NULL) {
-    return NULL;
+  char *path = nullptr;
+  if (journal < 0 || fd < 0 || fd >= DESCRIPTORS || paths[fd] == nullptr) {
+    return nullptr;
   }
   pthread_mutex_lock(&lock);
-  if (paths[fd] != NULL) {
+  if (paths[fd] != nullptr) {
     path = strdup(paths[fd]);
   }
   pthread_mutex_unlock(&lock);
@@ -186,14 +187,14 @@ static char *path_of(int fd) {
 
 static int opened(int at, const char *path, int flags, mode_t mode) {
   char *full = watched(path);
-  int existed = 1;
-  if (full != NULL && (flags & O_CREAT) != 0) {
+  bool existed = true;
+  if (full != nullptr && (flags & O_CREAT) != 0) {
     existed = syscall(SYS_faccessat, AT_FDCWD, full, F_OK) == 0;
   }
   int fd = (int)syscall(SYS_openat, at, path, flags, mode);
-  if (full == NULL) {
-    if (fd >= 0 && fd < DESCRIPTORS && paths[fd] != NULL) {
-      remember(fd, NULL);
+  if (full == nullptr) {
+    if (fd >= 0 && fd < DESCRIPTORS && paths[fd] != nullptr) {
+      remember(fd, nullptr);
     }
     return fd;
   }
@@ -202,12 +203,12 @@ static int opened(int at, const char *path, int flags, mode_t mode) {
     return fd;
   }
   if (!existed) {
-    append(OPERATION_CREATE, fd, full, NULL, 0, 0, 0);
+    append(OPERATION_CREATE, fd, full, nullptr, 0, 0, 0);
   } else if ((flags & O_TRUNC) != 0) {
-    append(OPERATION_OPEN, fd, full, NULL, 0, 0, 0);
-    append(OPERATION_TRUNCATE, fd, full, NULL, 0, 0, 0);
+    append(OPERATION_OPEN, fd, full, nullptr, 0, 0, 0);
+    append(OPERATION_TRUNCATE, fd, full, nullptr, 0, 0, 0);
   } else {
-    append(OPERATION_OPEN, fd, full, NULL, 0, 0, 0);
+    append(OPERATION_OPEN, fd, full, nullptr, 0, 0, 0);
   }
   remember(fd, full);
   return fd;
@@ -230,8 +231,8 @@ int open64(const char *path, int flags, ...) {
 }
 
 int close(int fd) {
-  if (fd >= 0 && fd < DESCRIPTORS && paths[fd] != NULL) {
-    remember(fd, NULL);
+  if (fd >= 0 && fd < DESCRIPTORS && paths[fd] != nullptr) {
+    remember(fd, nullptr);
   }
   return (int)syscall(SYS_close, fd);
 }
@@ -240,11 +241,11 @@ static ssize_t wrote(int fd, const struct iovec *data, int count, ssize_t result
   if (result > 0) {
     int saved = errno;
     char *path = path_of(fd);
-    long end = offset >= 0 || path == NULL ? 0 : syscall(SYS_lseek, fd, 0, SEEK_CUR);
+    long end = offset >= 0 || path == nullptr ? 0 : syscall(SYS_lseek, fd, 0, SEEK_CUR);
     if (end < 0) {
       /* Not a file any more: the number went to a socket or a pipe behind our back. */
-      remember(fd, NULL);
-    } else if (path != NULL) {
+      remember(fd, nullptr);
+    } else if (path != nullptr) {
       append(OPERATION_WRITE, fd, path, data, count, (size_t)result,
              offset >= 0 ? (uint64_t)offset : (uint64_t)(end - (long)result));
     }
@@ -283,9 +284,9 @@ ssize_t pwritev64(int fd, const struct iovec *data, int count, off64_t offset) {
 
 static int truncated(int fd, off64_t size) {
   int result = (int)syscall(SYS_ftruncate, fd, size);
-  char *path = result == 0 ? path_of(fd) : NULL;
-  if (path != NULL) {
-    append(OPERATION_TRUNCATE, fd, path, NULL, 0, 0, (uint64_t)size);
+  char *path = result == 0 ? path_of(fd) : nullptr;
+  if (path != nullptr) {
+    append(OPERATION_TRUNCATE, fd, path, nullptr, 0, 0, (uint64_t)size);
     free(path);
   }
   return result;
@@ -295,16 +296,16 @@ int ftruncate(int fd, off_t size) { return truncated(fd, size); }
 int ftruncate64(int fd, off64_t size) { return truncated(fd, size); }
 
 static int synced(int fd, long call) {
-  for (int64_t waited_ms = 0; sync_delay != NULL && waited_ms < *sync_delay; waited_ms += 20) {
+  for (int64_t waited_ms = 0; sync_delay != nullptr && waited_ms < *sync_delay; waited_ms += 20) {
     usleep(20000);
   }
   char *path = path_of(fd);
-  if (path == NULL) {
+  if (path == nullptr) {
     return (int)syscall(call, fd);
   }
-  append(OPERATION_SYNC_START, fd, path, NULL, 0, 0, 0);
+  append(OPERATION_SYNC_START, fd, path, nullptr, 0, 0, 0);
   struct stat status;
-  int is_file = fstat(fd, &status) == 0 && S_ISREG(status.st_mode);
+  bool is_file = fstat(fd, &status) == 0 && S_ISREG(status.st_mode);
   if (is_file && fail_sync >= 0 && __atomic_add_fetch(&sync_count, 1, __ATOMIC_SEQ_CST) == fail_sync) {
     free(path);
     errno = EIO;
@@ -312,7 +313,7 @@ static int synced(int fd, long call) {
   }
   int result = (int)syscall(call, fd);
   if (result == 0) {
-    append(OPERATION_SYNC_END, fd, path, NULL, 0, 0, 0);
+    append(OPERATION_SYNC_END, fd, path, nullptr, 0, 0, 0);
   }
   free(path);
   return result;
@@ -325,7 +326,7 @@ int rename(const char *from, const char *to) {
   char *full_from = watched(from);
   char *full_to = watched(to);
   int result = (int)syscall(SYS_renameat, AT_FDCWD, from, AT_FDCWD, to);
-  if (result == 0 && full_from != NULL && full_to != NULL) {
+  if (result == 0 && full_from != nullptr && full_to != nullptr) {
     append_text(OPERATION_RENAME, -1, full_from, full_to);
   }
   free(full_from);
@@ -333,36 +334,58 @@ int rename(const char *from, const char *to) {
   return result;
 }
 
-static int removed(const char *path, int flags, uint8_t operation) {
-  char *full = watched(path);
-  int result = (int)syscall(SYS_unlinkat, AT_FDCWD, path, flags);
-  if (result == 0 && full != NULL) {
-    append(operation, -1, full, NULL, 0, 0, 0);
+/* Like `watched`, for a path that may be relative to the open directory `at`. */
+static char *watched_at(int at, const char *path) {
+  if (at == AT_FDCWD || path[0] == '/') {
+    return watched(path);
+  }
+  char link[32];
+  char full[PATH_MAX];
+  snprintf(link, sizeof link, "/proc/self/fd/%d", at);
+  ssize_t length = readlink(link, full, sizeof full - 1);
+  if (length < 0) {
+    return nullptr;
+  }
+  int room = (int)sizeof full - (int)length;
+  return snprintf(full + length, (size_t)room, "/%s", path) < room ? watched(full) : nullptr;
+}
+
+/* `fs.rmSync` calls `unlinkat` and `remove`. */
+int unlinkat(int at, const char *path, int flags) {
+  char *full = watched_at(at, path);
+  int result = (int)syscall(SYS_unlinkat, at, path, flags);
+  if (result == 0 && full != nullptr) {
+    append((flags & AT_REMOVEDIR) != 0 ? OPERATION_RMDIR : OPERATION_UNLINK, -1, full, nullptr, 0, 0, 0);
   }
   free(full);
   return result;
 }
 
-int unlink(const char *path) { return removed(path, 0, OPERATION_UNLINK); }
-int rmdir(const char *path) { return removed(path, AT_REMOVEDIR, OPERATION_RMDIR); }
+int unlink(const char *path) { return unlinkat(AT_FDCWD, path, 0); }
+int rmdir(const char *path) { return unlinkat(AT_FDCWD, path, AT_REMOVEDIR); }
+
+int remove(const char *path) {
+  int result = unlink(path);
+  return result != 0 && errno == EISDIR ? rmdir(path) : result;
+}
 
 int mkdir(const char *path, mode_t mode) {
   char *full = watched(path);
   int result = (int)syscall(SYS_mkdirat, AT_FDCWD, path, mode);
-  if (result == 0 && full != NULL) {
-    append(OPERATION_MKDIR, -1, full, NULL, 0, 0, 0);
+  if (result == 0 && full != nullptr) {
+    append(OPERATION_MKDIR, -1, full, nullptr, 0, 0, 0);
   }
   free(full);
   return result;
 }
 
 int clock_gettime(clockid_t id, struct timespec *now) {
-  static int (*real)(clockid_t, struct timespec *) = NULL;
-  if (real == NULL) {
+  static int (*real)(clockid_t, struct timespec *) = nullptr;
+  if (real == nullptr) {
     real = (int (*)(clockid_t, struct timespec *))dlsym(RTLD_NEXT, "clock_gettime");
   }
   int result = real(id, now);
-  if (result == 0 && clock_error != NULL && (id == CLOCK_REALTIME || id == CLOCK_REALTIME_COARSE)) {
+  if (result == 0 && clock_error != nullptr && (id == CLOCK_REALTIME || id == CLOCK_REALTIME_COARSE)) {
     int64_t error = *clock_error;
     now->tv_sec += error / 1000;
     now->tv_nsec += error % 1000 * 1000000;
@@ -377,9 +400,8 @@ int clock_gettime(clockid_t id, struct timespec *now) {
   return result;
 }
 
-int gettimeofday(struct timeval *now, void *zone) {
+int gettimeofday(struct timeval *now, [[maybe_unused]] void *zone) {
   struct timespec precise;
-  (void)zone;
   int result = clock_gettime(CLOCK_REALTIME, &precise);
   now->tv_sec = precise.tv_sec;
   now->tv_usec = precise.tv_nsec / 1000;
