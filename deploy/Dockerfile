@@ -1,6 +1,6 @@
-FROM node:24.24.0-slim
+FROM node:26.15.1-slim
 COPY millrace.tgz /tmp/millrace.tgz
-RUN npm install --global --ignore-scripts /tmp/millrace.tgz @aws-sdk/credential-provider-node@3.973.2 && npm cache clean --force
+RUN npm install --global --ignore-scripts /tmp/millrace.tgz @aws-sdk/credential-provider-node@3.973.8 && npm cache clean --force
 RUN install --directory --group=0 --mode=0775 /var/lib/millrace
 # The broker starts only with MILLRACE_SECURE=true, or with the waiver MILLRACE_ALLOW_INSECURE_LISTEN.
 ENV MILLRACE_DATA_DIR=/var/lib/millrace MILLRACE_HOST=0.0.0.0

@@ -20,22 +20,27 @@ jobs:
   ci:
     runs-on: ubuntu-latest
     timeout-minutes: ${{ (github.event_name == 'schedule' || inputs.full) && 300 || 60 }}
-    # The script installs its tools from Debian's packages, as root.
+    # The script installs its other tools from Debian's packages, as root.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       # The step `chaos` gives each broker a network namespace, which Docker refuses by default.
       options: --init --shm-size 1g --privileged
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v7
         with:
-          go-version: "1.26.8"
+          go-version: "1.27"
           cache: false
-      - uses: mamba-org/setup-micromamba@v2
+      # Debian's releases of these are too old.
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          environment-name: tools
+          create-args: gcc=16 maven openjdk=25 python=3.15
+      - run: echo "$MAMBA_ROOT_PREFIX/envs/tools/bin" >> "$GITHUB_PATH"
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: npm install --global npm@11.19.1
+      - run: npm install --global npm@11.21.3
       - run: .ci/run ${{ (github.event_name == 'schedule' || inputs.full) && '--full' || '' }}
 
   search:
@@ -43,10 +48,10 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 80
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       - run: npm run verify -- sim --minutes 60 --jobs 2
 
   laptops:
@@ -60,13 +65,13 @@ jobs:
       run:
         working-directory: Zoë clone
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           path: Zoë clone
           fetch-depth: 0
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       - run: npm run demo
       - run: node scripts/verify.mjs tour
       - run: npm run pack

@@ -23,12 +23,11 @@ jobs:
       contents: write # pushes the tags
       id-token: write # npm's trusted publishing
     steps:
-      - uses: actions/checkout@v4
-      # Trusted publishing needs npm 11.5.1 or later.
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
-          node-version: 24
-      - run: npm install --global npm@11
+          node-version: 26
+      - run: npm install --global npm@11.21.3
       - run: npm run check:packages
       - name: Name this repository in each package, as npm's provenance check demands
         run: |
