@@ -192,7 +192,8 @@ const roomyHeap = [
   "--min-semi-space-size=32",
   "--max-semi-space-size=32",
   "--initial-old-space-size=512",
-  "--external-memory-accounted-in-global-limit",
+  // Deno refuses a flag that its V8 lacks.
+  ...("deno" in process.versions ? [] : ["--external-memory-accounted-in-global-limit"]),
 ];
 
 interface Group {

@@ -135,7 +135,7 @@ async function useBroker(shell, port) {
 async function useTools(shell, url) {
   await type(shell, "npm install --save-dev jest@30 jest-environment-jsdom@30 esbuild@0 vite@8");
   await type(shell, "npx --no-install jest --runInBand", "7 passed");
-  // The sandbox of Jest 29 lacks `Symbol.asyncDispose` on Node 20.
+  // Many projects still have Jest 29.
   const testCount = writeGuideTests(join(shell.folder, "guide"));
   await type(shell, "npm install --save-dev jest@29");
   const jest = 'npx --no-install jest --runInBand --testMatch "**/guide/*.cjs"';
