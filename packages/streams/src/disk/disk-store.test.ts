@@ -1,4 +1,12 @@
-import { existsSync, mkdtempSync, readdirSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readlinkSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
@@ -39,6 +47,29 @@ it("deletes the files of an application that was reset, and names a corrupt file
   expect(() => open("bad")).toThrow(failure);
 });
 
+it("names a file that was cut short", () => {
+  const store = open();
+  store.write(changes({ a: `|${"x".repeat(100_000)}` }), { offset: 1, atMs: 1 });
+  store.close();
+  truncateSync(join(directory, "app", "task-0.one.v1.sqlite"), 20_000);
+  expect(open).toThrow(/task-0\.one\.v1\.sqlite failed: database disk image is malformed/);
+});
+
+it("keeps empty, large and unusual text, and orders the keys of one time by their UTF-8", () => {
+  const keys = ["", "10", "1e1", "9", "B", "a", "a\0b", "a\0c", "é", "\uffff", "😀"];
+  const due = Object.fromEntries(keys.toReversed().map((key) => [key, `5|${key}`]));
+  const entries = { ...due, empty: "|", large: `|${"é".repeat(2 ** 21)}` };
+  const store = open();
+  store.write(changes(entries), { offset: 1, atMs: 1 });
+  store.close();
+  const again = open();
+  expect(Object.keys(entries).map((key) => again.get("s", key))).toEqual(Object.values(entries));
+  const expected = keys.map((key) => ({ key, dueAt: 5 }));
+  expect(again.earliest("s", 20)).toEqual({ entries: expected, isComplete: true });
+  expect(again.earliest("s", 3)).toEqual({ entries: expected.slice(0, 3), isComplete: false });
+  again.close();
+});
+
 // Only Linux lists a process's open files.
 it.runIf(process.platform === "linux")(
   "closes its file at once, so that Windows can delete it",
@@ -50,6 +81,9 @@ it.runIf(process.platform === "linux")(
     const store = open();
     expect(isOpen()).toBe(true);
     store.close();
+    expect(isOpen()).toBe(false);
+    writeFileSync(join(directory, "app", "task-0.one.v1.sqlite"), "no database".repeat(100));
+    expect(open).toThrow("file is not a database");
     expect(isOpen()).toBe(false);
   },
 );

@@ -1,11 +1,11 @@
 // Keeps each task's state in one SQLite file. The changelog is the durable copy, so writes are not
 // synced: a crash loses whole transactions at most, and the next restore repeats them.
 
-import { mkdirSync, readdirSync, rmSync } from "node:fs";
+import { accessSync, constants, existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { DatabaseSync, type StatementSync } from "node:sqlite";
 import { readOptions, textOf } from "@millrace/client-core";
 import { MillraceError, reasonOf } from "@millrace/protocol";
-import Database from "libsql";
 import {
   type DueEntries,
   dueAtOf,
@@ -25,15 +25,16 @@ export interface DiskStoreOptions {
 const FILE_NAME = /^task-\d+\.([\w-]+)\.v1\.sqlite(-wal|-shm)?$/;
 
 const SETUP = `
-  pragma store.journal_mode = wal;
-  pragma store.synchronous = normal;
-  pragma store.cache_size = -8192;
+  pragma locking_mode = exclusive;
+  pragma journal_mode = wal;
+  pragma synchronous = normal;
+  pragma cache_size = -8192;
   begin immediate;
-  create table if not exists store.entries (
+  create table if not exists entries (
     name text, key text, entry text not null, due_at real, primary key (name, key)
   ) without rowid;
-  create index if not exists store.due on entries (name, due_at) where due_at is not null;
-  create table if not exists store.position (id integer primary key, offset real, at_ms real);
+  create index if not exists due on entries (name, due_at) where due_at is not null;
+  create table if not exists position (id integer primary key, offset real, at_ms real);
   commit;
 `;
 
@@ -54,7 +55,15 @@ export function diskStore(options: DiskStoreOptions): StoreProvider {
             rmSync(join(folder, file), { force: true });
           }
         }
-        return new DiskStore(path);
+        // SQLite calls a read-only file an I/O error.
+        accessSync(existsSync(path) ? path : folder, constants.W_OK);
+        const database = new DatabaseSync(path, { returnArrays: true });
+        try {
+          return new DiskStore(path, database);
+        } catch (error) {
+          database.close();
+          throw error;
+        }
       });
     },
   };
@@ -77,52 +86,33 @@ function naming<T>(path: string, work: () => T): T {
   }
 }
 
-/**
- * Opens the file as an attached database, which `detach` closes at once. libsql keeps a main database
- * open until its statements are collected, and Windows cannot delete the file until then.
- */
-function openDatabase(path: string): Database.Database {
-  const database = new Database(":memory:");
-  try {
-    database.exec("pragma locking_mode = exclusive");
-    // A prepared statement would keep the connection open after a failure.
-    database.exec(`attach '${path.replaceAll("'", "''")}' as store`);
-    database.exec(SETUP);
-  } catch (error) {
-    database.close();
-    throw error;
-  }
-  return database;
-}
-
 class DiskStore implements StateStore {
   position: StorePosition | undefined;
   readonly #path: string;
-  readonly #database: Database.Database;
-  readonly #statements: Record<"get" | "set" | "delete" | "earliest" | "move", Database.Statement>;
+  readonly #database: DatabaseSync;
+  readonly #statements: Record<"get" | "set" | "delete" | "earliest" | "move", StatementSync>;
 
-  constructor(path: string) {
-    const database = openDatabase(path);
+  constructor(path: string, database: DatabaseSync) {
+    database.exec(SETUP);
     this.#path = path;
     this.#database = database;
     this.#statements = {
-      get: database.prepare("select entry from entries where name = ? and key = ?").raw(),
+      get: database.prepare("select entry from entries where name = ? and key = ?"),
       set: database.prepare("insert or replace into entries values (?, ?, ?, ?)"),
       delete: database.prepare("delete from entries where name = ? and key = ?"),
       earliest: database.prepare(
-        "select key, due_at as dueAt from entries where name = ? and due_at is not null order by due_at, key limit ?",
+        "select key, due_at from entries where name = ? and due_at is not null order by due_at, key limit ?",
       ),
       move: database.prepare("insert or replace into position values (1, ?, ?)"),
     };
-    const [position] = database.prepare("select offset, at_ms as atMs from position").all();
-    this.position = position as StorePosition | undefined;
+    const row: unknown = database.prepare("select offset, at_ms from position").get();
+    const position = row as [offset: number, atMs: number] | undefined;
+    this.position = position && { offset: position[0], atMs: position[1] };
   }
 
   get(name: string, key: string): string | undefined {
-    return naming(
-      this.#path,
-      () => (this.#statements.get.get([name, key]) as [string] | undefined)?.[0],
-    );
+    const row: unknown = naming(this.#path, () => this.#statements.get.get(name, key));
+    return (row as [entry: string] | undefined)?.[0];
   }
 
   write(changes: StateChanges, position: StorePosition): void {
@@ -130,20 +120,21 @@ class DiskStore implements StateStore {
       for (const [name, entries] of changes) {
         for (const [key, entry] of entries) {
           if (entry === null) {
-            this.#statements.delete.run([name, key]);
+            this.#statements.delete.run(name, key);
           } else {
-            this.#statements.set.run([name, key, entry, dueAtOf(entry) ?? null]);
+            this.#statements.set.run(name, key, entry, dueAtOf(entry) ?? null);
           }
         }
       }
-      this.#statements.move.run([position.offset, position.atMs]);
+      this.#statements.move.run(position.offset, position.atMs);
     });
     this.position = position;
   }
 
   earliest(name: string, count: number): DueEntries {
-    const rows = naming(this.#path, () => this.#statements.earliest.all([name, count]));
-    return { entries: rows as DueEntries["entries"], isComplete: rows.length < count };
+    const rows: unknown[] = naming(this.#path, () => this.#statements.earliest.all(name, count));
+    const entries = (rows as [string, number][]).map(([key, dueAt]) => ({ key, dueAt }));
+    return { entries, isComplete: rows.length < count };
   }
 
   clear(): void {
@@ -152,10 +143,7 @@ class DiskStore implements StateStore {
   }
 
   close(): void {
-    naming(this.#path, () => {
-      this.#database.exec("detach store");
-      this.#database.close();
-    });
+    naming(this.#path, () => this.#database.close());
   }
 
   #transaction(work: () => void): void {
@@ -165,7 +153,7 @@ class DiskStore implements StateStore {
         work();
         this.#database.exec("commit");
       } finally {
-        if (this.#database.inTransaction) {
+        if (this.#database.isTransaction) {
           this.#database.exec("rollback");
         }
       }

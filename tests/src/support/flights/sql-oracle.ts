@@ -1,6 +1,6 @@
 // The results that the flights application must have, computed by SQLite.
 
-import Database from "libsql";
+import { DatabaseSync } from "node:sqlite";
 import { DAY_MS, type Flight, HOUR_MS, MINUTE_MS } from "./flights.js";
 
 const ADVANCE_MS = 5 * HOUR_MS;
@@ -35,7 +35,7 @@ export function expectedRows(
   flights: readonly Flight[],
   states: ReadonlyMap<string, string>,
 ): string[] {
-  const database = new Database(":memory:");
+  const database = new DatabaseSync(":memory:", { returnArrays: true });
   try {
     database.exec(`
       create table flights (id integer, time integer, delay integer, origin text, destination text);
@@ -43,18 +43,17 @@ export function expectedRows(
       create table airports (code text primary key, state text)`);
     const addFlight = database.prepare("insert into flights values (?, ?, ?, ?, ?)");
     for (const { id, time, delay, origin, destination } of flights) {
-      addFlight.run([id, time, delay, origin, destination]);
+      addFlight.run(id, time, delay, origin, destination);
     }
     const addAirport = database.prepare("insert into airports values (?, ?)");
     for (const airport of states) {
-      addAirport.run(airport);
+      addAirport.run(...airport);
     }
     return queries.flatMap((query) =>
       database
         .prepare(query)
-        .raw()
         .all()
-        .map((row) => (row as unknown[]).join()),
+        .map((row) => Object.values(row).join()),
     );
   } finally {
     database.close();
