@@ -1,11 +1,18 @@
-// @platformatic/kafka 1 reads committed records by default, and its own filter misses some cases.
+// @platformatic/kafka reads committed records by default. The filter of its version 1 misses some cases.
 
 import { createTestBroker } from "@millrace/testing";
-import { Consumer, stringDeserializers } from "@platformatic/kafka";
+import * as version2 from "@platformatic/kafka";
 import { Kafka, logLevel, Partitioners } from "kafkajs";
+import * as version1 from "platformatic-kafka-1";
 import { expect, it } from "vitest";
 
-it.each([1_000_000, 1])("gets no aborted record in responses of %i bytes", async (maxBytes) => {
+it.each([
+  [1, 1_000_000],
+  [1, 1],
+  [2, 1_000_000],
+  [2, 1],
+])("version %i gets no aborted record in responses of %i bytes", async (version, maxBytes) => {
+  const { Consumer, stringDeserializers } = version === 1 ? version1 : version2;
   await using broker = await createTestBroker({ topics: ["orders"] });
   const producer = new Kafka({ brokers: [broker.kafka], logLevel: logLevel.NOTHING }).producer({
     transactionalId: "shop",
