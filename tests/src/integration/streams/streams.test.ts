@@ -124,7 +124,7 @@ it("stops at a bad record with its earlier work committed, and continues with de
     code: "INVALID_RECORD",
     details: { topic: "in", offset: 1 },
   });
-  await expect.poll(output).toEqual([1]);
+  await expect.poll(() => output()).toEqual([1]);
   expect(await runUntil(counter({ deadLetter: "dead" }), 2)).toMatchObject({ deadLetters: 1 });
   expect(await output()).toEqual([1, 2]);
   expect((await client.deadLetters("dead")).open).toMatchObject([
@@ -276,7 +276,7 @@ it("lists, describes and resets an application on the command line", async () =>
   await send(2);
   const stop = new AbortController();
   const running = counter().run({ signal: stop.signal });
-  await expect.poll(output).toEqual([1, 2]);
+  await expect.poll(() => output()).toEqual([1, 2]);
   expect(JSON.parse((await cli("list", "--json")).stdout)).toMatchObject([
     { name: "app", members: 1, tasks: 2 },
   ]);
