@@ -65,14 +65,8 @@ if (chosen === undefined) {
 
 install();
 run(process.execPath, [join(root, "node_modules", "native-typescript", "bin", "tsc"), "-p", here]);
-const parameters = process.argv.slice(2).filter((word) => word !== "--newest-node");
-let node = process.execPath;
-if (process.argv.includes("--newest-node")) {
-  const { fetchNewestNode, newestNode } = await import("./dist/fetch.js");
-  fetchNewestNode((line) => process.stderr.write(`bench:peers: ${line}\n`));
-  node = newestNode();
-}
-const harness = spawn(node, [join(here, "dist", `${chosen}.js`), ...parameters], {
+const program = join(here, "dist", `${chosen}.js`);
+const harness = spawn(process.execPath, [program, ...process.argv.slice(2)], {
   stdio: "inherit",
 });
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) {

@@ -6,13 +6,12 @@ import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync }
 import { dirname, join } from "node:path";
 import { cacheDirectory, findProgram, here } from "./places.js";
 
-export const KAFKA_VERSION = "4.3.1";
+export const KAFKA_VERSION = "4.4.0";
 /** Kafka logs through SLF4J 1.7; the binding is not among its dependencies. */
-const LOG4J_VERSION = "2.25.4";
-/** Newer ones need a newer Go than most machines have. */
-const NATS_SERVER_VERSION = "v2.14.8";
+const LOG4J_VERSION = "2.26.1";
+const NATS_SERVER_VERSION = "v2.15.4";
 /** It must fit the release of Confluent's client in package.json. */
-const LIBRDKAFKA_VERSION = "2.14";
+const LIBRDKAFKA_VERSION = "2.16";
 /** The NATS server may have to be compiled. */
 const FETCH_TIMEOUT_MS = 900_000;
 
@@ -62,7 +61,7 @@ function fetchJars(directory: string, artifacts: readonly string[], say: Say): s
     return lib;
   }
   if (findProgram("mvn") === undefined) {
-    throw new MissingPrerequisite("Maven is needed to fetch Kafka's jars: apt-get install maven");
+    throw new MissingPrerequisite("Maven 3.10 is needed to fetch Kafka's jars");
   }
   say(`fetching ${artifacts.join(", ")} ${KAFKA_VERSION} from Maven Central`);
   mkdirSync(directory, { recursive: true });
@@ -99,9 +98,7 @@ export function fetchMirrorMaker(say: Say): string {
 export function fetchKafka(say: Say): void {
   for (const program of ["java", "javac"]) {
     if (findProgram(program) === undefined) {
-      throw new MissingPrerequisite(
-        `${program} is needed, Java 17 or later: apt-get install default-jdk-headless`,
-      );
+      throw new MissingPrerequisite(`${program} is needed: install a JDK of Java 25`);
     }
   }
   const lib = fetchJars(kafkaDirectory, ["kafka-streams", "kafka_2.13", "kafka-tools"], say);
@@ -126,7 +123,7 @@ export function fetchNats(say: Say): void {
   }
   if (findProgram("go") === undefined) {
     throw new MissingPrerequisite(
-      "nats-server is needed: apt-get install nats-server, or Go to build it",
+      "nats-server is needed: apt-get install nats-server, or Go 1.27 to build it",
     );
   }
   say(`building nats-server ${NATS_SERVER_VERSION} (one to two minutes)`);
@@ -186,36 +183,4 @@ export function buildConfluent(say: Say): void {
   mkdirSync(folder, { recursive: true });
   renameSync(join(cwd, "build", "Release", addon), join(folder, addon));
   rmSync(join(cwd, "build"), { recursive: true });
-}
-
-const newestNodeDirectory = join(cacheDirectory, "newest-node");
-
-/** The package `node` has an install script that fetches the platform's package: this one. */
-function nodePackage(): string {
-  const isOdd = process.platform === "darwin" && process.arch === "arm64";
-  return `node-${isOdd ? "bin-" : ""}${process.platform}-${process.arch}`;
-}
-
-export function newestNode(): string {
-  return join(newestNodeDirectory, "node_modules", nodePackage(), "bin", "node");
-}
-
-export function fetchNewestNode(say: Say): void {
-  if (existsSync(newestNode())) {
-    return;
-  }
-  say("fetching the newest Node.js from npm");
-  mkdirSync(newestNodeDirectory, { recursive: true });
-  // Without it npm would install into the checkout.
-  writeFileSync(join(newestNodeDirectory, "package.json"), '{ "private": true }\n');
-  const version = run(["npm", "view", "node", "version"]).output.trim();
-  const parameters = ["--no-save", "--ignore-scripts", "--no-audit", "--no-fund"];
-  const installed = run(["npm", "install", ...parameters, `${nodePackage()}@${version}`], {
-    cwd: newestNodeDirectory,
-  });
-  if (!existsSync(newestNode())) {
-    throw new MissingPrerequisite(
-      `no newer Node.js could be installed:\n${lastLines(installed.output)}`,
-    );
-  }
 }

@@ -10,7 +10,7 @@ import { spread } from "@millrace/tests/statistics";
 import { defineQueue, Millrace } from "millrace";
 import { once, outbox, schemaSql } from "millrace/postgres";
 import pg from "pg";
-import PgBoss from "pg-boss";
+import { PgBoss } from "pg-boss";
 import { scratchServer } from "./keys/setting.js";
 import { Medians } from "./medians.js";
 import { postgresCpuMs } from "./servers/postgres.js";
@@ -82,7 +82,9 @@ const boss =
           db: { executeSql: (text, parameters) => tx.query(text, parameters) },
         }),
       async stop() {
-        while ((await instance.getQueueSize(name, { before: "completed" })) > 0) {
+        // pg-boss caches its own counts.
+        const unfinished = "select from pgboss.job where name = $1 and state < 'completed' limit 1";
+        while ((await pool.query(unfinished, [name])).rowCount !== 0) {
           await sleep(10);
         }
         void instance.stop({ graceful: false });

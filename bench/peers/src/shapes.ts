@@ -1,4 +1,4 @@
-// npm run bench:peers -- --shapes --newest-node [--help]
+// npm run bench:peers -- --shapes [--help]
 //
 // The shapes of a Node application, beside Kafka with its Node clients and beside NATS JetStream: the records a
 // second that reach a group's handler. All servers keep running, and the clients take turns.

@@ -4,9 +4,8 @@
 // Each server is warmed up until its rate stops rising, and then runs saturated, and paced at two rates.
 // `--rate-at 10` also finds the highest rate at which the p99 stays under 10 ms.
 
-import { spawnSync } from "node:child_process";
 import { diskMegabytesPerSecond, exitBeforeFullDisk } from "./disk.js";
-import { fetchKafka, fetchNats, fetchNewestNode, newestNode } from "./fetch.js";
+import { fetchKafka, fetchNats } from "./fetch.js";
 import { optionsOrExit, say } from "./flags.js";
 import { Medians } from "./medians.js";
 import type { Contender } from "./sustained/contenders.js";
@@ -122,11 +121,6 @@ if (options.contenders.some(({ load }) => load === "java")) {
 }
 if (options.contenders.some(({ load }) => load === "nats")) {
   fetchNats(say);
-}
-if (options.contenders.some(({ node }) => node !== undefined)) {
-  fetchNewestNode(say);
-  const { stdout } = spawnSync(newestNode(), ["--version"], { encoding: "utf8" });
-  say(`the newest Node.js is ${stdout.trim()}; the others run on ${process.version}`);
 }
 const groups =
   options.turns === undefined ? options.contenders.map((one) => [one]) : [options.contenders];

@@ -12,7 +12,7 @@ import {
 } from "./server.js";
 
 export async function startFloor(request: Omit<ServerRequest, "kind">): Promise<RunningServer> {
-  const { brokers = 1, directory, logFile, node = process.execPath } = request;
+  const { brokers = 1, directory, logFile } = request;
   const main = join(builtDirectory, "floor", "broker.js");
   const ports = await Promise.all(Array.from({ length: brokers }, freePort));
   const addresses = ports.map((port) => `127.0.0.1:${port}`);
@@ -20,7 +20,9 @@ export async function startFloor(request: Omit<ServerRequest, "kind">): Promise<
     const data = join(directory, `broker-${index}`);
     mkdirSync(data);
     const others = addresses.filter((_, other) => other !== index);
-    return ServerProcess.spawn([node, main, data, String(port), ...others], { logFile });
+    return ServerProcess.spawn([process.execPath, main, data, String(port), ...others], {
+      logFile,
+    });
   });
   const stop = await whenAllUp(servers, (server, index) => server.listening(ports[index] ?? 0));
   const pids = servers.map(({ pid }) => pid);

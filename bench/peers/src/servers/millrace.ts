@@ -29,7 +29,7 @@ export async function startMillrace(request: ServerRequest): Promise<RunningServ
       ...(request.flags ?? []),
     ];
     const cluster = brokers === 1 ? [] : ["--join", urls.join(",")];
-    return ServerProcess.spawn([request.node ?? process.execPath, main, ...flags, ...cluster], {
+    return ServerProcess.spawn([process.execPath, main, ...flags, ...cluster], {
       logFile,
       ...(brokers === 1 ? {} : { env: secret }),
     });

@@ -20,8 +20,6 @@ export interface ServerRequest {
   readonly brokers?: number;
   /** The built checkout whose broker runs. Default: this one. Only Millrace has it. */
   readonly root?: string;
-  /** The Node.js that runs Millrace. Default: this process' own. */
-  readonly node?: string;
   /** Empty, and removed by the caller. */
   readonly directory: string;
   readonly logFile: string;

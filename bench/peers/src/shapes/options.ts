@@ -32,7 +32,7 @@ const shapes = new Map<string, Shape>([
 
 const namesOf = (all: ReadonlyMap<string, unknown>): string => [...all.keys()].join();
 
-export const usage: string = `npm run bench:peers -- --shapes --newest-node [options]
+export const usage: string = `npm run bench:peers -- --shapes [options]
 
   --only NAMES        default: ${namesOf(servers)}
   --loads NAMES       default: ${namesOf(shapes)}
@@ -87,11 +87,6 @@ export function parseOptions(args: string[]): Options {
   const contenders = choose("--only", values.only, servers).map(
     ([name, server]): Contender => ({ name, client: name, server, root: checkout }),
   );
-  if (values.only.includes("platformatic") && Number.parseInt(process.versions.node, 10) < 22) {
-    throw new Error(
-      "Platformatic's client needs Node 22: add --newest-node, or leave it out with --only",
-    );
-  }
   if (values.against !== undefined) {
     const root = resolve(values.against);
     contenders.push({ name: "millrace-before", client: "millrace", server: "millrace", root });

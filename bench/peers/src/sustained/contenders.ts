@@ -1,6 +1,5 @@
 // The servers of the sustained benchmark, each with its client.
 
-import { newestNode } from "../fetch.js";
 import type { ServerKind } from "../servers/server.js";
 
 export interface Contender {
@@ -11,8 +10,6 @@ export interface Contender {
   readonly load: "millrace" | "java" | "nats" | "floor";
   /** The built checkout that has Millrace's broker and SDK. Default: this one. */
   readonly root?: string;
-  /** The Node.js that runs broker and SDK. Default: this process' own. */
-  readonly node?: string;
 }
 
 export const contenders: readonly Contender[] = [
@@ -21,13 +18,6 @@ export const contenders: readonly Contender[] = [
   { name: "kafka-synced", server: "kafka", durability: "strict", load: "java" },
   { name: "millrace-java", server: "millrace", durability: "sync", load: "java" },
   { name: "millrace-os", server: "millrace", durability: "os", load: "millrace" },
-  {
-    name: "millrace-newest-node",
-    server: "millrace",
-    durability: "sync",
-    load: "millrace",
-    node: newestNode(),
-  },
   { name: "nats", server: "nats", durability: "default", load: "nats" },
   { name: "nats-synced", server: "nats", durability: "strict", load: "nats" },
   { name: "floor", server: "floor", durability: "sync", load: "floor" },

@@ -54,12 +54,12 @@ export class Subject {
   }
 
   static async start(contender: Contender, brokers: number, options: Options): Promise<Subject> {
-    const { durability, node = process.execPath, root = checkout, server: kind } = contender;
+    const { durability, root = checkout, server: kind } = contender;
     const directory = mkdtempSync(join(options.dataDirectory, "millrace-sustained-"));
     const logFile = join(directory, "server.log");
     process.once("exit", () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }));
     const flags = ["--set", "log.retention.check.interval.ms=2000"];
-    const request = { durability, brokers, directory, flags, logFile, node, root };
+    const request = { durability, brokers, directory, flags, logFile, root };
     const keptBytes = Math.max(
       KEPT_BYTES,
       options.apart ? options.seconds * BYTES_PER_SECOND_MAX : 0,
@@ -76,7 +76,7 @@ export class Subject {
       isJava
         ? ["java", ...clientJvm, "-cp", kafkaClassPath(), "Load"]
         : [
-            node,
+            process.execPath,
             ...SUSTAINED_NODE_FLAGS,
             join(builtDirectory, "sustained", `${contender.load}.js`),
           ],
