@@ -141,8 +141,7 @@ export function fillBundle(bundle, packages = packWorkspaces(["--dry-run"])) {
  */
 function stageAllInOne(staging, packages) {
   for (const name of ["bundle", "LICENSE", "README.md"]) {
-    // Without a filter, Node 22 crashes on Windows if the path has a letter outside ASCII.
-    cpSync(join(root, name), join(staging, name), { recursive: true, filter: () => true });
+    cpSync(join(root, name), join(staging, name), { recursive: true });
   }
   const { scripts: _, workspaces: __, devDependencies: ___, ...manifest } = manifestOf(root);
   writeFileSync(join(staging, "package.json"), JSON.stringify(manifest, null, 2));

@@ -28,7 +28,6 @@ import { npmCommand } from "../programs.js";
  * @typedef {object} Manager
  * @property {string} command
  * @property {string} [release] its package, unless it comes with Node
- * @property {string} [options] of its command `add`, as docs/install.md gives them
  * @property {string} [linker] the `nodeLinker` of Yarn 4
  * @property {Record<string, RegExp>} [refusals] the message of each way that cannot work
  */
@@ -41,7 +40,6 @@ const managers = {
   "yarn-1": {
     command: "yarn",
     release: "yarn@1.22.22",
-    options: process.version.startsWith("v20.") ? "--ignore-engines" : "",
     refusals: { git: /deploy\/millrace\.tgz/ },
   },
   "yarn-4": { ...yarn4, linker: "node-modules" },
@@ -149,9 +147,9 @@ async function runRecordedPrograms(project) {
 
 /** Installs, and runs hello.mjs against the installed broker. @param {string} name @param {string} way */
 async function sayHello(name, way) {
-  const { command, linker, options = "" } = managers[name];
+  const { command, linker } = managers[name];
   const shell = projectFor(name, way);
-  await shell.run(`${command} add ${options} ${ways[way]}`);
+  await shell.run(`${command} add ${ways[way]}`);
   const node = linker === "pnp" ? "yarn node" : "node";
   const millrace = command === "npm" ? "npx --no-install millrace" : `${command} millrace`;
   const port = await freePort();
