@@ -29,25 +29,29 @@ const releases = (
     .split(" ")
     .map((version) => ({ name, version, install: () => install(version), ...traits }));
 
-const librdkafka = (version: string): Promise<Command> =>
-  python("librdkafka.py", `confluent-kafka==${version}`);
-const kafkaPython = (version: string): Promise<Command> =>
-  python("kafka_python.py", `kafka-python==${version}`, ...pythonCodecs);
+const librdkafka =
+  (interpreter?: string) =>
+  (version: string): Promise<Command> =>
+    python("librdkafka.py", [`confluent-kafka==${version}`], interpreter);
+const kafkaPython =
+  (interpreter?: string) =>
+  (version: string): Promise<Command> =>
+    python("kafka_python.py", [`kafka-python==${version}`, ...pythonCodecs], interpreter);
 
-export const franzGo = (version = "1.22.4"): Promise<Command> =>
+export const franzGo = (version = "1.22.6"): Promise<Command> =>
   go("franz-go", `github.com/twmb/franz-go@v${version}`);
 
 export const clients: readonly Client[] = [
   ...releases("java", javaVersions, javaClient),
-  // Debian 12 ships 2.0.2 of both librdkafka and kafka-python.
-  ...releases("librdkafka", "2.0.2", librdkafka, { needsPlain: true }),
-  ...releases("librdkafka", "2.16.0", librdkafka),
-  ...releases("kafka-python", "2.0.2", kafkaPython, { readsUncommitted: true }),
-  ...releases("kafka-python", "3.0.13", kafkaPython),
-  ...releases("aiokafka", "0.14.0", (version) =>
-    python("aio.py", `aiokafka[lz4,snappy,zstd]==${version}`),
+  // Debian 12 ships 2.0.2 of both librdkafka and kafka-python. Neither runs on a later Python than its 3.11.
+  ...releases("librdkafka", "2.0.2", librdkafka("python3.11"), { needsPlain: true }),
+  ...releases("librdkafka", "2.16.2", librdkafka()),
+  ...releases("kafka-python", "2.0.2", kafkaPython("python3.11"), { readsUncommitted: true }),
+  ...releases("kafka-python", "3.0.13", kafkaPython()),
+  ...releases("aiokafka", "0.15.0", (version) =>
+    python("aio.py", [`aiokafka[lz4,snappy,zstd]==${version}`]),
   ),
-  ...releases("sarama", "1.45.0 1.62.0", (version) =>
+  ...releases("sarama", "1.45.0 1.63.0", (version) =>
     go("sarama", `github.com/IBM/sarama@v${version}`),
   ),
   ...releases(
@@ -56,7 +60,7 @@ export const clients: readonly Client[] = [
     (version) => go("kafka-go", `github.com/segmentio/kafka-go@v${version}`),
     { readsUncommitted: true },
   ),
-  ...releases("franz-go", "1.22.4", franzGo),
+  ...releases("franz-go", "1.22.6", franzGo),
   ...releases("kafkajs", "2.2.4", (version) => npm("kafkajs.mjs", `kafkajs@${version}`), {
     codecs: ["none", "gzip"],
   }),

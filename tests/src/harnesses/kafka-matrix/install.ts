@@ -74,12 +74,13 @@ export async function javaClient(version: string): Promise<Command> {
 
 export async function python(
   program: string,
-  ...requirements: readonly string[]
+  requirements: readonly string[],
+  interpreter = "python3",
 ): Promise<Command> {
-  const folder = await cached(requirements, (target) =>
-    run(["python3", "-m", "pip", "install", "--quiet", "--target", target, ...requirements]),
+  const folder = await cached([interpreter, ...requirements], (target) =>
+    run([interpreter, "-m", "pip", "install", "--quiet", "--target", target, ...requirements]),
   );
-  return ["env", `PYTHONPATH=${folder}`, "python3", join(programs, program)];
+  return ["env", `PYTHONPATH=${folder}`, interpreter, join(programs, program)];
 }
 
 export async function go(program: string, module: string): Promise<Command> {

@@ -9,7 +9,7 @@ import { allCodecs, runTrial } from "./trial.js";
 
 const { only, jobs } = commandOptions(
   "kafka-clients",
-  "Installs Kafka's clients and tools from their registries, and runs each against a broker on this machine.\nIt needs Java 17, Maven, Python 3, Go and PostgreSQL.",
+  "Installs Kafka's clients and tools from their registries, and runs each against a broker on this machine.\nIt needs Java 25, Maven 3.10, Python 3.15 and 3.11, Go 1.27 and PostgreSQL.",
   {
     only: { kind: "list", help: "names or NAME@VERSION, such as java@3.4.1,sarama,mirror-maker" },
     jobs: { kind: "count", default: 2, help: "clients at a time" },

@@ -10,8 +10,6 @@ import { KAFKA_VERSION } from "../kafka-oracle/apache-kafka.js";
 import { java, programs, run } from "./install.js";
 import { pollOptions } from "./trial.js";
 
-export const SHARE_CONSUMER_VERSION = "4.3.1";
-
 const topic = "jobs";
 const group = "workers";
 const ROUNDS = 30;
@@ -58,7 +56,7 @@ async function fill(broker: TestBroker): Promise<string[]> {
 }
 
 export async function drainShareGroup(): Promise<void> {
-  const client = await java(`org.apache.kafka:kafka-clients:${SHARE_CONSUMER_VERSION}`);
+  const client = await java(`org.apache.kafka:kafka-clients:${KAFKA_VERSION}`);
   const tools = await java(`org.apache.kafka:kafka-tools:${KAFKA_VERSION}`);
   const broker = await createTestBroker({ config: { "log.cleaner.backoff.ms": "100" } });
   try {

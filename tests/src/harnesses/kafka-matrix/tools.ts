@@ -16,7 +16,7 @@ import { franzGo } from "./clients.js";
 import { go, java, python, run } from "./install.js";
 import { changeSettings } from "./settings.js";
 import { workThroughQueue } from "./share-consumers.js";
-import { drainShareGroup, SHARE_CONSUMER_VERSION } from "./share-group.js";
+import { drainShareGroup } from "./share-group.js";
 import { pollOptions } from "./trial.js";
 
 export interface ToolCheck {
@@ -27,7 +27,6 @@ export interface ToolCheck {
   readonly run: () => Promise<void>;
 }
 
-const MIRROR_MAKER_VERSION = "4.3.1";
 const TRANSACTIONS = 1_000;
 const RECORDS_PER_TRANSACTION = 40;
 const MIRRORED_RECORDS = 100;
@@ -116,8 +115,8 @@ async function fillKafka(address: string): Promise<void> {
 
 async function mirror(): Promise<void> {
   const [program, ...parameters] = await java(
-    `org.apache.kafka:connect-mirror:${MIRROR_MAKER_VERSION}`,
-    `org.apache.kafka:connect-runtime:${MIRROR_MAKER_VERSION}`,
+    `org.apache.kafka:connect-mirror:${KAFKA_VERSION}`,
+    `org.apache.kafka:connect-runtime:${KAFKA_VERSION}`,
   );
   const source = await startKafka({});
   const target = await createTestBroker();
@@ -160,13 +159,13 @@ async function mirror(): Promise<void> {
 export const toolChecks: readonly ToolCheck[] = [
   {
     name: "franz-go-transactions",
-    version: "1.22.4",
+    version: "1.22.6",
     about: "1,000 transactions with `ProducerLinger(0)`",
     run: () => transactions(false),
   },
   {
     name: "franz-go-slow-disk",
-    version: "1.22.4",
+    version: "1.22.6",
     about: "the same, with 10 ms more for each sync",
     run: () => transactions(true),
   },
@@ -184,28 +183,28 @@ export const toolChecks: readonly ToolCheck[] = [
   },
   {
     name: "share-consumer",
-    version: SHARE_CONSUMER_VERSION,
+    version: KAFKA_VERSION,
     about:
       "drains a queue beside the SDK, across transactions and compaction; `kafka-share-groups.sh` resets it",
     run: drainShareGroup,
   },
   {
     name: "franz-go-share",
-    version: "1.22.4",
+    version: "1.22.6",
     about: "its share consumer gets each of 20,000 records once, from three brokers",
     run: async () =>
-      workThroughQueue(await go("franz-go-share", "github.com/twmb/franz-go@v1.22.4")),
+      workThroughQueue(await go("franz-go-share", "github.com/twmb/franz-go@v1.22.6")),
   },
   {
     name: "librdkafka-share",
-    version: "2.16.0",
+    version: "2.16.2",
     about: "the same, with `receive.message.max.bytes=100000`",
     run: async () =>
-      workThroughQueue(await python("librdkafka_share.py", "confluent-kafka==2.16.0")),
+      workThroughQueue(await python("librdkafka_share.py", ["confluent-kafka==2.16.2"])),
   },
   {
     name: "mirror-maker",
-    version: MIRROR_MAKER_VERSION,
+    version: KAFKA_VERSION,
     about: "copies a topic with `compression.type=lz4` from Apache Kafka",
     run: mirror,
   },

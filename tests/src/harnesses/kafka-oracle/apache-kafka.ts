@@ -12,9 +12,14 @@ import type { Server } from "./session.js";
 /** The release whose message definitions `@millrace/kafka-protocol` follows. */
 export const KAFKA_VERSION = "4.4.0";
 /** Kafka logs through SLF4J; the binding is not among its dependencies. */
-const LOG4J_VERSION = "2.25.4";
+const LOG4J_VERSION = "2.26.1";
 const START_TIMEOUT_MS = 180_000;
-const jvm = ["-Xmx384M", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
+const jvm = [
+  "-Xmx384M",
+  "-XX:+UseSerialGC",
+  "-XX:TieredStopAtLevel=1",
+  "--enable-native-access=ALL-UNNAMED",
+];
 
 const caches = fileURLToPath(new URL("../../../../node_modules/.cache", import.meta.url));
 
@@ -48,7 +53,7 @@ function run(program: string, parameters: readonly string[], cwd: string): void 
     const { code, message, stdout = "" } = error as Error & { code?: string; stdout?: string };
     throw new Error(
       code === "ENOENT"
-        ? `${program} is missing: install Maven and Java 17 (apt-get install maven default-jdk-headless)`
+        ? `${program} is missing: install Java 25 and Maven 3.10`
         : `${message}\n${stdout}`,
     );
   }

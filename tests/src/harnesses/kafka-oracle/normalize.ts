@@ -107,7 +107,7 @@ export class Normalizer {
               header.isControl ? "hex" : "latin1",
             );
       const records: string[] = [];
-      for (const record = new RecordWalker(header, payload); record.next(); ) {
+      for (const record = new RecordWalker(header, payload); record.next();) {
         const key = text(record.keyStart, record.keyLength);
         // A marker's value ends with the coordinator's epoch, which each broker counts its own way.
         const value = text(record.valueStart, header.isControl ? 2 : record.valueLength);

@@ -1,13 +1,15 @@
 // The rows of Flink, Spark and Debezium. Each engine runs on this machine, in one JVM.
 
 import { delimiter, join } from "node:path";
+import { KAFKA_VERSION } from "../../kafka-oracle/apache-kafka.js";
 import { java, programs, run } from "../install.js";
 import type { ToolCheck } from "../tools.js";
-import { CONNECT_VERSION, captureChanges, DEBEZIUM_VERSION } from "./debezium.js";
+import { captureChanges, DEBEZIUM_VERSION } from "./debezium.js";
 import { runThroughKill } from "./pipeline.js";
 
+/** The newest release that Flink's connector for Kafka supports. */
 const FLINK_VERSION = "2.2.1";
-const SPARK_VERSION = "4.1.1";
+const SPARK_VERSION = "4.3.0";
 const THROUGH_KILL = "each record once across a `kill -9` of the broker";
 
 const flink = [
@@ -67,7 +69,7 @@ export const engineChecks: readonly ToolCheck[] = [
   {
     name: "debezium",
     version: DEBEZIUM_VERSION,
-    about: `PostgreSQL, in Kafka Connect ${CONNECT_VERSION}: ${THROUGH_KILL}`,
+    about: `PostgreSQL, in Kafka Connect ${KAFKA_VERSION}: ${THROUGH_KILL}`,
     run: captureChanges,
   },
 ];

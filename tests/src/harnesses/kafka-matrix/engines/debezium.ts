@@ -4,12 +4,12 @@ import { ok } from "node:assert";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freePorts } from "../../../support/process/ports.js";
+import { KAFKA_VERSION } from "../../kafka-oracle/apache-kafka.js";
 import { startPostgres } from "../../outbox/postgres.js";
 import { java } from "../install.js";
 import { runThroughKill } from "./pipeline.js";
 
-export const DEBEZIUM_VERSION = "3.6.1.Final";
-export const CONNECT_VERSION = "4.3.1";
+export const DEBEZIUM_VERSION = "3.8.0.Final";
 
 const workerSettings = (broker: string, rest: string): string[] => [
   `bootstrap.servers=${broker}`,
@@ -40,7 +40,7 @@ const connectorSettings = (port: number): Record<string, string> => ({
 
 export async function captureChanges(): Promise<void> {
   const connect = await java(
-    `org.apache.kafka:connect-runtime:${CONNECT_VERSION}`,
+    `org.apache.kafka:connect-runtime:${KAFKA_VERSION}`,
     `io.debezium:debezium-connector-postgres:${DEBEZIUM_VERSION}`,
   );
   const [replicationPort = 0, restPort] = await freePorts(2);
