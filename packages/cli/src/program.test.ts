@@ -19,7 +19,7 @@ function createContext(env: Readonly<Record<string, string>> = {}, columns?: num
     signal: new AbortController().signal,
     exitCode: exitCodes.OK,
   };
-  const read = (stream: PassThrough): string => String(stream.read() ?? "");
+  const read = (stream: PassThrough): string => String(stream.read(stream.readableLength) ?? "");
   return { context, stdout: () => read(stdout), stderr: () => read(stderr) };
 }
 

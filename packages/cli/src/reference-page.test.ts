@@ -34,7 +34,7 @@ async function helpOf(path: readonly string[]) {
   await expect(program.parseAsync([...path, "--help"], { from: "user" })).rejects.toMatchObject({
     exitCode: 0,
   });
-  return String(stdout.read()).trim();
+  return String(stdout.read(stdout.readableLength)).trim();
 }
 
 const commands = catalogue.filter(({ isHidden }) => isHidden !== true);

@@ -21,11 +21,11 @@ function create(options: { readonly asJson?: boolean; readonly columns?: number 
     after: (next: Obstacle | undefined): string => {
       obstacle = next;
       waiting.look();
-      return String(stderr.read() ?? "");
+      return String(stderr.read(stderr.readableLength) ?? "");
     },
     stop: () => {
       waiting.stop();
-      return String(stderr.read() ?? "");
+      return String(stderr.read(stderr.readableLength) ?? "");
     },
   };
 }

@@ -253,7 +253,7 @@ describe("run", () => {
       }),
       concurrency: fc.integer({ min: 1, max: 5 }),
       orderBy: fc.constantFrom("key" as const, "partition" as const),
-      picks: fc.iterator(fc.nat(100)),
+      picks: fc.iterator(fc.nat(100), { minLength: Number.POSITIVE_INFINITY }),
     });
     await fc.assert(
       fc.property(scene, async ({ batches, concurrency, orderBy, picks }) => {

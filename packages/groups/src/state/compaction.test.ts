@@ -71,12 +71,15 @@ it("gives the same state whichever records compaction has removed already", asyn
   const whole = load(records);
   expect(records.length).toBeGreaterThan(30);
   await fc.assert(
-    fc.property(fc.iterator(fc.boolean()), (isStillThere) => {
-      const left = records.filter(
-        (_, index) => isLast(index) || isStillThere.next().value === true,
-      );
-      expect(load(left)).toEqual(whole);
-    }),
+    fc.property(
+      fc.iterator(fc.boolean(), { minLength: Number.POSITIVE_INFINITY }),
+      (isStillThere) => {
+        const left = records.filter(
+          (_, index) => isLast(index) || isStillThere.next().value === true,
+        );
+        expect(load(left)).toEqual(whole);
+      },
+    ),
     { numRuns: 300 },
   );
 });

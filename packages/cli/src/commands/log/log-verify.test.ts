@@ -59,7 +59,7 @@ async function verify(directory = crashed) {
   const argv = ["log", "verify", directory, "--json"];
   const program = await createProgram(context, { argv });
   await program.parseAsync(argv, { from: "user" });
-  return { exitCode: context.exitCode, ...JSON.parse(String(stdout.read())) };
+  return { exitCode: context.exitCode, ...JSON.parse(String(stdout.read(stdout.readableLength))) };
 }
 
 /** What a start makes of the same files. */

@@ -67,7 +67,7 @@ describe("Protobuf compatibility", () => {
     expect(compareParsed(protobuf, own("string"), imported)).toMatchObject([{ path: "N.a" }]);
   });
 
-  it("lets protobufjs read the same values whenever it finds no incompatibility", () => {
+  it("lets protobufjs read the same values whenever it finds no incompatibility", async () => {
     const samples = {
       ...{ int32: -5, int64: -(2 ** 40), uint32: 2 ** 32 - 1, uint64: 2 ** 40, sint32: -7 },
       ...{ sint64: -(2 ** 40), fixed32: 2 ** 32 - 1, sfixed32: -1, bool: true, double: 0.5 },
@@ -77,34 +77,33 @@ describe("Protobuf compatibility", () => {
       type: fc.constantFrom(...Object.keys(samples)),
       label: fc.constantFrom("", "repeated", "oneof"),
     });
-    const pool = fc
-      .sample(fc.array(field, { minLength: 1, maxLength: 2 }), { seed: 1, numRuns: 150 })
-      .map((fields) => {
-        const lines = (isInOneof) =>
-          fields
-            .map(({ label, type }, at) =>
-              (label === "oneof") === isInOneof
-                ? `${isInOneof ? "" : label} ${type} f${at} = ${at + 1};`
-                : "",
-            )
-            .join("");
-        const text = file(lines(false) + (lines(true) && `oneof o { ${lines(true)} }`));
-        const chosen = fields.findIndex(({ label }) => label === "oneof");
-        const value = Object.fromEntries(
-          fields
-            .map(({ label, type }, at) => [
-              `f${at}`,
-              label === "repeated" ? [samples[type], samples[type]] : samples[type],
-            ])
-            .filter((_, at) => fields[at].label !== "oneof" || at === chosen),
-        );
-        return {
-          text,
-          value,
-          parsed: parse(protobuf, text),
-          type: protobufjs.parse(text).root.lookupType("M"),
-        };
-      });
+    const messages = fc.array(field, { minLength: 1, maxLength: 2 });
+    const pool = (await fc.sample(messages, { seed: 1, numRuns: 150 })).map((fields) => {
+      const lines = (isInOneof) =>
+        fields
+          .map(({ label, type }, at) =>
+            (label === "oneof") === isInOneof
+              ? `${isInOneof ? "" : label} ${type} f${at} = ${at + 1};`
+              : "",
+          )
+          .join("");
+      const text = file(lines(false) + (lines(true) && `oneof o { ${lines(true)} }`));
+      const chosen = fields.findIndex(({ label }) => label === "oneof");
+      const value = Object.fromEntries(
+        fields
+          .map(({ label, type }, at) => [
+            `f${at}`,
+            label === "repeated" ? [samples[type], samples[type]] : samples[type],
+          ])
+          .filter((_, at) => fields[at].label !== "oneof" || at === chosen),
+      );
+      return {
+        text,
+        value,
+        parsed: parse(protobuf, text),
+        type: protobufjs.parse(text).root.lookupType("M"),
+      };
+    });
     const plain = (value) =>
       [value]
         .flat()
