@@ -59,7 +59,7 @@ async function measure(brokers: number, change: (cluster: ModelCluster) => numbe
   cluster.pass(900_000);
   await turns.run(() => balancer.describe());
   const planMs = turns.totalMs;
-  for (let idleRounds = 0; idleRounds < 3; ) {
+  for (let idleRounds = 0; idleRounds < 3;) {
     const { startedCount } = balancer;
     await turns.run(() => balancer.round());
     cluster.pass(1_000);

@@ -111,7 +111,7 @@ class OpenLoop {
     const producer = this.#client.producer();
     const startedAt = performance.now();
     const answers = new Set<Promise<void>>();
-    for (let sent = 0; !this.#isStopped; ) {
+    for (let sent = 0; !this.#isStopped;) {
       const due = Math.floor(((performance.now() - startedAt) * rate) / 1000);
       for (; sent < due; sent++) {
         const dueAt = startedAt + (sent * 1000) / rate;

@@ -2,14 +2,7 @@
 
 /** `symbol` is a string that cannot be empty, such as the name of an enum's value. */
 export type ValueKind =
-  | "null"
-  | "boolean"
-  | "integer"
-  | "number"
-  | "string"
-  | "symbol"
-  | "array"
-  | "object";
+  "null" | "boolean" | "integer" | "number" | "string" | "symbol" | "array" | "object";
 
 /** Describes an integer that counts time, as Avro's logical types `date` and `timestamp-millis` do. */
 export interface TimeForm {

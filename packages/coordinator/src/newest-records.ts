@@ -32,7 +32,7 @@ export class NewestRecords {
   *add(batches: Iterable<OpenedBatch>): Generator<void, void, undefined> {
     const newest = new Map<Identity, Found>();
     for (const batch of batches) {
-      for (const record = new RecordWalker(batch.header, batch.payload); record.next(); ) {
+      for (const record = new RecordWalker(batch.header, batch.payload); record.next();) {
         const { keyLength, keyStart, offset, timestamp, valueLength, valueStart } = record;
         const found = { batch, keyLength, keyStart, offset, timestamp, valueLength, valueStart };
         setLast(newest, identityOf(record), found);

@@ -330,7 +330,7 @@ export class GroupCoordinator {
     groupId: string,
     choose: (group: GroupDescription) => CommandOf<"deleteOffsets">["partitions"],
   ): Promise<void> {
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       const group = this.#withShares(await this.#submit({ kind: "describe", groupId }));
       isDone = await this.#deleteOffsets({
         groupId,

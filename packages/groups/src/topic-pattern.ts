@@ -15,7 +15,7 @@ export function matchesTopicPattern(pattern: string, topic: string): boolean {
   /** Behind the last `*`, and where the topic goes on after what that `*` stands for. */
   let behindStar = -1;
   let resumeAt = 0;
-  for (let index = 0; index < topic.length; ) {
+  for (let index = 0; index < topic.length;) {
     const expected = pattern[at];
     if (expected === "*") {
       behindStar = ++at;

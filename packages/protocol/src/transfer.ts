@@ -37,7 +37,7 @@ export function encodePieces(chunks: readonly Uint8Array[]): Uint8Array[][] {
     length = 0;
   };
   for (const chunk of chunks) {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (length === PIECE_BYTES) {
         endPiece();
       }

@@ -4,11 +4,7 @@ import type { AbortSignalLike } from "./platform.js";
 
 /** The cause of a failed request. After `UNAVAILABLE` a write may still take effect. */
 export type ObjectStoreErrorCode =
-  | "NOT_FOUND"
-  | "UNAVAILABLE"
-  | "ACCESS_DENIED"
-  | "STORAGE_FULL"
-  | "INVALID_REQUEST";
+  "NOT_FOUND" | "UNAVAILABLE" | "ACCESS_DENIED" | "STORAGE_FULL" | "INVALID_REQUEST";
 
 /** A failed request to an object store. */
 export class ObjectStoreError extends Error {

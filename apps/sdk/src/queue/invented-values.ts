@@ -97,7 +97,7 @@ function fill(
   parse: (data: unknown) => unknown,
 ): unknown {
   const invented = new Set(inventions.map(({ path }) => JSON.stringify(path)));
-  for (let kept = inventions; kept.length > 0; ) {
+  for (let kept = inventions; kept.length > 0;) {
     const filled = kept.reduce((all, { path, value }) => withValue(all, path, value), data);
     const changes = changesIn(first, parse(filled)).map(placesOf);
     const changed = new Set(changes.flat());

@@ -45,9 +45,7 @@ export interface Serde<In, Out = In> {
 
 /** The codec of a topic's key or value: a serde, or a Standard Schema validator for JSON. */
 export type SerdeLike<In, Out = In> =
-  | Serde<In, Out>
-  | StandardSchema<In, Out>
-  | SchemaSerde<In, Out>;
+  Serde<In, Out> | StandardSchema<In, Out> | SchemaSerde<In, Out>;
 
 // Bytes that are not UTF-8 are refused: U+FFFD in their place would be a different text.
 const decoder = createTextDecoder({ fatal: true });

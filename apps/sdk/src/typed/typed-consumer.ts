@@ -37,9 +37,7 @@ import { deserialize, issuesOf, type TopicSerdes, type TypedRecord } from "./typ
  * the record is skipped, unless it throws: the place for a dead-letter topic.
  */
 export type OnInvalid =
-  | "fail"
-  | "skip"
-  | ((record: ConsumerRecord, issues: readonly Issue[]) => unknown);
+  "fail" | "skip" | ((record: ConsumerRecord, issues: readonly Issue[]) => unknown);
 
 /** As a consumer's, for the one topic, and what becomes of records that do not fit. */
 export interface TypedConsumerOptions

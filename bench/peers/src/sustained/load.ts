@@ -115,7 +115,7 @@ export async function serveLoad(connect: Connect): Promise<void> {
     const dueMs = (index: number): number => startedMs + (index * 1000) / rate;
     for (let index = 0; index < rate * seconds; await tick()) {
       const records: KeyedValue[] = [];
-      for (const nowMs = performance.now(); index < rate * seconds && dueMs(index) <= nowMs; ) {
+      for (const nowMs = performance.now(); index < rate * seconds && dueMs(index) <= nowMs;) {
         records.push(next(dueMs(index++)));
       }
       if (records.length > 0) {

@@ -30,13 +30,7 @@ export type OffsetsMachines = {
 };
 
 export type SubmittedKind =
-  | "register"
-  | "takeOver"
-  | "join"
-  | "end"
-  | "renew"
-  | "abort"
-  | "disconnected";
+  "register" | "takeOver" | "join" | "end" | "renew" | "abort" | "disconnected";
 
 export interface TransactionRequest {
   readonly producerId: ProducerId;

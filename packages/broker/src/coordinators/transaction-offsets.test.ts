@@ -36,7 +36,7 @@ function inGroup(
     await client.request("findCoordinator", { groupIds: [groupId] });
     const settings = { topics: ["orders"], pattern: null, instanceId: null, assignor: null };
     let epoch = 0;
-    for (let memberEpoch = 0; epoch === 0; ) {
+    for (let memberEpoch = 0; epoch === 0;) {
       const { body } = await client.request("consumerGroupHeartbeat", {
         groupId,
         memberId: "one",

@@ -75,7 +75,7 @@ const sizeOf = (chunks: readonly Uint8Array[]): number =>
 /** Runs for every chunk that is sent, so it decodes no headers. */
 function hasEmptyBatch(chunk: Uint8Array): boolean {
   const view = new DataView(chunk.buffer, chunk.byteOffset, chunk.byteLength);
-  for (let at = 0; at < chunk.length; ) {
+  for (let at = 0; at < chunk.length;) {
     if (view.getInt32(at + RECORD_COUNT_AT) === 0) {
       return true;
     }

@@ -79,7 +79,7 @@ async function write({ topicId, world }: Scene, client: WireClient, count: numbe
 }
 
 async function readAll({ topicId }: Scene, client: WireClient, count: number): Promise<void> {
-  for (let offset = 0; offset < count; ) {
+  for (let offset = 0; offset < count;) {
     const { error, records } = await client.request(
       "fetch",
       fetchRequest([wanted(topicId, offset)]),

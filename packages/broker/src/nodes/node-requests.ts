@@ -11,13 +11,7 @@ import type { AbortSignalLike } from "@millrace/runtime";
  * for record ids never wait behind the batches that wait for them.
  */
 export type NodeChannelName =
-  | "raft"
-  | "control"
-  | "replica"
-  | "catch-up"
-  | "record-ids"
-  | "clients"
-  | "client-waits";
+  "raft" | "control" | "replica" | "catch-up" | "record-ids" | "clients" | "client-waits";
 
 export interface NodeRequestOptions {
   readonly channel: NodeChannelName;

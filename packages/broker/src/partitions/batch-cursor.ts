@@ -37,7 +37,7 @@ export class OpenBatch implements StoredBatch {
     this.header = header;
     this.bytes = bytes;
     this.#payload = payload;
-    for (const walker = new RecordWalker(header, payload); walker.next(); ) {
+    for (const walker = new RecordWalker(header, payload); walker.next();) {
       this.offsets.push(walker.offset);
       this.#starts.push(walker.start);
     }

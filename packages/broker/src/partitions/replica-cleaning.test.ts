@@ -60,7 +60,7 @@ async function sceneOf(cluster: SimulatedCluster) {
     async stored(nodeId: number) {
       const log = logOf(nodeId);
       const found: string[] = [];
-      for (let offset = log.logStartOffset; offset < log.logEndOffset; ) {
+      for (let offset = log.logStartOffset; offset < log.logEndOffset;) {
         const slice = await log.read({ offset, maxBytes: 2 ** 20, minOneBatch: true });
         const bytes = new Uint8Array(Buffer.concat(slice.chunks));
         for (const { position } of batchHeaders(bytes)) {

@@ -41,8 +41,7 @@ export type ResourceType = Exclude<AclResourceType, "everything">;
 export type Operations = { readonly [T in ResourceType]?: AclOperation };
 
 export type Resource =
-  | { readonly type: ResourceType; readonly name: string }
-  | { readonly topicId: TopicId };
+  { readonly type: ResourceType; readonly name: string } | { readonly topicId: TopicId };
 
 /** These internal topics hold what the ACLs of other topics and of subjects protect. */
 const holdsOthers: ReadonlySet<string> = new Set([SCHEDULED_TOPIC, SCHEMAS_TOPIC]);

@@ -217,7 +217,7 @@ export async function listUnfinished(
   for (const figures of chosen) {
     const { partition, topic } = figures;
     const query = { ...details, groupId, topic, partition, state: jobStates.indexOf(state) };
-    for (let offset = startIn(figures, after); offset !== null && jobs.length < limit; ) {
+    for (let offset = startIn(figures, after); offset !== null && jobs.length < limit;) {
       const page = await askLeader(
         context,
         { ...query, offset, limit: Math.min(limit - jobs.length, LISTED_JOBS_MAX) },

@@ -22,10 +22,7 @@ import type { IterationOptions } from "../reading/delivery.js";
 
 /** Where a loop ends; see `ConsumerIterationOptions.until`. */
 export type EndPosition =
-  | "end"
-  | { readonly offset: Offset }
-  | { readonly timestamp: Moment }
-  | readonly PartitionOffset[];
+  "end" | { readonly offset: Offset } | { readonly timestamp: Moment } | readonly PartitionOffset[];
 
 /** Options of a consumer's loop over records or batches. */
 export interface ConsumerIterationOptions extends IterationOptions {

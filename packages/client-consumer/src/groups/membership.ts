@@ -189,7 +189,7 @@ export class Membership {
 
   async #beatUntilClosed(): Promise<void> {
     const { clock } = this.#options.client.runtime;
-    for (let failureCount = 0; !this.#isClosed; ) {
+    for (let failureCount = 0; !this.#isClosed;) {
       this.#beat = new AbortSource();
       try {
         // The response must not wait for news when it shall say that the partitions are still the

@@ -56,9 +56,7 @@ export interface LostStart {
 }
 
 export type LookupStart =
-  | Exclude<StartPosition, { readonly offset: Offset }>
-  | LostStart
-  | KeptPosition;
+  Exclude<StartPosition, { readonly offset: Offset }> | LostStart | KeptPosition;
 
 export function isKept(start: LookupStart): start is KeptPosition {
   return typeof start === "object" && "stamp" in start;

@@ -375,7 +375,7 @@ export class Agenda {
 
   /** The first of these that may run. */
   #ready(isWanted: (task: RunTask) => boolean): RunTask | undefined {
-    for (let lane = this.#readyLanes.first; lane !== undefined; ) {
+    for (let lane = this.#readyLanes.first; lane !== undefined;) {
       // `#head` may take the lane off the list.
       const { nextReady }: TaskLane = lane;
       const task = this.#head(lane);

@@ -294,7 +294,9 @@ export class QueueLocks {
   }
 
   #send(): void {
-    const byLeader = Map.groupBy(this.#unsent, ({ job }) => this.#link.leaderOf(job.assignedPartition));
+    const byLeader = Map.groupBy(this.#unsent, ({ job }) =>
+      this.#link.leaderOf(job.assignedPartition),
+    );
     this.#isSendDue = false;
     this.#unsent = [];
     for (const [nodeId, outcomes] of byLeader) {

@@ -420,7 +420,7 @@ export class QueueRun implements JobSink {
       return true;
     }
     // A run that is ending asks once, and then writes the letter anyway.
-    for (let isOver = false; !isOver && !job.isLost; ) {
+    for (let isOver = false; !isOver && !job.isLost;) {
       isOver = (await this.#context.locks.announceLetter(job)) || this.#stop.signal.aborted;
     }
     const partitionState = {

@@ -80,7 +80,7 @@ function* unopenedBatches(
 ): Iterable<{ readonly chunk: FetchedChunk; readonly at: number }> {
   let left = count;
   for (const chunk of chunks) {
-    for (let at = chunk.openTo; at < chunk.bytes.length; ) {
+    for (let at = chunk.openTo; at < chunk.bytes.length;) {
       const header = left-- > 0 ? headerAt(chunk.bytes, at) : undefined;
       if (header === undefined) {
         return;

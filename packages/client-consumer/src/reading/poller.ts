@@ -216,7 +216,7 @@ export class Poller implements LoopOwner {
 
   async #fill(maxRecords: number, decode: Decode<unknown> | undefined): Promise<void> {
     const { delivery, maxBytes } = this.#options;
-    for (let count = 0, bytes = 0; count < maxRecords && bytes < maxBytes; ) {
+    for (let count = 0, bytes = 0; count < maxRecords && bytes < maxBytes;) {
       if (delivery.slicer.isSpentNow()) {
         await delivery.slicer.next();
       }

@@ -5,7 +5,7 @@ const tokens = /\\.|"|-?\d[\d.eE+-]*/g;
 
 /** Looks at about every sixteenth character, so that ordinary JSON pays next to nothing. */
 function hasSixteenDigits(text: string): boolean {
-  for (let end = 15; end < text.length; ) {
+  for (let end = 15; end < text.length;) {
     let at = end;
     while ((text.charCodeAt(at) ^ 48) < 10) {
       if (end - at-- === 15) {

@@ -43,7 +43,7 @@ export function keyEventsIn(
       position + RECORD_BATCH_HEADER_BYTES,
       position + header.sizeBytes,
     );
-    for (const walker = new RecordWalker(header, payload); walker.next(); ) {
+    for (const walker = new RecordWalker(header, payload); walker.next();) {
       events.push(eventAt(walker, origin, header));
     }
   }

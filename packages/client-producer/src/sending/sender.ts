@@ -154,7 +154,7 @@ export class Sender {
    */
   #sendReady(nowMs: number): void {
     const { accumulator, client } = this.#options;
-    for (let sentBytes = 0; sentBytes < TURN_BYTES.limit; ) {
+    for (let sentBytes = 0; sentBytes < TURN_BYTES.limit;) {
       const requests = accumulator.drain(nowMs, this.#leaders);
       if (requests.length === 0) {
         return;

@@ -31,8 +31,7 @@ const RESTART_PAUSE_MS = 50;
 const RESTART_PAUSE_MS_MAX = 2_000;
 
 export type StoreResult<Stored = StoredPartition> =
-  | { readonly stored: readonly Stored[] }
-  | Refusal;
+  { readonly stored: readonly Stored[] } | Refusal;
 
 /** The outcome of one transaction of the brokers. With failures it is rolled back. */
 interface Attempt {
@@ -108,7 +107,7 @@ export class TransactionStore {
     topic: string | undefined,
   ): Promise<StoreResult<WrittenPartition>> {
     let hasSeenIds = false;
-    for (let forgotten = 0, restarts = 0; ; ) {
+    for (let forgotten = 0, restarts = 0; ;) {
       const { failures, stored } = await this.#attempt(writes, options, topic);
       if (failures.length === 0) {
         return { stored };

@@ -212,7 +212,7 @@ export class Transactions {
   /** Stores the records again if they were rolled back while the process was frozen. */
   async #commit(held: HeldRecords, options: Omit<StoreOptions, "giveUpAtMs">): Promise<Committed> {
     const { clock } = this.#client.runtime;
-    for (let leftMs = Math.max(COMMIT_RETRY_TIMEOUT_MS, options.timeoutMs); ; ) {
+    for (let leftMs = Math.max(COMMIT_RETRY_TIMEOUT_MS, options.timeoutMs); ;) {
       const giveUpAtMs = clock.monotonicMs() + leftMs;
       const timer = new IdleTimer(clock, leftMs);
       try {

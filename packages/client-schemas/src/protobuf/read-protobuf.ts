@@ -70,7 +70,7 @@ const scalarsReader = (type: Scalar): FieldReader<unknown[]> => ({
     if (wireType === type.wireType) {
       items.push(type.read(input));
     } else {
-      for (const packed = sized(input, wireType); !packed.isAtEnd; ) {
+      for (const packed = sized(input, wireType); !packed.isAtEnd;) {
         items.push(type.read(packed));
       }
     }

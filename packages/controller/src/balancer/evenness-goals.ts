@@ -56,7 +56,7 @@ export function* evenLeaders(layout: Layout, tolerance: number): Steps {
  */
 export function* evenTopicLeaders(layout: Layout): Steps {
   const ready = new Set(layout.ready);
-  for (let hasShifted = layout.changed.length > 0; hasShifted; ) {
+  for (let hasShifted = layout.changed.length > 0; hasShifted;) {
     hasShifted = false;
     for (const partition of layout.partitions.filter(({ isMovable }) => isMovable)) {
       const [source, ...followers] = partition.brokers;
@@ -109,7 +109,7 @@ function* evenCounts(
 
 /** Shifts load from the fullest broker to the emptiest, until no uneven pair can shift any. */
 function* evenOut(layout: Layout, goal: Goal): Steps {
-  for (let hasShifted = true; hasShifted; ) {
+  for (let hasShifted = true; hasShifted;) {
     hasShifted = false;
     const blocked = new Set<number>();
     while (yield* shiftOnce(layout, goal, blocked)) {

@@ -61,7 +61,7 @@ export class ExpiryRunner {
     const { clock, findLogStarts, groups, logger, onExpired } = this.#options;
     const logStarts =
       findLogStarts && (await findLogStarts(idlePartitions(groups.state, clock.nowMs())));
-    for (let isDone = false; !isDone && !this.#isStopped; ) {
+    for (let isDone = false; !isDone && !this.#isStopped;) {
       const command = {
         kind: "expireOffsets",
         logStarts,

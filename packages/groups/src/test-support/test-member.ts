@@ -118,7 +118,7 @@ export class TestMember {
 export async function converge(...members: readonly TestMember[]): Promise<Record<string, string>> {
   const owners = (): Record<string, string> =>
     Object.fromEntries(members.map(({ id, has }) => [id, [...has.keys()].sort().join(" ")]));
-  for (let before = ""; before !== JSON.stringify(owners()); ) {
+  for (let before = ""; before !== JSON.stringify(owners());) {
     before = JSON.stringify(owners());
     for (let round = 0; round < 3; round++) {
       for (const member of members) {

@@ -25,7 +25,7 @@ export function readdressedPayload(
 ): Uint8Array | undefined {
   const parts: Uint8Array[] = [];
   let copiedTo = 0;
-  for (const walker = new RecordWalker(header, payload); walker.next(); ) {
+  for (const walker = new RecordWalker(header, payload); walker.next();) {
     const record = readdressedRecord(walker, renaming);
     if (record !== undefined) {
       parts.push(payload.subarray(copiedTo, walker.start), record);

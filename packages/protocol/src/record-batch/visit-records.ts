@@ -19,7 +19,7 @@ export function visitRecords(
   const { baseOffset, lastOffset, recordCount } = header;
   // Where compaction has left gaps, an offset does not tell its record's place.
   if (offsets === undefined || recordCount <= lastOffset - baseOffset) {
-    for (const walker = new RecordWalker(header, payload); walker.next(); ) {
+    for (const walker = new RecordWalker(header, payload); walker.next();) {
       visit(walker);
     }
     return;

@@ -47,7 +47,7 @@ export const hasOffset = (ranges: Ranges | undefined, offset: Offset): boolean =
 /** Returns the offsets that both lists have. */
 export function commonRanges(some: Ranges, others: Ranges): OffsetRange[] {
   const common: OffsetRange[] = [];
-  for (let [at, otherAt] = [0, 0]; at < some.length && otherAt < others.length; ) {
+  for (let [at, otherAt] = [0, 0]; at < some.length && otherAt < others.length;) {
     const [one, other] = [some[at], others[otherAt]] as [OffsetRange, OffsetRange];
     const range = { from: Math.max(one.from, other.from), to: Math.min(one.to, other.to) };
     if (range.from < range.to) {

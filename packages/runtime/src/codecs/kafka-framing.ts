@@ -45,7 +45,7 @@ function lz4Problem(payload: Uint8Array): string | undefined {
   if (emptyAt >= 0 && !blocks.slice(emptyAt).every(isEmpty)) {
     return "records behind an empty LZ4 block";
   }
-  for (let at = frame.end; at < payload.length; ) {
+  for (let at = frame.end; at < payload.length;) {
     const later = atOnce(readFrame(payload, at));
     if (!later.blocks.every(isEmpty)) {
       return "records in a second LZ4 frame";
@@ -63,7 +63,7 @@ const isEmpty = ({ from, isRaw, to }: Block): boolean => to - from === (isRaw ? 
 /** Checks the end conditions as liblz4 does: against the input's end, and the largest block. */
 function endsInLiterals(bytes: Uint8Array, { from, to }: Block, { maxBlockBytes }: Frame): boolean {
   let room = maxBlockBytes;
-  for (let at = from; ; ) {
+  for (let at = from; ;) {
     const token = bytes[at++] as number;
     let literals = token >> 4;
     for (let more = literals === NIBBLE_MAX ? 255 : 0; more === 255; literals += more) {

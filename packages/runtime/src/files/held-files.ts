@@ -10,7 +10,7 @@ type Sleep = (delayMs: number) => Promise<void>;
 
 /** Windows has one error for a held file and for a missing right. A refusal changes nothing. */
 async function whenReleased<Value>(sleep: Sleep, operation: () => Promise<Value>): Promise<Value> {
-  for (let waitedMs = 0; ; ) {
+  for (let waitedMs = 0; ;) {
     try {
       return await operation();
     } catch (error) {

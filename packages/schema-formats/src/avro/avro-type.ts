@@ -54,9 +54,7 @@ export type UnionType = Annotated & {
   readonly branches: readonly AvroType[];
 };
 export type NamedType =
-  | RecordType
-  | EnumType
-  | (Named & { readonly kind: "fixed"; readonly size: number });
+  RecordType | EnumType | (Named & { readonly kind: "fixed"; readonly size: number });
 
 export type AvroType =
   | NamedType

@@ -24,7 +24,7 @@ export class Tokens {
   take(): string {
     const taken = this.next;
     this.#start += taken.length;
-    for (SKIPPED.lastIndex = this.#start; SKIPPED.test(this.#text); ) {
+    for (SKIPPED.lastIndex = this.#start; SKIPPED.test(this.#text);) {
       this.#start = SKIPPED.lastIndex;
     }
     TOKEN.lastIndex = this.#start;

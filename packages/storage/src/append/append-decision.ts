@@ -246,7 +246,7 @@ export function wholeBatches(
 function tryHeaders(batches: Uint8Array): BatchHeader[] | undefined {
   try {
     const headers: BatchHeader[] = [];
-    for (let position = 0; position < batches.byteLength; ) {
+    for (let position = 0; position < batches.byteLength;) {
       const header = readBatchHeader(batches, position);
       headers.push(header);
       position += header.sizeBytes;

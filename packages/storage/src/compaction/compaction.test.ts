@@ -115,7 +115,7 @@ describe("cleaning a compacted log", () => {
       const first = (await recordsOf(log, runtime.compute))[0]?.offset ?? 0;
       const endOffset = log.flushedOffset;
       for (let from = 0; from <= first; from++) {
-        for (let offset = from; offset <= first; ) {
+        for (let offset = from; offset <= first;) {
           const slice = await log.read({ offset, maxBytes: 10_000, endOffset, minOneBatch: true });
           expect(slice.chunks.length).toBeGreaterThan(0);
           expect(slice.nextOffset).toBeGreaterThan(offset);

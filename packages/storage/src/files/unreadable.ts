@@ -82,7 +82,7 @@ export class Salvage {
     const end = Math.max(position, Math.min(position + target.length, await file.size()));
     const bad = this.#badBlocks.get(path) ?? new Set();
     this.#badBlocks.set(path, bad);
-    for (let from = position; from < end; ) {
+    for (let from = position; from < end;) {
       const block = from - (from % BLOCK_BYTES);
       const part = target.subarray(from - position, Math.min(end, block + BLOCK_BYTES) - position);
       const read = (): Promise<number> => file.read(part, from);

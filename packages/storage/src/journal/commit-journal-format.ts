@@ -65,8 +65,7 @@ export type JournalEntry = JournalExtent | JournalForget;
 
 /** An entry as it was found: its extent is at `from` in the frame's body. */
 export type FoundEntry =
-  | (Omit<JournalExtent, "chunks"> & { readonly from: number })
-  | JournalForget;
+  (Omit<JournalExtent, "chunks"> & { readonly from: number }) | JournalForget;
 
 export function encodeJournalHeader(header: JournalHeader, compute: Checksum): Uint8Array {
   const bytes = new Uint8Array(JOURNAL_HEADER_BYTES);

@@ -131,7 +131,7 @@ async function areCopies(
   from: number | undefined,
 ): Promise<boolean> {
   let firstCrc: number | undefined;
-  for (let at = from; at !== undefined; ) {
+  for (let at = from; at !== undefined;) {
     const frame = await readFrame(runtime, journal, at);
     if (frame?.entries === undefined) {
       at = await findFrame(runtime, journal, at + 1);

@@ -59,7 +59,7 @@ export class BatchEntries implements NameCollector {
 
   addBatch({ header, payload }: RecordBatch): void {
     this.#second = secondOf(header.maxTimestamp);
-    for (const record = new RecordWalker(header, payload); !header.isControl && record.next(); ) {
+    for (const record = new RecordWalker(header, payload); !header.isControl && record.next();) {
       this.#scheme.collect(record, this);
     }
   }

@@ -51,7 +51,7 @@ export class IndexParts {
   /** Returns the ranges between the two offsets that no part covers. */
   gaps(from: number, end: number): OffsetRange[] {
     const gaps: OffsetRange[] = [];
-    for (let offset = this.coveredTo(from); offset < end; ) {
+    for (let offset = this.coveredTo(from); offset < end;) {
       const to = Math.min(end, this.#all.find((part) => part.from > offset)?.from ?? end);
       gaps.push({ from: offset, to });
       offset = this.coveredTo(to);

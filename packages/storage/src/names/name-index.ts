@@ -186,7 +186,7 @@ export class NameIndex implements LogDependent {
    * @throws MillraceError
    */
   async findLast(hash: number, before: number): Promise<number | undefined> {
-    for (let end = before, rebuilds = 0; ; ) {
+    for (let end = before, rebuilds = 0; ;) {
       end = Math.min(end, this.#log.logEndOffset);
       if (end <= this.#source.startOffset()) {
         return undefined;

@@ -71,7 +71,7 @@ describe("snapshots of a state machine", () => {
       const other = simulation.node("other").runtime();
       const copy = await storeIn(other);
       async function* parts(change: (bytes: Uint8Array) => void) {
-        for (let position = 0; ; ) {
+        for (let position = 0; ;) {
           const { bytes } = await store.readPart(id, { position, maxBytes: 50 });
           if (bytes.length === 0) {
             return;

@@ -25,7 +25,7 @@ export class SegmentList {
    * of the log when it is yielded, so a compacted one may repeat offsets of the one before.
    */
   *walk(): Generator<Segment> {
-    for (let offset = 0; offset < this.active.endOffset; ) {
+    for (let offset = 0; offset < this.active.endOffset;) {
       const segment = this.at(offset);
       offset = segment.endOffset;
       yield segment;

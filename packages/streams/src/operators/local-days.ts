@@ -46,7 +46,7 @@ export class LocalDays {
     let start = this.#starts.get(day);
     if (start === undefined) {
       start = (day + 1) * DAY_MS;
-      for (let before = (day - 1) * DAY_MS; start - before > 1; ) {
+      for (let before = (day - 1) * DAY_MS; start - before > 1;) {
         const middle = Math.floor((before + start) / 2);
         if (this.#dayOf(middle) < day) {
           before = middle;

@@ -55,7 +55,7 @@ class KeyHashes {
   has(key: Uint8Array): boolean {
     const hash = KeyHashes.#of(key);
     let low = 0;
-    for (let high = this.#length; low < high; ) {
+    for (let high = this.#length; low < high;) {
       const middle = (low + high) >>> 1;
       if ((this.#hashes[middle] as number) < hash) {
         low = middle + 1;
@@ -112,7 +112,7 @@ async function keysInTopic(comparison: Comparison): Promise<KeyHashes> {
     }
   };
   // The second pass finds the keys that were written again, and compacted, during the first.
-  for (let passes = 0; passes < 2; ) {
+  for (let passes = 0; passes < 2;) {
     try {
       offset = await scan(comparison, { topic, partition, offset }, add);
       passes++;

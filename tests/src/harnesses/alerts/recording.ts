@@ -91,7 +91,7 @@ export function record({ brokers = 1, flags = {}, play }: Scene): Promise<Record
     } while ((await scrape(simulation, machines[0] as Machine)).size === 1);
     const scrapes: Map<string, string>[] = [];
     const played = play(stage).then(() => true);
-    for (let isOver = false; !isOver; ) {
+    for (let isOver = false; !isOver;) {
       const next = simulation.sleep(SCRAPE_SECONDS * 1_000).then(() => false);
       const all = await Promise.all(machines.map((machine) => scrape(simulation, machine)));
       scrapes.push(new Map(all.flatMap((samples) => [...samples])));

@@ -243,7 +243,7 @@ class Round {
 
   /** Members of the group are killed, and others take their places. */
   async #comeAndGo(): Promise<void> {
-    for (let next = MEMBERS + 1; ; ) {
+    for (let next = MEMBERS + 1; ;) {
       await sleep(this.#random.float() * 2 * MEMBER_LIVES_MS);
       if (!this.#isStormy) {
         return;

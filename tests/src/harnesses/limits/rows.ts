@@ -22,9 +22,9 @@ async function readers(
     until("the readers", () => reached.size === size, FLOW_PATIENCE).catch(() =>
       expectCount("readers with a record", reached.size, size),
     );
-  for (let started = 0; started < count; ) {
+  for (let started = 0; started < count;) {
     const isFirst = started === 0;
-    for (const end = Math.min(count, started + (atOnce ?? count)); started < end; ) {
+    for (const end = Math.min(count, started + (atOnce ?? count)); started < end;) {
       const index = started++;
       inBackground(start(index, () => void reached.add(index)));
     }

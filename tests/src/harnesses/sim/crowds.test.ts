@@ -157,7 +157,7 @@ async function readThroughFaults(simulation: Simulation): Promise<void> {
   let isOver = false;
   const writing = write(simulation, site, () => isOver);
   await whenAllGetPushes();
-  for (const faults = faultsOf(simulation, site, readers); faults.length > 0; ) {
+  for (const faults = faultsOf(simulation, site, readers); faults.length > 0;) {
     const [fault] = faults.splice(random.below(faults.length), 1);
     fault(await indexOfLeader(site, random.below(PARTITIONS.length)));
     await simulation.sleep(FAULT_MS);

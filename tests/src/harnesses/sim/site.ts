@@ -184,7 +184,7 @@ export class Site {
     const { leaderId: nodeId = -1, logStartOffset } = partitions[partition] ?? {};
     const limits = { compute: this.client.runtime.compute, maxDecompressedBytes: 1 << 26 };
     const stored: Stored[] = [];
-    for (let offset = logStartOffset ?? -1; ; ) {
+    for (let offset = logStartOffset ?? -1; ;) {
       const unused = { currentLeaderEpoch: -1, lastFetchedEpoch: -1, flushedOffset: -1 };
       const place = {
         topicId,

@@ -173,7 +173,7 @@ export class Visitors {
     const { restMs } = this.#visitors[name] as Visitor;
     const { signal } = this.#stop;
     const rest = (): Promise<void> => sleep(restMs, undefined, { signal }).catch(() => {});
-    for (let number = 0; !signal.aborted; ) {
+    for (let number = 0; !signal.aborted;) {
       if (this.#pause !== undefined) {
         await this.#pause.then(rest);
         continue;

@@ -73,7 +73,7 @@ it("moving an only replica loses no record that acks=1 acknowledged", () =>
     const sent = [];
     for (let move = 0; move < 6; move++) {
       await placeOn(site, [brokers[move % 2].nodeId]);
-      for (const endMs = simulation.nowMs + 500; simulation.nowMs < endMs; ) {
+      for (const endMs = simulation.nowMs + 500; simulation.nowMs < endMs;) {
         sent.push(producer.send({ topic: "t", value: String(sent.length) }));
         await simulation.sleep(2);
       }

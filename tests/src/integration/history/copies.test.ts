@@ -11,7 +11,7 @@ const readers = {
     let cursor = from === "latest" ? "now" : "-1";
     const read = async ({ name }) => {
       const seen = [];
-      for (let isAtEnd = false; !isAtEnd; ) {
+      for (let isAtEnd = false; !isAtEnd;) {
         const url = `http://${name}-1:9092/v1/topics/orders?offset=${cursor}`;
         const { status, body } = await simulation.node("browser").request(url);
         const page = JSON.parse(String(body));

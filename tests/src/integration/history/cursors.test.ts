@@ -17,7 +17,7 @@ async function get(simulation: Simulation, broker: string, offset: string) {
 /** Follows the cursors up to the end. A status other than 200 appears among the values. */
 async function follow(simulation: Simulation, broker: string, start: string) {
   const seen = [];
-  for (let cursor = start; ; ) {
+  for (let cursor = start; ;) {
     const page = await get(simulation, broker, cursor);
     seen.push(...(page.status === 200 ? page.values : [page.status]));
     if ((page.status !== 410 && page.values.length === 0) || seen.length > 100) {

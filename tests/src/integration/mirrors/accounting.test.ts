@@ -158,7 +158,7 @@ it("says that no topic matches only when the source has said so", () =>
   withSites(async ({ eu, us }) => {
     const created = us.admin.mirrors.create("*", { from: eu.address });
     const notes: string[] = [];
-    for (let topics = 0; topics === 0; ) {
+    for (let topics = 0; topics === 0;) {
       const [mirror] = await us.admin.mirrors.list();
       notes.push(...(mirror?.notes ?? []));
       topics = mirror?.topics.length ?? 0;

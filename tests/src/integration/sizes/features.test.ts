@@ -68,7 +68,7 @@ const features = {
     const { records } = await new KafkaClient(scene.runtime, ["prod-1"]).fetch("in", 0);
     expect(records.map(({ value }) => value.length)).toEqual([scene.value.length]);
     const values = [];
-    for (let page = { cursor: "earliest" }; !page.upToDate; ) {
+    for (let page = { cursor: "earliest" }; !page.upToDate;) {
       const url = `http://prod-1:9092/v1/topics/in?offset=${page.cursor}`;
       const { body, stream } = await scene.world.simulation.node("web").request(url);
       page = JSON.parse(stream === undefined ? String(body) : await textOf(stream));

@@ -30,8 +30,7 @@ export function loseAtRandom(random: () => number): Loss {
 }
 
 type FileChange =
-  | { kind: "write"; offset: number; data: Uint8Array }
-  | { kind: "truncate"; size: number };
+  { kind: "write"; offset: number; data: Uint8Array } | { kind: "truncate"; size: number };
 type NameChange = { set: [string, Inode][]; removed: string[] };
 
 interface FileInode {

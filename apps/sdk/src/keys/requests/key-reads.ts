@@ -61,7 +61,7 @@ export class KeyReads {
     const { count, isBackward } = range;
     return withDeadline(this.#cluster, deadline, async (signal) => {
       const pages: RecordPage[] = [];
-      for (let { from } = range, left = count ?? NO_LIMIT, bytes = 0; ; ) {
+      for (let { from } = range, left = count ?? NO_LIMIT, bytes = 0; ;) {
         const page = await this.page(named, queryOf(isBackward, from, left), {
           signal,
           channel: KEYS_CHANNEL,

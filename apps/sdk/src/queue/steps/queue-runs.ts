@@ -143,7 +143,7 @@ export class QueueRuns {
 
   /** Wakes the runs that this job has replaced, so that their children are removed. */
   async endReplaced(query: JobQuery, jobId: string, record: JobRecord): Promise<void> {
-    for (let job = await removedBefore(query, jobId, record); job; ) {
+    for (let job = await removedBefore(query, jobId, record); job;) {
       const runId = runOfJob(job) as string;
       const { history } = await this.read(runId);
       if (history.hasOpenChildren) {

@@ -166,7 +166,7 @@ class KeyReading {
 
   async page(after: string, limit: number): Promise<Attempt> {
     const start = await this.#startAfter(after);
-    for (let next = start.from; ; ) {
+    for (let next = start.from; ;) {
       next = Math.max(next, this.#log.partition.logStartOffset);
       if (next >= this.#view.end) {
         return this.#answer({ hasMore: false, nextOffset: next }, start);

@@ -3,12 +3,7 @@
 import type { Partition } from "../partition.js";
 
 export type EvictionWait =
-  | "retention"
-  | "segment-roll"
-  | "replication"
-  | "transaction"
-  | "upload"
-  | "local-retention";
+  "retention" | "segment-roll" | "replication" | "transaction" | "upload" | "local-retention";
 
 /** Returns null if the partition is not tiered, or has no records on disk. */
 export function evictionWaitOf(partition: Partition): EvictionWait | null {

@@ -54,7 +54,7 @@ export async function withGaps(
 ): Promise<Uint8Array> {
   const kept: Uint8Array[] = [];
   let maxTimestamp = -1;
-  for (const walker = new RecordWalker(header, payload); walker.next(); ) {
+  for (const walker = new RecordWalker(header, payload); walker.next();) {
     if (!dropped.has(walker.offset)) {
       kept.push(payload.subarray(walker.start, walker.end));
       maxTimestamp = Math.max(maxTimestamp, walker.timestamp);

@@ -81,7 +81,7 @@ export class IdRecord implements IdQuery {
 /** Returns the records that have an id of their own. */
 export function idRecordsOf({ header, payload: bytes }: RecordBatch): IdRecord[] {
   const records: IdRecord[] = [];
-  for (const walker = new RecordWalker(header, bytes); walker.next(); ) {
+  for (const walker = new RecordWalker(header, bytes); walker.next();) {
     const { end, valueLength, valueStart } = walker;
     const start = valueStart + Math.max(0, valueLength);
     const id = readRecordId(bytes, start, end);

@@ -127,7 +127,7 @@ export class ProduceLoad {
     const startMs = performance.now();
     const failed = new AbortController();
     const stopped = AbortSignal.any([signal, failed.signal]);
-    for (let left = records; left > 0; ) {
+    for (let left = records; left > 0;) {
       const length = Math.min(left, this.#chunkRecords);
       left -= length;
       const dueMs =

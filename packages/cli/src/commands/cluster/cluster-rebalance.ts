@@ -22,7 +22,7 @@ const LOOK_EVERY_MS = 1000;
 async function follow(context: CommandContext, client: ClusterClient): Promise<BalanceDescription> {
   const { signal, terminal } = context;
   const admin = new Admin({ client });
-  for (let shown = ""; ; ) {
+  for (let shown = ""; ;) {
     await client.runtime.clock.sleep(LOOK_EVERY_MS, signal);
     const balance = await admin.describeBalance({ signal });
     if (balance.runningCount === 0 && (balance.plannedCount === 0 || balance.mode === "off")) {

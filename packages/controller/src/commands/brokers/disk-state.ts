@@ -61,12 +61,7 @@ export interface Return {
  * - `whole`: nothing speaks against it.
  */
 export type LogCondition =
-  | "missing"
-  | "quarantined"
-  | "doubtful"
-  | "outdated"
-  | "unsynced"
-  | "whole";
+  "missing" | "quarantined" | "doubtful" | "outdated" | "unsynced" | "whole";
 
 export interface ReturnedLog {
   readonly condition: LogCondition;

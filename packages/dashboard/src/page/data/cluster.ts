@@ -30,8 +30,7 @@ const silent = {
 };
 
 export type Auth =
-  | { readonly username: string; readonly password: string }
-  | { readonly token: string };
+  { readonly username: string; readonly password: string } | { readonly token: string };
 
 const runtime = createBrowserRuntime({
   logger: silent,

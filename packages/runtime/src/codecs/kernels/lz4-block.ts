@@ -20,7 +20,7 @@ export function writeLz4Block(from: number, to: number, output: number): number 
   let end = output;
   let literalsAt = from;
   let misses = 1 << SKIP_SHIFT;
-  for (let at = from + 1; at <= to - MATCH_LIMIT; ) {
+  for (let at = from + 1; at <= to - MATCH_LIMIT;) {
     const word = load32(at);
     const candidate = swapCandidate(from, at, word);
     if (load32(candidate) !== word) {
@@ -76,7 +76,7 @@ export function readLz4Block(
   limit: number,
 ): number {
   let end = output;
-  for (let at = from; at < to; ) {
+  for (let at = from; at < to;) {
     const token = load8(at++);
     let literals = token >> 4;
     if (literals === NIBBLE_MAX) {

@@ -25,7 +25,7 @@ export function writeSnappyElements(from: number, to: number, output: number): n
   let end = output;
   let literalsAt = from;
   let misses = 1 << SKIP_SHIFT;
-  for (let at = from + 1; at <= to - MATCH_BYTES_MIN; ) {
+  for (let at = from + 1; at <= to - MATCH_BYTES_MIN;) {
     const word = load32(at);
     const candidate = swapCandidate(from, at, word);
     if (load32(candidate) !== word) {

@@ -59,7 +59,7 @@ function* readFrame(
   const { bytes } = frame;
   const decoder = new BlockDecoder(output, from);
   let at = frame.blocksAt;
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     const header = readBlockHeader(bytes, at);
     const content = bytes.subarray(at + 3, at + 3 + header.takes);
     if (header.kind === RUN) {

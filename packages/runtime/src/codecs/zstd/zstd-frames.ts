@@ -70,7 +70,7 @@ function readFrame(input: Uint8Array, at: number): ZstdFrame {
   const blockBytesMax = isSingleSegment ? BLOCK_BYTES_MAX : Math.min(BLOCK_BYTES_MAX, windowBytes);
   let blockAt = sizeAt + sizeBytes;
   let contentBytesMax = 0;
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     if (blockAt + 3 > input.length) {
       throw malformed("a zstd frame ends too early");
     }

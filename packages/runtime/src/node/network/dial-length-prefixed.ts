@@ -130,7 +130,7 @@ function splitter(maxBytes: number, onMessage: (message: Uint8Array) => void) {
   const size = Buffer.alloc(SIZE_BYTES);
   let sizeBytes = 0;
   return (bytes: Uint8Array): void => {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       if (assembly.isUnfinished) {
         at += assembly.fill(bytes.subarray(at));
         continue;

@@ -284,7 +284,7 @@ export class FileInode {
       }
       const end = operation.position + operation.bytes.length;
       let keptBytes = 0;
-      for (let at = operation.position; at < end; ) {
+      for (let at = operation.position; at < end;) {
         const sector = Math.floor(at / sectorBytes);
         const pieceEnd = Math.min(end, (sector + 1) * sectorBytes);
         const version = versions.get(sector) ?? prng.below(reachable.length + 1);

@@ -80,14 +80,7 @@ export const labelNumbers = { optional: 1, required: 2, repeated: 3 } as const;
 export const typeNumbers = { group: 10, message: 11, enum: 14 } as const;
 
 export type OptionsKind =
-  | "File"
-  | "Message"
-  | "Field"
-  | "Oneof"
-  | "Enum"
-  | "EnumValue"
-  | "Service"
-  | "Method";
+  "File" | "Message" | "Field" | "Oneof" | "Enum" | "EnumValue" | "Service" | "Method";
 
 /** Protobuf's default `json_name`, which is also how the library names a descriptor's fields. */
 export const camelCase = (name: string): string =>

@@ -45,7 +45,7 @@ function byteOf(escaped: string): number {
 /** Returns the content of adjacent string literals, with its escapes. */
 function contentOf(value: string): string {
   let content = "";
-  for (const tokens = new Tokens(value); isString(tokens.next); ) {
+  for (const tokens = new Tokens(value); isString(tokens.next);) {
     content += tokens.string();
   }
   return content;

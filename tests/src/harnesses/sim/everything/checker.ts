@@ -85,7 +85,7 @@ export class Checker {
 
   /** Repeats a check until it has no shortfall. */
   async eventually(check: () => unknown): Promise<void> {
-    for (const deadlineMs = this.#simulation.nowMs + CHECK_TIMEOUT_MS; ; ) {
+    for (const deadlineMs = this.#simulation.nowMs + CHECK_TIMEOUT_MS; ;) {
       try {
         await check();
         return;

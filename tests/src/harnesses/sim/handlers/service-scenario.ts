@@ -142,7 +142,7 @@ export class ServiceScenario {
   /** Waits until nothing is wrong, or until nothing gets better any more. */
   async #lastingProblems(): Promise<[string, string][]> {
     let fewest = Number.POSITIVE_INFINITY;
-    for (let sinceMs = this.#simulation.nowMs; ; ) {
+    for (let sinceMs = this.#simulation.nowMs; ;) {
       await this.#simulation.sleep(10_000);
       const problems: [string, string][] = [];
       for (const reader of this.#service.plan.readers.filter(isMember)) {

@@ -42,7 +42,7 @@ async function readPages({ cluster, member }: Visit, partition: number): Promise
   const url = `http://${member.machine.name}:${member.port}/v1/topics/${TOPIC}`;
   let query = `offset=-1&partition=${partition}`;
   let reached = 0;
-  for (let emptyPages = 0; emptyPages < EMPTY_PAGES_MAX; ) {
+  for (let emptyPages = 0; emptyPages < EMPTY_PAGES_MAX;) {
     const { body } = await cluster.simulation.node("newcomer").request(`${url}?${query}`);
     const { cursor, records = [], upToDate }: Page = JSON.parse(Buffer.from(body).toString());
     reached = Math.max(reached, ...records.map(({ offset }) => offset + 1));

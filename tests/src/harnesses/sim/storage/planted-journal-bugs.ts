@@ -98,7 +98,7 @@ const startOf = (batch: Uint8Array): string => batch.subarray(0, 21).join();
 function extentStarts(frame: Uint8Array): string[] {
   const view = new DataView(frame.buffer, frame.byteOffset, frame.length);
   const starts: string[] = [];
-  for (let at = FRAME_HEADER_BYTES; frame[at] === EXTENT; ) {
+  for (let at = FRAME_HEADER_BYTES; frame[at] === EXTENT;) {
     const from = at + ENTRY_HEADER_BYTES + view.getUint16(at + 2);
     starts.push(startOf(frame.subarray(from)));
     at = from + view.getUint32(at + 4);

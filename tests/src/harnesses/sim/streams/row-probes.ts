@@ -76,7 +76,7 @@ export class RowProbes {
   async send(forMs: number): Promise<void> {
     const simulation = this.#simulation;
     const producer = this.#client.producer({ deliveryTimeoutMs: 600_000 });
-    for (const untilMs = simulation.nowMs + forMs; simulation.nowMs < untilMs; ) {
+    for (const untilMs = simulation.nowMs + forMs; simulation.nowMs < untilMs;) {
       const record = { key: `key-${simulation.random.below(KEYS)}`, value: `${++this.#sent}` };
       await producer.send(TABLES.map((topic) => ({ ...record, topic })));
       await producer.send({ ...record, topic: "probes" });

@@ -63,7 +63,7 @@ async function runSeed({ bug, log, seed }: SeedOptions): Promise<SeedResult> {
     await sending;
     await run.finish();
     const expected = run.expected.length + probes.expectedCount;
-    for (let quietMs = 0; results < expected && quietMs < STANDSTILL_MS; ) {
+    for (let quietMs = 0; results < expected && quietMs < STANDSTILL_MS;) {
       await simulation.sleep(1_000);
       const count = run.results.length + probes.seenCount;
       quietMs = count > results ? 0 : quietMs + 1_000;

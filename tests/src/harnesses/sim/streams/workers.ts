@@ -49,7 +49,7 @@ export class Workers {
       simulation.node(`worker-${index}`),
     );
     this.#start(machines[0] as SimNode);
-    for (const untilMs = simulation.nowMs + forMs; simulation.nowMs < untilMs; ) {
+    for (const untilMs = simulation.nowMs + forMs; simulation.nowMs < untilMs;) {
       await simulation.sleep(random.float() * 2 * CHANGE_EVERY_MS);
       const machine = machines[random.below(MACHINES)] as SimNode;
       const worker = this.#workers.get(machine);

@@ -53,7 +53,7 @@ export class Callers {
   async run(durationMs: number): Promise<void> {
     const simulation = this.#simulation;
     const running: Promise<void>[] = [];
-    for (const endMs = simulation.nowMs + durationMs; simulation.nowMs < endMs; ) {
+    for (const endMs = simulation.nowMs + durationMs; simulation.nowMs < endMs;) {
       running.push(...Array.from({ length: 1 + simulation.random.below(8) }, () => this.#call()));
       await simulation.sleep(
         simulation.random.below(simulation.random.below(2) === 0 ? 10 : 2_000),

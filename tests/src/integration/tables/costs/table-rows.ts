@@ -99,7 +99,7 @@ const callbacks = waysOf("restart", readerRows, ({ cells, read }) =>
               concurrency: 50,
             });
             await Promise.race([ended, world.prod.until(() => calls > 0)]);
-            for (let earlier = 0; earlier < calls; ) {
+            for (let earlier = 0; earlier < calls;) {
               earlier = calls;
               await world.simulation.sleep(2_000);
             }

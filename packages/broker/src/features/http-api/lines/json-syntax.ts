@@ -60,7 +60,7 @@ class Scanner {
   }
 
   #string(): boolean {
-    for (this.#at++; ; ) {
+    for (this.#at++; ;) {
       const byte = this.#bytes[this.#at++] ?? 0;
       if (byte === QUOTE) {
         return true;

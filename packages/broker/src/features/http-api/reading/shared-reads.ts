@@ -237,7 +237,7 @@ export class SharedReads {
         const { lastOffset, leaderEpoch: epoch } = at.header;
         const witness = movedWitness(next.witness, witnessOf(at.header, nowMs), lastOffset + 1);
         const { payload } = await this.#batches.open(`${topicId} ${partition}`, batches, at);
-        for (const record = new RecordWalker(at.header, payload); record.next(); ) {
+        for (const record = new RecordWalker(at.header, payload); record.next();) {
           if (isFull()) {
             return { records, next, isAtEnd: false };
           }

@@ -60,7 +60,7 @@ async function* encodedRecords(
 
 function nextSlice(left: Iterator<SentRecord>, encoders: readonly JsonEncoder[]): DecodedRecord[] {
   const slice: DecodedRecord[] = [];
-  for (let bytes = 0; slice.length < SLICE_RECORDS && bytes < SLICE_BYTES; ) {
+  for (let bytes = 0; slice.length < SLICE_RECORDS && bytes < SLICE_BYTES;) {
     const next = left.next();
     if (next.done === true) {
       break;

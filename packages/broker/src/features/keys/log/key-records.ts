@@ -137,7 +137,7 @@ export function groupByKey(
 ): Map<string, KeyRecords> {
   const groups = new Map<string, KeyRecords>();
   const copy = new Uint8Array(payload);
-  for (const walker = new RecordWalker(header, copy); walker.next(); ) {
+  for (const walker = new RecordWalker(header, copy); walker.next();) {
     const name = nameOfKey(walker);
     if (name !== undefined) {
       const group = groups.get(name) ?? new KeyRecords(facts, []);

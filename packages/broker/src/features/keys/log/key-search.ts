@@ -97,7 +97,7 @@ export class KeySearch {
   ): Promise<LastBatch | undefined> {
     const { partition } = this.#log;
     const [hash = 0] = this.#hashes;
-    for (let end = before; ; ) {
+    for (let end = before; ;) {
       const offset = await this.#askIndex(0, () => partition.names.index.findLast(hash, end));
       if (offset === undefined || offset < partition.logStartOffset) {
         return undefined;
@@ -124,7 +124,7 @@ export class KeySearch {
     const { logStartOffset, topic } = this.#log.partition;
     const [hash = 0] = this.#hashes;
     const spans = [...open.values()].sort((one, other) => one.firstOffset - other.firstOffset);
-    for (let from = logStartOffset; ; ) {
+    for (let from = logStartOffset; ;) {
       const span = spans.find(({ lastOffset }) => lastOffset >= from);
       from = Math.max(from, span?.firstOffset ?? before);
       const offset = from < before ? await this.#firstOffsetOf(hash, from) : undefined;
@@ -146,7 +146,7 @@ export class KeySearch {
   async appended(key: Uint8Array, appendId: Uint8Array): Promise<Head | undefined> {
     const { names } = this.#log.partition;
     const hash = names.hashOf(appendName(key, appendId), nameKinds.append);
-    for (let from = 0; ; ) {
+    for (let from = 0; ;) {
       const offset = await this.#firstOffsetOf(hash, from);
       if (offset === undefined) {
         return undefined;
@@ -257,7 +257,7 @@ export class KeySearch {
       .sort((one, other) => one - other);
     const found: KeyRecords[] = [];
     let readTo = from;
-    for (let bytes = 0; offsets.length > 0 && bytes < STEP_BYTES.limit; ) {
+    for (let bytes = 0; offsets.length > 0 && bytes < STEP_BYTES.limit;) {
       const isRemote = this.#log.partition.wholeLog.isRemote(offsets[0] as Offset);
       const together = isRemote
         ? oneOfEachBatch(offsets, this.#batchOffsets)

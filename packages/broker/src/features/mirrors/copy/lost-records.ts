@@ -72,7 +72,7 @@ export class LostRecords {
     const stableOffset = Math.min(endOffset, ...openTransactions.map((it) => it.firstOffset));
     const limits = { compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX };
     const tally = new Tally();
-    for (let offset = Math.max(this.firstOffset, startOffset); offset < endOffset; ) {
+    for (let offset = Math.max(this.firstOffset, startOffset); offset < endOffset;) {
       const isStable = offset < stableOffset;
       const { nextOffset, records } = await this.read(offset, isStable ? COMMITTED : STORED);
       const lost = [...batchHeaders(records)].filter(

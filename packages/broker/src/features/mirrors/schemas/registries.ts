@@ -25,7 +25,7 @@ async function allVersions(
   readPage: (query: [string, string][]) => Promise<unknown>,
 ): Promise<Version[]> {
   const versions: Version[] = [];
-  for (let isFull = true; isFull; ) {
+  for (let isFull = true; isFull;) {
     const page = ((await readPage([
       ["deleted", "true"],
       ["offset", String(versions.length)],

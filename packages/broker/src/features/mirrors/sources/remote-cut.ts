@@ -85,7 +85,7 @@ export class RemoteCut {
     request: RequestOf<"readMirrorSchedule"> & { readonly end: DelayLogEnd },
   ): AsyncGenerator<DelayChanges> {
     const nodeId = this.schedule?.partitions[request.partition]?.leaderId ?? -1;
-    for (let { offset } = request; offset < request.end.endOffset; ) {
+    for (let { offset } = request; offset < request.end.endOffset;) {
       const page = { ...request, offset };
       const { body } = await this.#client.request(
         { nodeId },

@@ -153,7 +153,7 @@ function parseChunk(bytes: Uint8Array, compute: Compute) {
   const batches: { readonly header: BatchHeader; readonly bytes: Uint8Array }[] = [];
   const aborted = new Set<Offset>();
   let block = { firstBatch: 0, position: 0 };
-  for (let position = 0; position < bytes.length; ) {
+  for (let position = 0; position < bytes.length;) {
     const header = headerAt(bytes, position);
     const isBatch =
       header !== undefined &&

@@ -226,7 +226,7 @@ async function readChunk(
   const slices: LogSlice[] = [];
   let { offset } = range;
   try {
-    for (let leftBytes = chunkBytes; offset < endOffset && leftBytes > 0; ) {
+    for (let leftBytes = chunkBytes; offset < endOffset && leftBytes > 0;) {
       const maxBytes = Math.min(READ_BYTES.limit, leftBytes);
       const slice = await log.read({ offset, endOffset, maxBytes, minOneBatch: true });
       slices.push(slice);

@@ -123,7 +123,7 @@ export class FailurePages extends ChangedPages {
   }
 
   add({ attempts, first, last }: FailedRun): void {
-    for (let at = Math.max(first, this.#from ?? last + 1); at <= last; ) {
+    for (let at = Math.max(first, this.#from ?? last + 1); at <= last;) {
       const number = numberOf(at);
       const runs = this.#added.get(number) ?? [];
       runs.push({ first: at, last: Math.min(last, startOf(number + 1) - 1), attempts });

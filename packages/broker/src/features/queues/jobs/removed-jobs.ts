@@ -265,7 +265,7 @@ export class RemovedJobs extends ChangedPages {
   }
 
   #append(entries: readonly Entry[]): void {
-    for (let at = 0; at < entries.length; ) {
+    for (let at = 0; at < entries.length;) {
       if (this.#pages.get(this.#lastNumber)?.entries.length === PAGE_ENTRIES) {
         this.#lastNumber += 1;
       }

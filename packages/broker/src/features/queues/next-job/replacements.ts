@@ -63,7 +63,7 @@ function replacementsIn(batch: OpenBatch): ReadonlyMap<Offset, Uint8Array> {
   }
   const ids = new Map<Offset, Uint8Array>();
   const bytes = batch.cut(0, batch.offsets.length);
-  for (const walker = new RecordWalker(batch.header, bytes); walker.next(); ) {
+  for (const walker = new RecordWalker(batch.header, bytes); walker.next();) {
     const start = walker.valueStart + Math.max(0, walker.valueLength);
     const id = readRecordId(bytes, start, walker.end);
     if (id !== undefined && readIdMark({ bytes, start, end: walker.end }, id)?.rule === "replace") {
@@ -282,7 +282,7 @@ export class Replacements {
   ): Promise<void> {
     const { partition, runtime, window } = this.#queue;
     const cursor = new BatchCursor(partition, runtime.compute, "one batch");
-    for (let page = firstPage; page.length > 0; ) {
+    for (let page = firstPage; page.length > 0;) {
       for (const offset of page.filter((each) => each < end && window.isUnfinished(each))) {
         const record = (await cursor.getIfStored(offset, this.#queue.isolation()))?.record(offset);
         if (record !== undefined && isJobOf(record, id, partition.topic)) {

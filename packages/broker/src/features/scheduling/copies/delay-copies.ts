@@ -299,7 +299,7 @@ export class DelayCopies {
     await this.#context.whenRead();
     const wanted = new Set(topicIds);
     const copied = new Set<Offset>();
-    for (let from = end.stableOffset; from < end.endOffset; ) {
+    for (let from = end.stableOffset; from < end.endOffset;) {
       const range = { compute: runtime.compute, end, from };
       from = await visitAtCut(log.partition, range, ({ offset }) => void copied.add(offset));
     }

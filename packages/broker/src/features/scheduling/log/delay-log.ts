@@ -292,7 +292,7 @@ export async function replayBatches(
       }
       const read = readBatch(chunk, position, options);
       const { header, payload } = read instanceof Promise ? await read : read;
-      for (const record = new RecordWalker(header, payload); record.next(); ) {
+      for (const record = new RecordWalker(header, payload); record.next();) {
         if (live === undefined || live.nextFrom(record.offset) === record.offset) {
           replayRecord(record, listener);
         }

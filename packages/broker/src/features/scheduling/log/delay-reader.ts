@@ -49,7 +49,7 @@ export class DelayReader {
     const pages: CheckpointPage[] = [];
     const listener: DelayListener = { checkpointed: (page) => void pages.push(page) };
     const range = { endOffset, maxBytes: REPLAY_BYTES.limit, minOneBatch: true };
-    for (let offset = start; !isOver() && offset < endOffset; ) {
+    for (let offset = start; !isOver() && offset < endOffset;) {
       const { chunks, nextOffset, release } = await this.#partition.log.read({ offset, ...range });
       await replayBatches(chunks.flatMap(possiblePagesIn), listener, this.#compute);
       release?.();

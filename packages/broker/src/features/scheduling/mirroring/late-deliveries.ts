@@ -100,7 +100,7 @@ async function* deliveriesIn(
   range: { readonly partition: number; readonly offset: number; readonly endOffset: number },
 ): AsyncGenerator<DecodedRecord> {
   const limits = { compute: broker.runtime.compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX };
-  for (let { offset } = range; offset < range.endOffset; ) {
+  for (let { offset } = range; offset < range.endOffset;) {
     const { nextOffset, records } = await own.read(topic, range.partition, offset, STORED);
     for (const { header, position } of batchHeaders(records)) {
       if (header.producerEpoch === LASTING_PRODUCER_EPOCH && !header.isControl) {

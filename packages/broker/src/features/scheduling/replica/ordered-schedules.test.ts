@@ -18,7 +18,7 @@ it("lists all pages in order, with about one visit of each schedule", async () =
   }
   const ids = [];
   let visits = 0;
-  for (let hasMore = true; hasMore; ) {
+  for (let hasMore = true; hasMore;) {
     const page = await atOnce(ordered.page(ids.at(-1) ?? "", 100, () => ++visits > 0));
     ids.push(...page.items.map(({ id }) => id));
     ({ hasMore } = page);

@@ -50,7 +50,7 @@ export class OrderedSchedules<Item extends Keyed> {
     isWanted: (item: Item) => boolean,
   ): Generator<void, { readonly items: Item[]; readonly hasMore: boolean }, undefined> {
     const items: Item[] = [];
-    for (let from: Keyed = { id: after, offset: Number.POSITIVE_INFINITY }; ; ) {
+    for (let from: Keyed = { id: after, offset: Number.POSITIVE_INFINITY }; ;) {
       const [at, index] = this.#placeOf(from);
       const rest = this.#chunks[at]?.slice(index) ?? [];
       for (const item of rest) {

@@ -67,7 +67,7 @@ async function replay(
   listener: DelayListener,
 ): Promise<void> {
   const range = { endOffset: log.logEndOffset, maxBytes: READ_BYTES.limit, minOneBatch: true };
-  for (let offset = log.logStartOffset; offset < range.endOffset; ) {
+  for (let offset = log.logStartOffset; offset < range.endOffset;) {
     const slice = await log.read({ ...range, offset, view: "committed" });
     await replayBatches(slice.chunks, listener, compute);
     slice.release?.();

@@ -65,7 +65,7 @@ export class BlockNames {
     const links = this.#links;
     const bucket = this.#bucketOf(hash);
     const word = this.#isShort ? hash & 0xffff : hash >>> 0;
-    for (let link = this.#heads[bucket] as number, previous = 0; link !== 0; ) {
+    for (let link = this.#heads[bucket] as number, previous = 0; link !== 0;) {
       const next = links[link - 1] as number;
       if (this.#words[link - 1] !== word || visit(link - 1)) {
         previous = link;

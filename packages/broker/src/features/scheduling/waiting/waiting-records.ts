@@ -186,7 +186,7 @@ export class WaitingRecords {
    * index may change between two pages.
    */
   *pages(from: Offset, end: Offset, flag?: Flag): Generator<WaitingRecord[]> {
-    for (let start = from; start < end; ) {
+    for (let start = from; start < end;) {
       const at = Math.max(0, this.#blockAt(start));
       const block = this.#blocks[at];
       const page = block?.indexesBetween(start, end, flag).map((index) => block.at(index)) ?? [];

@@ -50,7 +50,7 @@ async function* search(
   topic: TopicImage,
   wanted: Search,
 ): AsyncGenerator<Searched> {
-  for (let offset: Offset | null = 0; offset !== null; ) {
+  for (let offset: Offset | null = 0; offset !== null;) {
     const leader = leaderOf(broker, topic, wanted.partition);
     const request: RequestOf<"searchRecords"> = { ...wanted, topicId: topic.topicId, offset };
     const { nextOffset, record } = await askNode(broker, leader, "searchRecords", request);

@@ -105,7 +105,7 @@ export async function visitNamed(
     name === undefined ? SCAN_BYTES.limit : "one batch",
   );
   let offset = candidates.next(wanted(from));
-  for (let bytes = 0; offset < candidates.end && bytes < REQUEST_BYTES.limit; ) {
+  for (let bytes = 0; offset < candidates.end && bytes < REQUEST_BYTES.limit;) {
     const isStable = offset < stableEnd;
     const batch: OpenBatch = await cursor.get(offset, isStable ? isolation : UNCOMMITTED);
     const { isTransactional, lastOffset } = batch.header;

@@ -40,7 +40,7 @@ export async function mergePartitions(
   };
   await Promise.all(cursors.filter(needsRead).map(fill));
   const start = cursors.map(positionOf);
-  for (let bytes = 0; jobs.length < limit && bytes < LIST_BYTES.limit; ) {
+  for (let bytes = 0; jobs.length < limit && bytes < LIST_BYTES.limit;) {
     const empty = cursors.filter(needsRead);
     if (empty.length > 0 && clock.monotonicMs() < endMs) {
       await Promise.all(empty.map(fill));

@@ -103,7 +103,7 @@ function heldParts(
   change: Change,
 ): Change[] {
   const parts: Change[] = [];
-  for (let first = Math.max(change.first, window.start); first <= change.last; ) {
+  for (let first = Math.max(change.first, window.start); first <= change.last;) {
     const range = window.find(first);
     if (range?.holder !== holder) {
       throw new MillraceError("INVALID_RECORD_STATE", `the member does not hold offset ${first}`);
