@@ -64,7 +64,7 @@ export const clients: readonly Client[] = [
   ...releases("kafkajs", "2.2.4", (version) => npm("kafkajs.mjs", `kafkajs@${version}`), {
     codecs: ["none", "gzip"],
   }),
-  ...releases("@platformatic/kafka", "2.15.0", (version) =>
-    npm("platformatic.mjs", `@platformatic/kafka@${version}`, "node@24"),
+  ...releases("@platformatic/kafka", "2.20.0", (version) =>
+    npm("platformatic.mjs", `@platformatic/kafka@${version}`),
   ),
 ];

@@ -97,7 +97,6 @@ export async function go(program: string, module: string): Promise<Command> {
   return [join(cwd, "client")];
 }
 
-/** A package `node@VERSION` among them runs the program in place of this process's Node. */
 export async function npm(program: string, ...packages: readonly string[]): Promise<Command> {
   const folder = await cached(packages, (cwd) => {
     writeFileSync(join(cwd, "package.json"), "{}");
@@ -107,6 +106,5 @@ export async function npm(program: string, ...packages: readonly string[]): Prom
   });
   const copy = join(folder, basename(program));
   copyFileSync(join(programs, program), copy);
-  const ownNode = join(folder, "node_modules", "node", "bin", "node");
-  return [existsSync(ownNode) ? ownNode : process.execPath, copy];
+  return [process.execPath, copy];
 }
