@@ -11,7 +11,7 @@ export const KAFKA_VERSION = "4.4.0";
 const LOG4J_VERSION = "2.26.1";
 const NATS_SERVER_VERSION = "v2.15.4";
 /** It must fit the release of Confluent's client in package.json. */
-const LIBRDKAFKA_VERSION = "2.16";
+const LIBRDKAFKA_VERSION = "2.14";
 /** The NATS server may have to be compiled. */
 const FETCH_TIMEOUT_MS = 900_000;
 
