@@ -31,6 +31,11 @@ export class CoordinatorLink {
     this.#channel = slot === 0 ? CHANNEL : `${CHANNEL}-${slot}`;
   }
 
+  /** False while requests wait for the search, so that none of them has been sent. */
+  get isFound(): boolean {
+    return this.#nodeId !== undefined;
+  }
+
   /** How long an idle member's request may wait; undefined if it must be brief. */
   get idleWaitMs(): number | undefined {
     return this.#client.idlePolls?.waitMs(this.#nodeId ?? -1, this.#channel);

@@ -84,7 +84,7 @@ function scene(body: (scene: Scene) => Promise<void>): Promise<void> {
     const membership = new Membership({
       report: () => ({}),
       client: { runtime: { clock, random, logger: silentLogger } } as unknown as ClusterPort,
-      link: { request } as unknown as CoordinatorLink,
+      link: { request, isFound: true } as unknown as CoordinatorLink,
       member: new Member({ groupId: "billing", memberId: "a", settings, maxWaitMs: 10_000 }),
       retryBackoffMs: 100,
       retryBackoffMaxMs: 1_000,

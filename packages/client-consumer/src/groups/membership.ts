@@ -173,13 +173,13 @@ export class Membership {
     this.#awakeTimer?.cancel();
     const { link, member } = this.#options;
     // The coordinator may have it as a member by now, though the response will not be read.
-    const isJoiningAgain = member.epoch === 0 && this.#isAsking && this.#graceMs > 0;
+    const isJoining = member.epoch === 0 && this.#isAsking && link.isFound;
     this.tell();
     await this.#run;
-    if (member.epoch > 0 || isJoiningAgain) {
+    if (member.epoch > 0 || isJoining) {
       const { groupId, memberId } = member;
       const members = [{ memberId, instanceId: null }];
-      const timeoutMs = isJoiningAgain ? SHORT_WAIT_MS : LATE_MS;
+      const timeoutMs = isJoining ? SHORT_WAIT_MS : LATE_MS;
       // Without a response the group notices by itself that the connection is gone.
       await link
         .request("leaveGroup", { groupId, members, isRestarting }, { timeoutMs })

@@ -79,7 +79,8 @@ export class QueueMember {
   async leave(): Promise<void> {
     const { groupId, memberId } = this.#link.name;
     this.#stop.abort("the consumer is closed");
-    if (this.#epoch > 0) {
+    // The coordinator may have taken a join whose response will not be read.
+    if (this.#epoch > 0 || this.#coordinator.isFound) {
       const request = { groupId, members: [{ memberId, instanceId: null }], isRestarting: false };
       // Without this request the member goes when its connection or its session ends.
       await this.#coordinator
