@@ -1,7 +1,7 @@
-// The application on the operator's cluster. It writes records that are a month old, so a default
+// The application on the operator's cluster. Its first records are a month old, so a default
 // retention would delete them, and it checks from outside what the cluster still has.
 
-import { type Clock, silentLogger } from "@millrace/runtime";
+import { silentLogger } from "@millrace/runtime";
 import type { Simulation } from "@millrace/runtime/sim";
 import { Millrace } from "millrace";
 
@@ -20,7 +20,6 @@ const tiered = {
 export class Shop {
   readonly #simulation: Simulation;
   readonly #client: Millrace;
-  readonly #clock: Clock;
   /** The acknowledged values, by topic. */
   readonly #acknowledged = new Map<string, string[]>();
   #count = 0;
@@ -29,7 +28,6 @@ export class Shop {
   constructor(simulation: Simulation, bootstrap: readonly string[]) {
     const runtime = { ...simulation.node("shop").runtime(), logger: silentLogger };
     this.#simulation = simulation;
-    this.#clock = runtime.clock;
     this.#client = new Millrace({ runtime, bootstrap: [...bootstrap] });
   }
 
@@ -48,6 +46,8 @@ export class Shop {
       this.#acknowledged.set(name, []);
     }
     await this.writeEverywhere();
+    // Retention counts from a record's arrival, so old timestamps would not do.
+    this.#simulation.suspend(AGE_MS);
     this.#isWriting = true;
     void this.#keepWriting();
   }
@@ -69,8 +69,7 @@ export class Shop {
 
   async #write(topic: string, partition: number): Promise<void> {
     const value = `${this.#count++} ${"x".repeat(2_000)}`;
-    const timestamp = Math.floor(this.#clock.nowMs()) - AGE_MS;
-    await this.#client.producer().send({ topic, partition, value, timestamp });
+    await this.#client.producer().send({ topic, partition, value });
     this.#acknowledged.get(topic)?.push(value);
   }
 

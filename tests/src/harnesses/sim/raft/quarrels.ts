@@ -61,15 +61,24 @@ export const quarrel = toLeader((leader, world) => {
   return undefined;
 });
 
-/** The first voter's disk forgets that it is no longer alone. */
+/** The first voter's disk forgets that it is no longer alone, and an entry that only the others have flushed. */
 export const crashWithNewVoters = toLeader((leader, world) => {
+  leader.propose(world.nextValue(), world.nowMs);
   if (!changeVoters(leader, world)) {
     return false;
   }
   leader.log.write();
   leader.logMoved(world.nowMs);
-  for (let round = 0; round < 3; round++) {
+  for (let round = 0; round < 8; round++) {
     for (const node of world.living) {
+      if (node !== leader) {
+        while (node.unstored.length > 0) {
+          node.store(world.nowMs);
+        }
+        node.log.write();
+        node.log.flush();
+        node.logMoved(world.nowMs);
+      }
       while (world.post(node));
     }
     for (const letter of world.mail.filter(({ from, to }) => [from, to].includes(leader.self))) {
