@@ -79,7 +79,7 @@ const texts: Record<WaitReason, string | Line> = {
   retrying,
   handling: ({ name, offset = -1, place, time }) => [
     `${name} is stuck: its consumer has been working on ${offset < 0 ? "one list of records" : `offset ${offset}`} of ${place} for ${time}, and may hang.`,
-    "Restart the consumer, and give its handler a timeoutMs.",
+    "Restart the consumer. Give its handler a timeoutMs, and pass the handler's signal to the calls that can hang.",
   ],
   "consumer-paused": ({ name, place, time }) => [
     `${name} has paused ${place}, whose records have waited for ${time}.`,

@@ -14,6 +14,7 @@ import {
 const lines = {
   fails: /has failed \d+ times/,
   "times out": /has failed \d+ times/,
+  "outlasts its timeout": /may hang.*signal/,
   hangs: /may hang/,
   crashes: /./,
   "pauses for ever": /has paused/,
@@ -24,7 +25,13 @@ const lines = {
 type Trouble = keyof typeof lines;
 
 const ofAll: readonly Trouble[] = ["hangs", "crashes", "pauses for ever", "leaves"];
-const ofRuns: readonly Trouble[] = [...ofAll, "fails", "fails", "times out"];
+const ofRuns: readonly Trouble[] = [
+  ...ofAll,
+  "fails",
+  "fails",
+  "times out",
+  "outlasts its timeout",
+];
 const ofLoops: readonly Trouble[] = [...ofAll, "commits no more", "hangs after its commit"];
 
 const DAY_MS = 86_400_000;
@@ -183,7 +190,8 @@ export class GroupService implements Service {
     const shared = {
       concurrency,
       ...(this.trouble !== "crashes" && { retry: PATIENT }),
-      ...(this.trouble === "times out" && { timeoutMs: 21_000 }),
+      ...(this.trouble === "times out" && { timeoutMs: 21_000, holdAfterTimeout: false }),
+      ...(this.trouble === "outlasts its timeout" && { timeoutMs: 21_000 }),
     };
     const handle = (records: readonly ConsumerRecord[]) => this.#handle(consumer, records);
     if (reader === "run") {
