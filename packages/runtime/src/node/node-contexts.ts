@@ -18,7 +18,7 @@ class Context extends AsyncResource {
 /**
  * Each call gets a resource of its own. With `AsyncLocalStorage.snapshot()`, one call's state would
  * reach the next in a library that keeps it by `executionAsyncResource()`, and through `enterWith`
- * under `--no-async-context-frame`.
+ * under --no-async-context-frame.
  */
 const inOwnResource = <T>(work: () => T): T =>
   new Context(RESOURCE_TYPE, NO_TRIGGER).runInAsyncScope(work);
