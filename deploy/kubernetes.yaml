@@ -126,7 +126,7 @@ spec:
               app: millrace
       containers:
         - name: millrace
-          image: "registry.invalid/millrace:0.10.0"
+          image: "registry.invalid/millrace:0.11.0"
           ports:
             - { name: ws, containerPort: 9092 }
           env:

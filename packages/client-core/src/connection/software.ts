@@ -1,4 +1,4 @@
 // The client's version in `hello`.
 
 /** Equals the package's version; a test holds the two together. */
-export const SOFTWARE_VERSION = "0.10.0";
+export const SOFTWARE_VERSION = "0.11.0";
