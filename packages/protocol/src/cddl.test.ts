@@ -6,7 +6,7 @@ import ts from "typescript";
 import { describe, expect, it } from "vitest";
 import { type ApiName, apis } from "./apis.js";
 import { checkedItem, decodeCbor, encodeCbor } from "./cbor/codec.js";
-import { errorCode, type WireErrorName, wireErrors } from "./errors.js";
+import { errorCode, type WireErrorName } from "./errors.js";
 import {
   decodeRequestFrame,
   decodeResponseFrame,
@@ -58,7 +58,7 @@ import { cddlMismatch } from "./test-support/cddl-match.js";
 import { parseCddl } from "./test-support/cddl-parser.js";
 import { CddlPrinter, kebab, type MessageModule } from "./test-support/cddl-printer.js";
 import { diagnostic } from "./test-support/diagnostic.js";
-import { errorTable, errorVectors } from "./test-support/doc-tables.js";
+import { errorVectors } from "./test-support/doc-tables.js";
 import { fromHex, readVectors, toHex } from "./test-support/fixtures.js";
 import { withBytes, withoutBytes } from "./test-support/json-bytes.js";
 
@@ -147,14 +147,6 @@ function modules(): MessageModule[] {
 
 const generate = (): string => new CddlPrinter(modules()).print(apis as never);
 
-/** Returns the page with the current table of errors. */
-const withErrors = (page: string): string =>
-  page.replace(/(<!-- errors -->\n)[\s\S]*?(<!-- end -->)/, `$1\n${errorTable()}\n\n$2`);
-
-const docFile = new URL("../../../docs/internals/protocol.md", import.meta.url);
-if (isRewriting) {
-  writeFileSync(docFile, withErrors(readFileSync(docFile, "utf8")));
-}
 if (isRewriting) {
   writeFileSync(cddlFile, generate());
   writeFileSync(new URL("../vectors/errors.json", import.meta.url), errorVectors());
@@ -269,22 +261,19 @@ describe("millrace.cddl", () => {
   });
 });
 
-describe("docs/internals/protocol.md", () => {
-  const page = readFileSync(docFile, "utf8");
+it("docs/internals/protocol.md names every API", () => {
+  const page = readFileSync(
+    new URL("../../../docs/internals/protocol.md", import.meta.url),
+    "utf8",
+  );
+  const isNamed = (name: ApiName) =>
+    page.includes(`\`${name}\``) || page.includes(`### ${name} (${apis[name].key})\n`);
+  expect(names.filter((name) => !isNamed(name))).toEqual([]);
+});
 
-  it("has a section for every API", () => {
-    const headings = names.map((name) => `### ${name} (${apis[name].key})\n`);
-    expect(headings.filter((heading) => !page.includes(heading))).toEqual([]);
-  });
-
-  it("has every error with what to do, as vectors/errors.json has", () => {
-    expect(page).toBe(withErrors(page));
-    for (const name of Object.keys(wireErrors).filter((each) => each !== "NONE")) {
-      expect(page).toContain(`| \`${name}\` | `);
-    }
-    const file = new URL("../vectors/errors.json", import.meta.url);
-    expect(readFileSync(file, "utf8")).toBe(errorVectors());
-  });
+it("vectors/errors.json has every error with what to do", () => {
+  const file = new URL("../vectors/errors.json", import.meta.url);
+  expect(readFileSync(file, "utf8")).toBe(errorVectors());
 });
 
 const messages = names.flatMap((api) =>

@@ -1,4 +1,4 @@
-// The table of errors in `docs/internals/protocol.md`, which clients in other languages read as JSON.
+// The table of errors, which clients in other languages read as JSON.
 
 import { wireErrors } from "../errors.js";
 
@@ -8,13 +8,6 @@ const errors = Object.entries(wireErrors)
     return { code, name, action: refreshMetadata ? "refresh" : otherwise, summary };
   })
   .sort((one, other) => one.code - other.code);
-
-export function errorTable(): string {
-  const rows = errors
-    .filter(({ name }) => name !== "NONE")
-    .map(({ code, name, action, summary }) => `| ${code} | \`${name}\` | ${action} | ${summary} |`);
-  return ["| code | name | do | meaning |", "| --- | --- | --- | --- |", ...rows].join("\n");
-}
 
 /** `vectors/errors.json`. */
 export function errorVectors(): string {
