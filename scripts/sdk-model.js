@@ -9,7 +9,10 @@ import { ReflectionKind } from "typedoc";
 /** @typedef {{ name: string, summary: string, alias: string, members: Member[] }} Type */
 
 /** These interfaces describe the platform's objects. */
-const platform = new Set(["AbortSignalLike", "ConsoleLike", "LineLogger", "Logger"]);
+const platform = new Set([
+  ...["AbortSignalLike", "PlatformAbortSignal", "NodeSink", "WebSink"],
+  ...["ConsoleLike", "LineLogger", "Logger"],
+]);
 
 /** @param {string} text @returns {string} */
 const oneLine = (text) => text.replace(/\s+/g, " ").trim();
@@ -49,7 +52,10 @@ function withoutSchemas(text) {
 const typeText = (type) =>
   withoutSchemas(String(type))
     .replace(/"NONE"(?: \| "[A-Z_]+"){20,}/g, "ErrorName")
-    .replace(/<(ArrayBufferLike|Time)>/g, "")
+    .replace(/<(ArrayBufferLike|Time)>|\breadonly /g, "")
+    .replace(/(AsyncGenerator<.*), void, undefined>/, "$1>")
+    // The compiler infers these from a definition's codecs.
+    .replace(/<\w*In, \w*Out, \w+In, \w+Out>/g, "<…>")
     // Methods fill this type parameter with `Duration`.
     .replace(/^Time$/, "Duration");
 
@@ -70,9 +76,11 @@ function parameterText({ defaultValue, flags, name, type }) {
 
 /** @param {Comment | undefined} comment @returns {string[]} a sentence for each `@throws` */
 const throwsOf = (comment) =>
-  (comment?.getTags("@throws") ?? []).map(
-    ({ content }) =>
-      `**Throws** ${oneLine(content.map((part) => part.text).join("")).replace(/\.?$/, ".")}`,
+  (comment?.getTags("@throws") ?? []).map(({ content }) =>
+    `**Throws** ${oneLine(content.map((part) => part.text).join("")).replace(/\.?$/, ".")}`.replace(
+      /MillraceError (?=`|as |what )/g,
+      "",
+    ),
   );
 
 /** @param {Declaration} member @returns {Member} */
@@ -97,10 +105,10 @@ function memberOf(member) {
 const typeOf = ({ children = [], comment, name, type }) => ({
   name,
   summary: summaryOf(comment),
-  // A type that is derived from a value or from a field of another tells a reader nothing.
-  alias: type === undefined || /typeof |\["/.test(String(type)) ? "" : typeText(type),
+  // A type that is computed, from a value, a field or a condition, tells a reader nothing.
+  alias: type === undefined || /typeof |\["| extends /.test(String(type)) ? "" : typeText(type),
   members: children
-    .filter((member) => !member.kindOf(ReflectionKind.Constructor) && !member.name.startsWith("["))
+    .filter((member) => !member.kindOf(ReflectionKind.Constructor) && !/^[[~]/.test(member.name))
     .map(memberOf),
 });
 

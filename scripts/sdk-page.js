@@ -1,5 +1,5 @@
 // Renders the one-page reference of a package. Each type is described once: inside the member that
-// uses it, or, if several do, under a heading behind the first of them.
+// uses it, or, if several do, under a heading behind the first of them. The later ones link it.
 
 import { slugOf } from "./heading-slug.js";
 import { features } from "./sdk-features.js";
@@ -14,7 +14,7 @@ const introduction = (name) => `# Reference: \`${name.replace(/^@/, "")}\`
 <!-- Generated from the doc comments by \`npm run docs:update\`. -->
 
 The [SDK](sdk.md), [streams](sdk-streams.md) and the [test broker](sdk-testing.md) each have a page with all their classes, methods, options and functions.
-A \`Duration\` is milliseconds, or [a text with a unit](limits.md#times-sizes-and-other-values) such as \`"5s"\`. [Errors](errors.md) lists the error codes.
+A \`Duration\` is milliseconds, or [a text with a unit](limits.md#times-sizes-and-other-values) such as \`"5s"\`. [\`CallOptions\`](sdk.md#calloptions) and its like take a \`signal\`. The codes behind **Throws** are those of a [\`MillraceError\`](errors.md).
 Guides describe the entries for [a page that only reads](../guides/browser.md#a-page-that-only-reads), [Avro and Protobuf](../guides/schema-registry.md#avro-and-protobuf), [OpenTelemetry](../guides/tracing.md) and [NestJS](../guides/frameworks.md).`;
 
 /** @param {Member} member @returns {string} */
@@ -32,6 +32,35 @@ const quoted = (code) => (code.includes("`") ? `\`\` ${code} \`\`` : `\`${code}\
 
 /** @param {string} term @param {string} text @returns {string} an item of a list */
 const itemOf = (term, text) => (text === "" ? `- ${term}` : `- ${term}: ${text}`);
+
+/** A first sentence that repeats the signature with the type, such as "The options of `poll`." */
+const RESTATEMENT =
+  /^(?:(?:The )?(?:options|result|argument) of|For) (?:one call of )?`[\w.()]+`\.(?: |$)/i;
+
+/** A first sentence that only names a type, such as "A topic to create." Its one use describes it. */
+const LABEL = /^(?:The|An?|One|Options|Where)(?: (?:(?!that)[a-z']+|`[\w.()]+`)){1,7}\.(?: |$)/;
+
+/** The introduction describes these types, so no signature links them. */
+const COMMON = /^(?:Duration|\w*CallOptions)$/;
+
+/** @param {Type} type @returns {Type} */
+const withoutLabel = (type) =>
+  type.members.length === 0 ? type : { ...type, summary: type.summary.replace(LABEL, "") };
+
+/** @param {string[]} codes @returns {string} */
+const listOf = (codes) => codes.map(quoted).join(", ");
+
+/** @param {string} start @param {string[]} codes @returns {string} */
+const clause = (start, codes) => (codes.length === 0 ? "" : `${start} ${listOf(codes)}`);
+
+/**
+ * @param {Member} method
+ * @returns {string[]} its signatures and descriptions; overloads share an equal description
+ */
+const paragraphsOf = ({ forms }) =>
+  forms.flatMap(({ code, description }, index) =>
+    description === forms[index + 1]?.description ? quoted(code) : [quoted(code), description],
+  );
 
 class Page {
   /** @type {string[]} */
@@ -88,7 +117,10 @@ class Page {
     if (functions.length + types.length > 0) {
       const names = functions.map(({ name }) => name);
       this.addChapter("Other exports", names);
-      this.#pending.push(...types.map(({ name }) => name));
+      const items = types.flatMap((type) =>
+        this.#anchors.has(type.name) ? [] : this.#itemOfType(type),
+      );
+      this.#blocks.push(items.join("\n"));
       this.#addPending("###");
     }
   }
@@ -132,8 +164,8 @@ class Page {
   /** @param {string} level @param {string} title @param {Member} method */
   #addMethod(level, title, method) {
     this.#addHeading(level, `${title}()`);
-    const { items, links } = this.#explain(codeOf(method));
-    const paragraphs = method.forms.flatMap(({ code, description }) => [quoted(code), description]);
+    const { items, links } = this.#explain(codeOf(method), title.split(".")[0]);
+    const paragraphs = paragraphsOf(method);
     this.#blocks.push(...paragraphs.slice(0, -1), sentences(paragraphs.at(-1), links));
     this.#blocks.push(items.join("\n"));
     this.#addPending("####");
@@ -153,12 +185,13 @@ class Page {
    * @param {Type} type
    * @returns {{ own: Member[], text: { paragraph: string, items: string[] } }}
    */
-  #introduce({ alias, members, name, summary }) {
-    const shared = this.#sharedWithEarlier(members);
+  #introduce(type) {
+    const { alias, members, name, summary } = type;
+    const shared = this.#sharedWithEarlier(type);
     this.#anchors.set(name, this.#anchor);
     const { items, links } = this.#explain([alias, ...shared.map(({ code }) => code)].join(), name);
     const paragraph = sentences(
-      summary,
+      summary.replace(RESTATEMENT, ""),
       alias === "" ? "" : `It is ${quoted(alias)}.`,
       ...shared.map(({ sentence }) => sentence),
       links,
@@ -169,42 +202,98 @@ class Page {
 
   /**
    * Groups the members whose descriptions repeat those of types that the page has already.
-   * @param {Member[]} members
+   * @param {Type} type
+   * @param {Member[]} members those of its members that no group has yet
    * @returns {{ members: Member[], code: string, sentence: string }[]}
    */
-  #sharedWithEarlier(members) {
+  #sharedWithEarlier(type, members = type.members) {
     const twinIn = (name, member) =>
       this.#types.get(name).members.find((other) => other.name === member.name);
-    const isRepeated = (name, member) => {
-      const [twin, description] = [twinIn(name, member), descriptionOf(member)];
-      return twin !== undefined && description !== "" && descriptionOf(twin) === description;
+    const repeatsIn = (name, member) => {
+      const twin = twinIn(name, member);
+      return twin !== undefined && descriptionOf(twin) === descriptionOf(member);
     };
     const [best] = [...this.#anchors.keys()]
-      .map((name) => ({ name, repeated: members.filter((member) => isRepeated(name, member)) }))
-      .sort((one, other) => other.repeated.length - one.repeated.length);
-    if (best === undefined || best.repeated.length < 2) {
+      .map((name) => ({ name, repeated: members.filter((member) => repeatsIn(name, member)) }))
+      .map((each) => ({ ...each, count: each.repeated.filter(descriptionOf).length }))
+      .sort((one, other) => other.count - one.count);
+    if (best === undefined || best.count < 2) {
       return [];
     }
+    const { name, repeated } = best;
+    const isSame = (member) => codeOf(member) === codeOf(twinIn(name, member));
     // A member with other types than its twin's is shown with them.
-    const codes = best.repeated.flatMap((member) =>
-      codeOf(member) === codeOf(twinIn(best.name, member))
-        ? member.name
-        : codeOf(member).split("\n"),
-    );
-    const list = codes.map(quoted).join(", ");
+    const codes = repeated.flatMap((each) => (isSame(each) ? each.name : codeOf(each).split("\n")));
+    const changed = codes.filter((code) => !/^\w+$/.test(code));
+    const lacking = this.#types
+      .get(name)
+      .members.map((member) => member.name)
+      .filter((each) => !type.members.some((member) => member.name === each));
+    const sentence =
+      lacking.length + changed.length < codes.length - 2
+        ? `It has the members of [${name}](#)${clause(" except", lacking)}${clause(", with", changed)}.`
+        : `Like [${name}](#), it has ${listOf(codes)}.`;
+    const rest = members.filter((member) => !repeated.includes(member));
     return [
-      { members: best.repeated, code: list, sentence: `Like [${best.name}](#), it has ${list}.` },
-      ...this.#sharedWithEarlier(members.filter((member) => !best.repeated.includes(member))),
+      { members: repeated, code: listOf(codes), sentence },
+      ...this.#sharedWithEarlier(type, rest),
     ];
   }
 
-  /** @param {Member[]} members @returns {string[]} the lines of a list */
+  /**
+   * @param {Member[]} members
+   * @returns {string[]} the lines of a list, in which the fields without a description share the first
+   */
   #itemsOf(members) {
-    return members.flatMap((member) => {
-      const { items, links } = this.#explain(codeOf(member));
-      const code = [...new Set(member.forms.map((form) => quoted(form.code)))].join(", ");
-      return [itemOf(code, sentences(descriptionOf(member), links)), ...items.map(indent)];
-    });
+    const entries = members.map((member) => this.#entryOf(member));
+    const bare = entries.filter(({ lines, text }) => text === "" && lines.length === 0);
+    return [
+      ...(bare.length === 0 ? [] : [itemOf(bare.map(({ code }) => code).join(", "), "")]),
+      ...entries
+        .filter((entry) => !bare.includes(entry))
+        .flatMap(({ code, lines, text }) => [itemOf(code, text), ...lines.map(indent)]),
+    ];
+  }
+
+  /**
+   * A property takes the text and the fields of a type that only it has.
+   * @param {Member} member
+   * @returns {{ code: string, text: string, lines: string[] }}
+   */
+  #entryOf(member) {
+    const code = listOf([...new Set(member.forms.map((form) => form.code))]);
+    const types = this.#typesIn(codeOf(member)).map((name) => this.#types.get(name));
+    // TypeDoc gives a property without a comment that of its type.
+    const isBorrowed = types.some(({ summary }) => summary === descriptionOf(member));
+    const description = isBorrowed ? "" : descriptionOf(member);
+    const isPlain = types.length === 1 && !member.isMethod && !codeOf(member).includes("=>");
+    if (isPlain && this.#isInlined(types[0].name)) {
+      const { lines, paragraph } = this.#inline(description ? withoutLabel(types[0]) : types[0]);
+      const label = description && paragraph && `**${types[0].name}**:`;
+      return { code, text: sentences(description, label, paragraph), lines };
+    }
+    const { items, links } = this.#explain(codeOf(member));
+    return { code, text: sentences(description, links), lines: items };
+  }
+
+  /** @param {string} name a type's @returns {boolean} */
+  #isInlined(name) {
+    return !this.#entries.has(name) && !this.#anchors.has(name) && this.#uses.get(name) === 1;
+  }
+
+  /**
+   * @param {Type} type
+   * @returns {{ paragraph: string, lines: string[] }}
+   */
+  #inline(type) {
+    const { own, text } = this.#introduce(type);
+    return { paragraph: text.paragraph, lines: [...text.items, ...this.#itemsOf(own)] };
+  }
+
+  /** @param {Type} type @returns {string[]} the lines of a list's item */
+  #itemOfType(type) {
+    const { lines, paragraph } = this.#inline(type);
+    return [itemOf(`**${type.name}**`, paragraph), ...lines.map(indent)];
   }
 
   /**
@@ -216,15 +305,14 @@ class Page {
   #explain(code, own) {
     const items = [];
     const linked = [];
-    for (const name of this.#typesIn(code).filter((each) => each !== own && each !== "Duration")) {
-      const isPlaced = this.#entries.has(name) || this.#anchors.has(name);
-      if (!isPlaced && this.#uses.get(name) === 1) {
-        const { own: members, text } = this.#introduce(this.#types.get(name));
-        const lines = [...text.items, ...this.#itemsOf(members)];
-        items.push(itemOf(`**${name}**`, text.paragraph), ...lines.map(indent));
+    for (const name of this.#typesIn(code).filter((each) => each !== own)) {
+      if (this.#isInlined(name)) {
+        items.push(...this.#itemOfType(withoutLabel(this.#types.get(name))));
+      } else if (this.#entries.has(name) || this.#anchors.has(name)) {
+        linked.push(...(COMMON.test(name) ? [] : [`[${name}](#)`]));
       } else {
-        linked.push(`[${name}](#)`);
-        this.#pending.push(...(isPlaced ? [] : [name]));
+        // It follows this section, so it needs no link.
+        this.#pending.push(name);
       }
     }
     return { items, links: linked.length === 0 ? "" : `See ${linked.join(", ")}.` };
