@@ -10,8 +10,11 @@ function table(errors: Record<string, { retriable: boolean; summary: string }>) 
   const rows = Object.entries(errors)
     .filter(([name]) => name !== "NONE")
     .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([name, error]) => `| \`${name}\` | ${error.retriable ? "yes" : ""} | ${error.summary} |`);
-  return ["| code | retriable | meaning |", "| --- | --- | --- |", ...rows].join("\n");
+    .map(
+      ([name, error]) =>
+        `| \`${name}\`${error.retriable ? " (retriable)" : ""} | ${error.summary} |`,
+    );
+  return ["| code | meaning |", "| --- | --- |", ...rows].join("\n");
 }
 
 it("lists every error code in docs/reference/errors.md", async () => {

@@ -15,6 +15,8 @@ const page = fileURLToPath(
   new URL("../../../../../docs/reference/configuration.md", import.meta.url),
 );
 
+const NO_EFFECT = "No effect: ";
+
 const code = (text: string): string => `\`${text}\``;
 
 function table(titles: readonly string[], rows: readonly (readonly string[])[]): string {
@@ -24,49 +26,58 @@ function table(titles: readonly string[], rows: readonly (readonly string[])[]):
 }
 
 /** `604800000 (7 days)`, with the part to be typed as code. */
-function value(text: string, key: DescribedKey): string {
+function defaultOf(key: DescribedKey): string {
+  const text = key.default;
+  if (text === "") {
+    return "empty";
+  }
   const readable = configText(text, key);
   return readable.startsWith(text) ? `${code(text)}${readable.slice(text.length)}` : readable;
 }
 
-const keyTable = (keys: readonly DescribedKey[]): string =>
-  table(
-    ["key", "default", "meaning", "example"],
-    keys.map((key) => [
-      code(key.key),
-      value(key.default, key),
-      key.documentation,
-      value(key.example, key),
-    ]),
-  );
+const rowOf = (key: DescribedKey): string[] => [code(key.key), defaultOf(key), key.documentation];
 
-const scopedTable = (keys: readonly DescribedKey[]): string =>
-  table(
-    ["key", "scope", "default", "meaning", "example"],
-    keys.map((key) => [
-      code(key.key),
-      scopeOf(key.key),
-      value(key.default, key),
-      key.documentation,
-      value(key.example, key),
-    ]),
-  );
+const keyTable = (keys: readonly DescribedKey[]): string =>
+  table(["key", "default", "meaning"], keys.map(rowOf));
+
+function scopedTables(keys: readonly DescribedKey[]): string {
+  const byScope = Map.groupBy(keys, ({ key }) => scopeOf(key));
+  return Array.from(
+    byScope,
+    ([scope, group]) => `With the scope ${code(scope)}:\n\n${keyTable(group)}`,
+  ).join("\n\n");
+}
+
+/** Kafka's tools may set the keys without an effect. They share a row for each reason. */
+function topicTables(keys: readonly DescribedKey[]): string {
+  const idle = keys.filter(({ documentation }) => documentation.startsWith(NO_EFFECT));
+  const byReason = Map.groupBy(idle, ({ documentation }) => documentation.slice(NO_EFFECT.length));
+  const rows = Array.from(byReason, ([reason, group]) => [
+    group.map((key) => `${code(key.key)}: ${defaultOf(key)}`).join("; "),
+    reason,
+  ]);
+  return [
+    keyTable(keys.filter((key) => !idle.includes(key))),
+    "A topic also accepts these keys of Kafka, which have no effect:",
+    table(["key and default", "reason"], rows),
+  ].join("\n\n");
+}
 
 const tables: Readonly<Record<string, string>> = {
   server: table(
-    ["flag", "environment", "file", "scope", "default", "meaning"],
+    ["flag", "environment", "file", "scope", "meaning"],
     serverOptions.map((option) => [
       code(option.flag),
       code(option.environment),
       code(option.name),
       option.name === "config" ? "by key" : flagScopes[option.name],
-      option.default === undefined ? "" : code(option.default),
-      option.description,
+      option.description +
+        (option.default === undefined ? "" : ` (default: ${code(option.default)})`),
     ]),
   ),
-  broker: scopedTable(brokerKeys.filter(({ key }) => !Object.hasOwn(topicDefaultKeys, key))),
-  running: scopedTable(clusterOnlyKeys),
-  topics: keyTable(topicKeys),
+  broker: scopedTables(brokerKeys.filter(({ key }) => !Object.hasOwn(topicDefaultKeys, key))),
+  running: scopedTables(clusterOnlyKeys),
+  topics: topicTables(topicKeys),
   defaults: table(
     ["broker key", "topic key"],
     Object.entries(topicDefaultKeys).map((names) => names.map(code)),
