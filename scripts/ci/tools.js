@@ -42,11 +42,22 @@ const debian =
     return [];
   };
 
-/** @param {string} program @param {string} name @param {string} version @returns {Tool} */
-const condaForge = (program, name, version) => async () => {
-  if (await isInstalled(program)) {
+/** @param {string} command prints a program's version @param {string} oldest @returns {Promise<boolean>} */
+export async function hasVersion(command, oldest) {
+  const { stdout } = await run("bash", "-c", command).catch(() => ({ stdout: "" }));
+  const [version = "0"] = /\d+(?:\.\d+)+/.exec(stdout) ?? [];
+  return version.localeCompare(oldest, "en", { numeric: true }) >= 0;
+}
+
+/**
+ * Uses the program on the PATH, unless it is missing or older.
+ * @param {string} command prints its version @param {string} name @param {string} version @returns {Tool}
+ */
+const condaForge = (command, name, version) => async () => {
+  if (await hasVersion(command, version)) {
     return [];
   }
+  const [program] = command.split(" ");
   const folder = join(cache, `${name}-${version}`);
   if (!existsSync(join(folder, "bin", program))) {
     await run(
@@ -69,19 +80,19 @@ export const tools = {
   chromium: debian("chromium", "chromium"),
   curl: debian("curl", "curl"),
   firefox: debian("firefox-esr", "firefox-esr"),
-  gcc: condaForge("gcc", "gcc", "16"),
-  geckodriver: condaForge("geckodriver", "geckodriver", "0.37.1"),
-  go: condaForge("go", "go", "1.27"),
-  helm: condaForge("helm", "kubernetes-helm", "4.2.0"),
+  gcc: condaForge("gcc --version", "gcc", "16"),
+  geckodriver: condaForge("geckodriver --version", "geckodriver", "0.37.1"),
+  go: condaForge("go version", "go", "1.27"),
+  helm: condaForge("helm version", "kubernetes-helm", "4.2.0"),
   iproute: debian("tc", "iproute2"),
-  maven: condaForge("mvn", "maven", "3"),
+  maven: condaForge("mvn --version", "maven", "3.9"),
   nginx: debian("nginx", "nginx"),
   pgbouncer: debian("/usr/sbin/pgbouncer", "pgbouncer"),
   postgresql: debian("/usr/lib/postgresql/*/bin/initdb", "postgresql"),
   prometheus: debian("promtool", "prometheus"),
-  python: condaForge("python3", "python", "3.15"),
+  python: condaForge("python3 --version", "python", "3.15"),
   redis: debian("redis-server", "redis-server"),
-  seaweedfs: condaForge("weed", "seaweedfs", "4.18"),
+  seaweedfs: condaForge("weed version", "seaweedfs", "4.18"),
   strace: debian("strace", "strace"),
   webkit: debian("WebKitWebDriver", "webkit2gtk-driver"),
   wine: debian("/usr/lib/wine/wine64", "wine64"),
