@@ -2,7 +2,7 @@
 //
 // Fails if a round allocates a tenth more than bench/round-bytes.json records. CI runs it.
 // `rounds.ts` describes a round, and its `--allocators` finds the functions that allocate.
-// `--update` records the present figures. Each major release of Node.js has its own. Linux only.
+// `--update` records the present figures. Linux only.
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { programOptions } from "@millrace/tests/options";
@@ -56,19 +56,10 @@ const about = "Fails if a round allocates a tenth more than bench/round-bytes.js
 const values = programOptions("node bench/dist/round-guard.js", about, {
   update: { kind: "flag", help: "records the present figures instead" },
 });
-const byRelease = JSON.parse(readFileSync(file, "utf8")) as Record<string, Bytes>;
-const release = Number.parseInt(process.versions.node, 10);
 if (values.update) {
-  byRelease[release] = await measure();
-  writeFileSync(file, `${JSON.stringify(byRelease, undefined, 2)}\n`);
-  console.log(`recorded for Node.js ${release}: ${JSON.stringify(byRelease[release])}`);
+  const bytes = await measure();
+  writeFileSync(file, `${JSON.stringify(bytes, undefined, 2)}\n`);
+  console.log(`recorded: ${JSON.stringify(bytes)}`);
 } else {
-  // A release without figures of its own is compared with the newest one before it.
-  const nearest = Math.max(
-    ...Object.keys(byRelease)
-      .map(Number)
-      .filter((one) => one <= release),
-  );
-  console.log(`comparing with the figures of Node.js ${nearest}`);
-  await check(byRelease[nearest] as Bytes);
+  await check(JSON.parse(readFileSync(file, "utf8")) as Bytes);
 }
