@@ -11,7 +11,6 @@ import {
   type NodeId,
   type Offset,
   parseDelayedId,
-  parseDelayedJobId,
   parseFirstRecord,
   type RequestOf,
   type ResponseOf,
@@ -71,10 +70,6 @@ export function withRunId<Job extends DelayedJob | QueueJob>(job: Job, listed?: 
 
 /** Returns the key of the steps of a job that `findJob` has found. */
 export const runOfJob = (job: JobStatus): string | undefined => runs.get(job);
-
-/** Returns the token of a listed job that was delayed. */
-export const tokenOfJob = (job: QueueJob): string | undefined =>
-  parseDelayedJobId(tokens.get(job) ?? "")?.token;
 
 export function jobOf(
   { partition, topic }: Pick<Query, "partition" | "topic">,

@@ -105,19 +105,6 @@ export class CoordinatorLink {
   }
 }
 
-const sharedLinks = new WeakMap<object, Map<string, CoordinatorLink>>();
-
-/** Returns the client's one link for a group that it calls now and then, so that no call looks it up again. */
-export function sharedLink(
-  client: Pick<ClusterPort, "idlePolls" | "request">,
-  groupId: string,
-): CoordinatorLink {
-  const links = sharedLinks.get(client) ?? new Map<string, CoordinatorLink>();
-  const link = links.get(groupId) ?? new CoordinatorLink(client, groupId);
-  sharedLinks.set(client, links.set(groupId, link));
-  return link;
-}
-
 const moved: ReadonlySet<string> = new Set([
   "NOT_COORDINATOR",
   "COORDINATOR_NOT_AVAILABLE",
