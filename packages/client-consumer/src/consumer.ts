@@ -65,8 +65,8 @@ export class Consumer extends LoopConsumer {
    * partition, in order. It starts when it has `maxRecords`, or after `lingerMs`.
    *
    * It has the rules of `run`: a list is done when its handler returns, and a failed one is tried
-   * again as `retry` says. With `deadLetter`, its records then run alone, and only those that fail
-   * alone become dead letters. With `until`, the promise resolves at that bound, after the commit.
+   * again as `retry` says. With `deadLetter`, it is then halved repeatedly, and only records that
+   * fail alone become dead letters. With `until`, the promise resolves at that bound, after the commit.
    * @throws MillraceError what `run` throws; with `until`, `CLOSED` or `ABORTED` if it is stopped early
    * @example
    * ```ts

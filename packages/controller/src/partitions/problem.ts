@@ -12,7 +12,7 @@ export interface ClusterProblem {
   readonly code?: string | undefined;
 }
 
-/** The page on troubleshooting has a row for each. */
+/** docs/reference/cluster.md has a row for each. */
 export const problemCodes = [
   "stalled-disk",
   "failing-disk",

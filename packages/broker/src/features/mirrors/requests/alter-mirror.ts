@@ -99,7 +99,7 @@ async function rewindStep(
   const { cut } = await cuts.read(mirror.name);
   if (rewindableCut(cut, broker.controller.image, mirror) === undefined) {
     throw refused(
-      "it has no cut of its source. Cuts need this release on all brokers of both clusters, a Millrace source that is no mirror itself, and a mirror that has caught up. Promote it with --now alone, and reset its stream applications",
+      "it has no consistent moment of its source. That needs a Millrace source that is no mirror itself, and a mirror that has caught up. Promote it with --now alone, and reset its stream applications",
     );
   }
   return "rewind";
