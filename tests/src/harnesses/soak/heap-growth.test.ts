@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { judgeHeaps } from "./heap-growth.js";
 import { CODE } from "./heap-snapshot.js";
 
-/** Between its two snapshots it caches 12 MB, with 3 MB of notes, and a session keeps 2 MB of those. */
+/** It caches 12 MB, with 3 MB of notes, and a session keeps 2 MB of those. Then it caches 3 MB of names. */
 const PROGRAM = `
   const { writeHeapSnapshot } = require("node:v8");
   const megabyte = () => new ArrayBuffer(1_000_000);
@@ -22,7 +22,13 @@ const PROGRAM = `
   class Session {
     entries = [];
   }
-  Object.assign(globalThis, { store: new Store(), session: new Session() });
+  class Names {
+    #known = {};
+    add(name) {
+      this.#known[name] = true;
+    }
+  }
+  Object.assign(globalThis, { names: new Names(), store: new Store(), session: new Session() });
   function fill() {
     const entries = Array.from({ length: 12 }, () => store.add());
     entries.slice(0, 3).forEach((entry) => store.notes.set(entry, megabyte()));
@@ -31,6 +37,10 @@ const PROGRAM = `
   writeHeapSnapshot("before");
   fill();
   writeHeapSnapshot("after");
+  for (let index = 0; index < 3_000; index++) {
+    names.add(String(index).padEnd(1_000, "x"));
+  }
+  writeHeapSnapshot("named");
 `;
 
 const HOUR_MS = 3_600_000;
@@ -39,8 +49,8 @@ const folder = mkdtempSync(join(tmpdir(), "millrace-heaps-"));
 beforeAll(() => promisify(execFile)(process.execPath, ["-e", PROGRAM], { cwd: folder }), 120_000);
 afterAll(() => rmSync(folder, { recursive: true }));
 
-function judge(hours, caches) {
-  const moments = ["before", "after"].map((name, index) => ({
+function judge(hours, caches, snapshots = ["before", "after"]) {
+  const moments = snapshots.map((name, index) => ({
     atMs: index * hours * HOUR_MS,
     paths: [join(folder, name)],
   }));
@@ -48,7 +58,7 @@ function judge(hours, caches) {
     ...caches,
     code: { fields: [CODE], ceiling: 64 },
   });
-  const brief = ({ figure, perHour, problem }) => [figure, Math.round(perHour * hours), problem];
+  const brief = ({ figure, perHour, problem }) => [figure, Math.round(perHour * hours) || 0, problem];
   return { rows: rows.slice(0, 2).map(brief), retainer: brief(retainers[0]) };
 }
 
@@ -60,6 +70,14 @@ it("subtracts what only a cache keeps, and names the field that keeps the rest",
     ],
     retainer: ["Session.entries", 2, undefined],
   });
+});
+
+it("counts a cache's strings as cached, although V8's table of strings has them too", () => {
+  const caches = { names: { fields: ["Names.#known"], ceiling: 4 } };
+  expect(judge(1, caches, ["after", "named"]).rows).toEqual([
+    ["memory without caches", 0, undefined],
+    ["names", 3, undefined],
+  ]);
 });
 
 it("passes slow growth, and fails a cache above its own bound", () => {

@@ -11,11 +11,19 @@ export interface Cache {
 
 export type Caches = Readonly<Record<string, Cache>>;
 
-export const clientCaches: Caches = {
+const sharedCaches: Caches = {
   /** 88 MiB in a broker's five pools. */
   "spare buffers": { fields: ["BufferPool.#free"], ceiling: 93 },
   /** With its sources. V8 optimises a rarely used function only after many calls, so this grows for hours. */
   "compiled code": { fields: [CODE], ceiling: 64 },
+};
+
+export const clientCaches: Caches = {
+  /** 1,000 in each consumer. */
+  "retried records in the log": { fields: ["FailureLog.#notedAtMs"], ceiling: 1 },
+  /** They grow by 0.6 MB an hour. */
+  "the soak's own readings": { fields: ["Series.points"], ceiling: 20 },
+  ...sharedCaches,
 };
 
 export const brokerCaches: Caches = {
@@ -40,7 +48,29 @@ export const brokerCaches: Caches = {
   },
   /** 64 MiB. */
   "blocks of tiered topics": { fields: ["BlockCache.#entries"], ceiling: 68 },
-  ...clientCaches,
+  /** Those of the active segments, and of 512 sealed ones. */
+  "indexes of segments": {
+    fields: ["OffsetIndex.#bytes", "OffsetIndex.#view", "TimeIndex.#bytes", "TimeIndex.#view"],
+    ceiling: 8,
+  },
+  /** 70,000 calls of 100 bytes in each of the delay log's four partitions, and 256 responses. */
+  "responses for repeated calls": {
+    fields: ["RecentCalls.#newer", "RecentCalls.#older", "LetterTurns.#responses"],
+    ceiling: 29,
+  },
+  /** 200,000 versions of keys, 10,000 schema ids, 64 cursors in a log, and 10,000 keys in a queue. */
+  "recent look-ups": {
+    fields: [
+      "KeyHeads.#young",
+      "KeyHeads.#old",
+      "SubjectIds.#freshUntilMs",
+      "LogReader.#cursors",
+      "KeyLimit.#recent",
+      "KeyLimit.#lessRecent",
+    ],
+    ceiling: 16,
+  },
+  ...sharedCaches,
 };
 
 /** The growth of the rest that fails, in megabytes an hour, for all processes of a kind together. */

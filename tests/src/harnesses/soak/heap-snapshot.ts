@@ -5,7 +5,7 @@ import type { Inspector } from "../../support/process/inspector.js";
 
 /** The prefix of the counts by retainer. */
 export const KEPT_BY = "kept by ";
-/** Stands for V8's code among a cache's fields. */
+/** Stands for V8's code among a cache's fields, with the lists in which V8 notes the code that depends on an object. */
 export const CODE = "(code)";
 
 interface HeapSnapshot {
@@ -32,6 +32,8 @@ interface HeapNode {
 }
 
 const EDGE_FIELDS = 3;
+/** V8's table of strings is weak, although a snapshot shows its edges as strong. */
+const STRING_TABLE = "(Internalized strings)";
 /** These classes say nothing about the purpose of their contents. */
 const containers =
   /^(Object|\w*Array|(Array)?Buffer|(Young|Weak|Tracked)?(Map|Set)|Promise|system .*)$/;
@@ -108,12 +110,15 @@ function* keptBy(
     const kind = types[0][kindIndex];
     // The value of a WeakMap has one edge from the table, and one from the key that keeps it.
     const isOfTable = kind === "internal" && strings[label]?.endsWith(`(table @${id})`);
-    if (kind !== "weak" && !isOfTable) {
+    if (kind !== "weak" && !isOfTable && name !== STRING_TABLE) {
       const field = isOwner && kind === "property" ? `${name}.${strings[label]}` : undefined;
       yield [nodes[to / fields.length] as HeapNode, field];
     }
   }
 }
+
+const isCode = ({ name, type }: HeapNode): boolean =>
+  type === "code" || name === "system / WeakArrayList";
 
 /** Returns the reachable nodes. It passes the caches' fields only after every other path. */
 function readNodes(path: string, cacheFields: readonly string[]): HeapNode[] {
@@ -132,7 +137,7 @@ function readNodes(path: string, cacheFields: readonly string[]): HeapNode[] {
     }
     for (const node of reached) {
       for (const [target, field] of keptBy(node, snapshot, nodes)) {
-        const entrance = entrances.get(target.type === "code" ? CODE : (field ?? ""));
+        const entrance = entrances.get(isCode(target) ? CODE : (field ?? ""));
         entrance?.push(target);
         if (entrance === undefined || behind !== undefined) {
           reach(target, field ?? node.retainer);

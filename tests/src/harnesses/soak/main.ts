@@ -74,8 +74,16 @@ const round = (value: number): number => Number(value.toPrecision(4));
 const runMs = values.minutes * MINUTE_MS;
 const isJudged = values.minutes >= JUDGED_MINUTES_MIN;
 
-interface Series extends Omit<Reading, "value"> {
-  readonly points: Point[];
+/** It is a class, so that heap-growth.ts can name its points. */
+class Series {
+  readonly figure: Reading["figure"];
+  readonly of: string;
+  readonly points: Point[] = [];
+
+  constructor({ figure, of }: Reading) {
+    this.figure = figure;
+    this.of = of;
+  }
 }
 
 const seen = new Map<string, Series>();
@@ -100,10 +108,11 @@ async function watchUntil(share: number): Promise<void> {
       readings.push(...(await gauges.readDelays()));
       say(`${(run.atMs / MINUTE_MS).toFixed(1)} min: ${lineOf(readings)}`);
     }
-    for (const { figure, of, value } of share > WARMUP_SHARE ? readings : []) {
-      const series = seen.get(`${figure} ${of}`) ?? { figure, of, points: [] };
-      series.points.push({ atMs: run.atMs, value });
-      seen.set(`${figure} ${of}`, series);
+    for (const reading of share > WARMUP_SHARE ? readings : []) {
+      const key = `${reading.figure} ${reading.of}`;
+      const series = seen.get(key) ?? new Series(reading);
+      series.points.push({ atMs: run.atMs, value: reading.value });
+      seen.set(key, series);
     }
   }
   run.records += load.sent - sentBefore;
