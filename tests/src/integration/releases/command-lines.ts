@@ -16,9 +16,11 @@ keys read accounts ada
 keys version accounts ada
 topics list
 topics describe notes
+topics describe stuck -b {second}
 topics alter notes --set retention.ms=2d
 topics alter notes accounts --replication-factor 1
 topics add-partitions notes --to 3 --yes
+topics add-partitions notes --to 4 --allow-reordering --yes
 topics trim notes --partition 0 --before 1 --yes
 schemas register parcels-value {folder}/text.avsc
 schemas list
@@ -43,6 +45,7 @@ groups reset-offsets archive --topic orders --to latest --yes
 groups delete archive --yes
 streams list
 streams describe totals
+streams describe minutes -b {second}
 streams reset totals --yes`;
 
 const JOBS = `
@@ -70,8 +73,11 @@ queues job mails failed-1
 queues job mails done
 dead list mails-dead
 dead list mails-dead --id failed-1 --search address
+dead list mails-dead --records
 dead replay mails-dead --key failed-1 --yes
 dead drop mails-dead --key failed-2 --yes
+dead replay mails-dead --id missing --all-groups --yes
+dead drop mails-dead --id missing --search address --yes
 queues retry mails --failed --key failed-1
 queues retry mails --failed
 queues retry mails retrying
@@ -91,6 +97,8 @@ queues keep-unfinished mails
 queues resume mails --key running
 queues resume mails --all-keys
 queues resume mails
+1 groups delete retired --yes
+groups delete retired --keep-topic --yes
 queues delete unused --yes`;
 
 const CLUSTER = `

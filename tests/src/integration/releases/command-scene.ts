@@ -62,6 +62,14 @@ async function addSteps({ defineQueue }: Sdk, client: Millrace): Promise<void> {
   }
 }
 
+/** Leaves a job that holds its topic's log. */
+async function addHold({ defineQueue }: Sdk, client: Millrace): Promise<void> {
+  await client.queue(defineQueue("stuck", { retentionMs: "1s" })).add("hello");
+  while ((await client.admin().describeTopic("stuck")).partitions[0]?.hold === undefined) {
+    await sleep(100);
+  }
+}
+
 async function addOrders(client: Millrace): Promise<void> {
   const headers = [{ key: "trace", value: "17" }];
   await client.admin().createTopic("orders");
@@ -98,6 +106,27 @@ async function runStream(
   await Promise.race([running, reader.records().next()]);
   stop.abort();
   await Promise.all([running, reader.close()]);
+}
+
+/** Leaves a stopped stream application that has left a late record out. */
+async function runLateStream(
+  { Streams, tumbling }: typeof import("@millrace/streams"),
+  client: Millrace,
+): Promise<void> {
+  await client.admin().createTopics([{ name: "visits" }, { name: "visit-counts" }]);
+  const visit = (timestamp: number) => ({ topic: "visits", key: "ada", value: "1", timestamp });
+  await client.producer().send([Date.now(), Date.now() - 600_000].map(visit));
+  const app = new Streams({ client, name: "minutes" });
+  app
+    .stream("visits", { timestamp: (record) => record.timestamp })
+    .window(tumbling({ sizeMs: "1m", graceMs: 0 }))
+    .count("count")
+    .updates()
+    .to("visit-counts");
+  const running = app.run();
+  const reader = client.consumer({ topics: "visit-counts", from: "earliest" });
+  await Promise.race([running, reader.records().next()]);
+  await Promise.all([app.close(), running, reader.close()]);
 }
 
 /** The SDK sends nothing before a commit, so a client of Kafka opens this transaction. */
@@ -141,7 +170,7 @@ export async function setScene(
   }
   const store = pathToFileURL(join(folder, "store")).href;
   const { client, port, url } = await start("first", { "remote.storage.url": store });
-  const second = await start("second");
+  const second = await start("second", { "log.retention.check.interval.ms": "1000" });
   const stopped = await start("stopped");
   await addOrders(stopped.client);
   await stopped.stop();
@@ -151,6 +180,8 @@ export async function setScene(
   await addJobs(sdk, client);
   if ("notify" in client.queue(sdk.defineQueue("unused"))) {
     await addSteps(sdk, client);
+    await client.queue(sdk.defineQueue("retired")).ready();
+    await Promise.all([addHold(sdk, second.client), runLateStream(streams, second.client)]);
   }
   await runStream(streams, client);
   await openTransaction(client, port, defer);
