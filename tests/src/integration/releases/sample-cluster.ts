@@ -54,6 +54,7 @@ export async function loadCode(root: string) {
     broker: await load(root, "packages/broker"),
     core: await load(root, "packages/client-core"),
     protocol: await load(root, "packages/protocol"),
+    streams: await load(root, "packages/streams"),
     simulation: await load(root, "packages/runtime"),
   };
 }
@@ -68,11 +69,13 @@ export class SampleCluster {
   readonly clientRuntime: ServerRuntime;
   /** The messages that the brokers have logged as warnings or errors. */
   readonly complaints: string[] = [];
+  readonly #config: Readonly<Record<string, string>>;
   #nodes: Node[] = [];
 
-  constructor(code: Code, size: number) {
+  constructor(code: Code, size: number, config: Readonly<Record<string, string>> = {}) {
     const names = ["one", "two", "three"].slice(0, size);
     this.code = code;
+    this.#config = { ...BROKER_CONFIG, ...config };
     this.simulation = new code.simulation.Simulation({ seed: 1 });
     this.machines = names.map((name) => this.simulation.node(name));
     this.urls = names.map((name) => `ws://${name}:9092`);
@@ -142,7 +145,7 @@ export class SampleCluster {
         port: 9092,
         dataDirectory: DATA_DIRECTORY,
         ...(this.urls.length === 1 ? { nodeId: 0 } : cluster),
-        broker: this.code.broker.parseBrokerConfig(BROKER_CONFIG),
+        broker: this.code.broker.parseBrokerConfig(this.#config),
         // With one sync at a time, writes to several logs go through the commit journal.
         storage: { syncsAtOnceMax: 1, journalBytes: 1024 * 1024 },
         softwareVersion: "sample",

@@ -17,12 +17,14 @@ import {
   type Scope,
   TOPIC_WITH_IDS,
 } from "./sample-facts.js";
+import { writeHolds, writeRefusal } from "./sample-holds.js";
 import { writeKeyCredentials, writeKeys } from "./sample-keys.js";
 import { writeLosses } from "./sample-losses.js";
 import { writeOutcomes } from "./sample-outcomes.js";
 import { writePriorities } from "./sample-priorities.js";
 import { writeRepeats } from "./sample-repeats.js";
 import { writeSteps } from "./sample-steps.js";
+import { writeStream } from "./sample-streams.js";
 import { writeUnfinished } from "./sample-unfinished.js";
 
 const NEW_PRODUCER = {
@@ -358,6 +360,9 @@ export async function writeContent(cluster: SampleCluster, scope: Scope): Promis
     await writeLosses(cluster, client);
   }
   await writeTopics(cluster, client);
+  if (covers(scope, "steps")) {
+    await writeHolds(cluster, client);
+  }
   if (scope !== "topics") {
     await writeGroups(cluster, client);
   }
@@ -390,6 +395,7 @@ export async function writeContent(cluster: SampleCluster, scope: Scope): Promis
   }
   if (covers(scope, "steps")) {
     await writeSteps(cluster, client);
+    await writeStream(cluster, client);
   }
   if (hasUsers(scope)) {
     await writeTransactions(cluster, client);
@@ -397,6 +403,9 @@ export async function writeContent(cluster: SampleCluster, scope: Scope): Promis
   }
   if (covers(scope, "keys")) {
     await writeKeyCredentials(cluster);
+  }
+  if (covers(scope, "steps")) {
+    await writeRefusal(cluster);
   }
   await client.close();
 }

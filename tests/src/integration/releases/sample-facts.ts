@@ -4,12 +4,14 @@
 import { createHash } from "node:crypto";
 import type { Admin, Millrace } from "millrace";
 import { ADMIN, type SampleCluster } from "./sample-cluster.js";
+import { holdFacts } from "./sample-holds.js";
 import { keyFacts } from "./sample-keys.js";
 import { lossFacts } from "./sample-losses.js";
 import { outcomeFacts, REWOUND_GROUP } from "./sample-outcomes.js";
 import { priorityFacts } from "./sample-priorities.js";
 import { repeatFacts } from "./sample-repeats.js";
 import { stepFacts } from "./sample-steps.js";
+import { streamFacts } from "./sample-streams.js";
 import { unfinishedFacts } from "./sample-unfinished.js";
 
 const SCOPES = [
@@ -35,7 +37,7 @@ const SCOPES = [
  * running jobs, and results. `keys` adds that of versions 15 and 16: see sample-outcomes.ts and sample-keys.ts.
  * `repeats` adds that of version 17: see sample-repeats.ts. `priorities` adds that of version 18: see sample-priorities.ts.
  * `unfinished` adds that of version 19: see sample-unfinished.ts and sample-losses.ts.
- * `steps` adds that of version 20: see sample-steps.ts.
+ * `steps` adds that of version 20: see sample-steps.ts, sample-holds.ts and sample-streams.ts.
  */
 export type Scope = (typeof SCOPES)[number];
 
@@ -55,7 +57,6 @@ export const LIMITED_QUEUE = "reports";
 /** More than the places of a queue's partition. */
 export const POSTPONED_JOBS = 3_600;
 
-/** Each sample partition ends with a plain record, so a consumer reaches the end offset. */
 async function partitionFacts(
   client: Millrace,
   topic: string,
@@ -67,15 +68,13 @@ async function partitionFacts(
   let count = 0;
   if (start < end) {
     const consumer = client.consumer({ partitions: [{ topic, partition, offset: start }] });
-    for await (const { offset, timestamp, key, value, headers } of consumer) {
+    const records = consumer.records({ until: "end" });
+    for await (const { offset, timestamp, key, value, headers } of records) {
       const hex = (bytes: Uint8Array | null): string | null =>
         bytes && Buffer.from(bytes).toString("hex");
       const headerList = headers.map((header) => [header.key, hex(header.value)]);
       hash.update(JSON.stringify([offset, timestamp, hex(key), hex(value), headerList]));
       count += 1;
-      if (offset === end - 1) {
-        break;
-      }
     }
     await consumer.close();
   }
@@ -275,6 +274,8 @@ export async function readFacts(cluster: SampleCluster, scope: Scope): Promise<o
   }
   if (covers(scope, "steps")) {
     facts["steps"] = await stepFacts(cluster, client);
+    facts["holds"] = await holdFacts(cluster, client);
+    facts["stream"] = await streamFacts(client);
   }
   await client.close();
   return facts;

@@ -47,7 +47,6 @@ export async function writeRepeats(cluster: SampleCluster, client: Millrace): Pr
   await clock.sleep(5_000);
   await worker.close();
   await running;
-  // Each partition of a sample must end with a plain record.
   await queue.add("waiting");
   await client.producer().send({ topic: TOPIC, key: "sender", value: "plain" });
 }

@@ -92,7 +92,6 @@ export async function writeSteps(cluster: SampleCluster, client: Millrace): Prom
   await books.notify(JOB, "title", "Millraces");
   await work(cluster, client);
   await pages.pause({ key: "paused" });
-  // Each partition of a sample must end with a plain record.
   await pages.add(3, { id: "held", key: "paused" });
   await books.notify(JOB, "unused", null);
 
@@ -118,11 +117,12 @@ export async function stepFacts(cluster: SampleCluster, client: Millrace): Promi
   const { records } = await readPage(cluster, cursor);
   const { state, steps = [] } = await books.job(JOB, { steps: true });
   const { keepUnfinished, limitPerKey, pausedKeys } = await queues.settings(CHILDREN);
+  const { lockMs } = await queues.settings(PARENTS);
   return {
     job: state,
     steps: steps.map((step) => `${step.kind} ${step.name}: ${step.state} ${step.value ?? ""}`),
     held: (await pages.job("held")).state,
-    settings: { keepUnfinished, limitPerKey, pausedKeys: pausedKeys?.length },
+    settings: { keepUnfinished, limitPerKey, lockMs, pausedKeys: pausedKeys?.length },
     behindCursor: records.map(({ value }) => value),
     behindPositions: await valuesOf(client.consumer({ partitions: JSON.parse(saved) })),
   };

@@ -32,7 +32,6 @@ export async function writeUnfinished(cluster: SampleCluster, client: Millrace):
   await running;
   await queue.schedule(SCHEDULE, { everyMs: "1d", unique: true, immediately: true }, "run");
   await clock.sleep(5_000);
-  // Each partition of a sample must end with a plain record.
   await queue.add("waiting");
 }
 

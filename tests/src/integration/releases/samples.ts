@@ -6,6 +6,7 @@ import { brotliCompressSync, brotliDecompressSync } from "node:zlib";
 import { type Code, DATA_DIRECTORY, type Files, SampleCluster } from "./sample-cluster.js";
 import { sendIdempotentBatch, writeContent, writeThroughJournal } from "./sample-content.js";
 import { covers, readFacts, type Scope } from "./sample-facts.js";
+import { demandHoldData } from "./sample-holds.js";
 import { demandIndexFile } from "./sample-keys.js";
 import { demandCheckpoints } from "./sample-priorities.js";
 import { demandScheduleIndex } from "./sample-unfinished.js";
@@ -46,9 +47,15 @@ function leaveToJournal(files: Files): void {
   }
 }
 
+/** Returns the brokers that write a sample, or read it. Holds show only after a pass of retention. */
+export function clusterFor(code: Code, { brokers, scope }: SamplePlan): SampleCluster {
+  const config = covers(scope, "steps") ? { "log.retention.check.interval.ms": "5000" } : {};
+  return new SampleCluster(code, brokers, config);
+}
+
 export function writeSample(code: Code, plan: SamplePlan): Promise<Sample> {
   const { brokers, ending, scope } = plan;
-  const cluster = new SampleCluster(code, brokers);
+  const cluster = clusterFor(code, plan);
   return cluster.simulation.run(async () => {
     await cluster.start();
     await cluster.clientRuntime.clock.sleep(5000);
@@ -72,6 +79,9 @@ export function writeSample(code: Code, plan: SamplePlan): Promise<Sample> {
     }
     if (covers(scope, "unfinished")) {
       directories.forEach(demandScheduleIndex);
+    }
+    if (covers(scope, "steps")) {
+      demandHoldData(directories);
     }
     return { ...plan, producerId, facts, directories };
   });
