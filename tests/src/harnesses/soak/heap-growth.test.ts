@@ -58,7 +58,11 @@ function judge(hours, caches, snapshots = ["before", "after"]) {
     ...caches,
     code: { fields: [CODE], ceiling: 64 },
   });
-  const brief = ({ figure, perHour, problem }) => [figure, Math.round(perHour * hours) || 0, problem];
+  const brief = ({ figure, perHour, problem }) => [
+    figure,
+    Math.round(perHour * hours) || 0,
+    problem,
+  ];
   return { rows: rows.slice(0, 2).map(brief), retainer: brief(retainers[0]) };
 }
 
