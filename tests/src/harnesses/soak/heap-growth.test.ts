@@ -28,7 +28,7 @@ const PROGRAM = `
       this.#known[name] = true;
     }
   }
-  Object.assign(globalThis, { names: new Names(), store: new Store(), session: new Session() });
+  Object.assign(globalThis, { store: new Store(), session: new Session() });
   function fill() {
     const entries = Array.from({ length: 12 }, () => store.add());
     entries.slice(0, 3).forEach((entry) => store.notes.set(entry, megabyte()));
@@ -37,6 +37,7 @@ const PROGRAM = `
   writeHeapSnapshot("before");
   fill();
   writeHeapSnapshot("after");
+  globalThis.names = new Names();
   for (let index = 0; index < 3_000; index++) {
     names.add(String(index).padEnd(1_000, "x"));
   }
@@ -76,7 +77,7 @@ it("subtracts what only a cache keeps, and names the field that keeps the rest",
   });
 });
 
-it("counts a cache's strings as cached, although V8's table of strings has them too", () => {
+it("counts the strings of a cache that comes late as cached, although V8's table of strings has them too", () => {
   const caches = { names: { fields: ["Names.#known"], ceiling: 4 } };
   expect(judge(1, caches, ["after", "named"]).rows).toEqual([
     ["memory without caches", 0, undefined],

@@ -21,8 +21,8 @@ const sharedCaches: Caches = {
 export const clientCaches: Caches = {
   /** 1,000 in each consumer. */
   "retried records in the log": { fields: ["FailureLog.#notedAtMs"], ceiling: 1 },
-  /** They grow by 0.6 MB an hour. */
-  "the soak's own readings": { fields: ["Series.points"], ceiling: 20 },
+  /** They grow by 0.6 MB an hour, so this allows a week. */
+  "the soak's own readings": { fields: ["Series.points"], ceiling: 100 },
   ...sharedCaches,
 };
 
@@ -104,6 +104,15 @@ export function judgeHeaps(
 ): { rows: HeapRow[]; retainers: HeapRow[] } {
   const allFields = Object.values(caches).flatMap(({ fields }) => fields);
   const heaps = moments.map(({ paths }) => paths.map((path) => sumBytes(path, allFields)));
+  // Some caches exist only at a leader, or after their first use.
+  const missing = allFields.filter(
+    (field) => !heaps.flat().some(({ cached }) => cached.has(field)),
+  );
+  if (missing.length > 0) {
+    throw new Error(
+      `the heap has no ${missing.join(" and no ")}: give the cache its present name in heap-growth.ts`,
+    );
+  }
   const hours = ((moments.at(-1)?.atMs ?? 0) - (moments[0]?.atMs ?? 0)) / HOUR_MS;
   const rowOf = (figure: string, bytes: readonly number[]): HeapRow => {
     const values = bytes.map((value) => value / MEGABYTE);

@@ -120,8 +120,11 @@ function* keptBy(
 const isCode = ({ name, type }: HeapNode): boolean =>
   type === "code" || name === "system / WeakArrayList";
 
-/** Returns the reachable nodes. It passes the caches' fields only after every other path. */
-function readNodes(path: string, cacheFields: readonly string[]): HeapNode[] {
+/** Returns the reachable nodes, and the caches' fields among them. It passes those only after every other path. */
+function readNodes(
+  path: string,
+  cacheFields: readonly string[],
+): { nodes: HeapNode[]; fields: string[] } {
   const snapshot = JSON.parse(readFileSync(path, "utf8")) as HeapSnapshot;
   const nodes = nodesOf(snapshot);
   const entrances = new Map(cacheFields.map((field): [string, HeapNode[]] => [field, []]));
@@ -147,13 +150,11 @@ function readNodes(path: string, cacheFields: readonly string[]): HeapNode[] {
     return reached;
   };
   const outside = walk(nodes.slice(0, 1));
-  const missing = cacheFields.filter((field) => entrances.get(field)?.length === 0);
-  if (missing.length > 0) {
-    throw new Error(
-      `${path} has no ${missing.join(" and no ")}: give the cache its present name in heap-growth.ts`,
-    );
-  }
-  return outside.concat(...[...entrances].map(([field, starts]) => walk([...starts], field)));
+  const found = [...entrances].filter(([, starts]) => starts.length > 0);
+  return {
+    nodes: outside.concat(...found.map(([field, starts]) => walk([...starts], field))),
+    fields: found.map(([field]) => field),
+  };
 }
 
 export function addTo(sums: Map<string, number>, name: string, amount: number): void {
@@ -161,16 +162,18 @@ export function addTo(sums: Map<string, number>, name: string, amount: number): 
 }
 
 export interface HeapBytes {
-  /** The bytes that only the caches keep, by their field. */
+  /** The bytes that only the caches keep, for each of their fields that the heap has. */
   readonly cached: ReadonlyMap<string, number>;
   /** All other bytes, by their retainer. */
   readonly rest: ReadonlyMap<string, number>;
 }
 
-/** Sums a snapshot's objects and buffers. Throws if it lacks one of the fields. */
+/** Sums a snapshot's objects and buffers. */
 export function sumBytes(path: string, cacheFields: readonly string[]): HeapBytes {
-  const [cached, rest] = [new Map<string, number>(), new Map<string, number>()];
-  for (const { behind, bytes, retainer = "" } of readNodes(path, cacheFields)) {
+  const { fields, nodes } = readNodes(path, cacheFields);
+  const cached = new Map(fields.map((field) => [field, 0]));
+  const rest = new Map<string, number>();
+  for (const { behind, bytes, retainer = "" } of nodes) {
     addTo(behind === undefined ? rest : cached, behind ?? retainer, bytes);
   }
   return { cached, rest };
@@ -179,7 +182,7 @@ export function sumBytes(path: string, cacheFields: readonly string[]): HeapByte
 /** Counts the objects and closures of a heap snapshot, and removes its file. */
 export function countObjects(path: string): Map<string, number> {
   const counts = new Map<string, number>();
-  for (const { name, retainer, type } of readNodes(path, [])) {
+  for (const { name, retainer, type } of readNodes(path, []).nodes) {
     if (type === "object" || type === "closure") {
       const kind = name === "QueuedTimer" || name === "Timeout" ? "timers" : `${type} ${name}`;
       for (const counted of ["objects", kind, KEPT_BY + retainer]) {
