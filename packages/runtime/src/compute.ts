@@ -2,7 +2,7 @@
 
 import type { PooledBuffer } from "./pools/buffer-pool.js";
 
-/** Kafka's codec numbers (attributes bits 0-2 of a RecordBatch). */
+/** The compression of a record batch. */
 export type CompressionCodec = "none" | "gzip" | "snappy" | "lz4" | "zstd";
 
 export class ComputeError extends Error {

@@ -17,6 +17,7 @@ import type { ClusterPort } from "../cluster-port.js";
 export interface CallOptions {
   /** For the call with all its steps and retries. Default: the admin's `timeoutMs` for each step. */
   readonly timeoutMs?: Duration | undefined;
+  /** Ends the wait for the call. A change that was already sent may still take effect. */
   readonly signal?: AbortSignalLike | undefined;
 }
 
