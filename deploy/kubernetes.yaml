@@ -79,7 +79,7 @@ metadata:
     app.kubernetes.io/name: millrace
     app.kubernetes.io/instance: "millrace"
   annotations:
-    millrace/pod-settings: "af44b30703f4a35c"
+    millrace/pod-settings: "6beb56392f114510"
 spec:
   serviceName: millrace-nodes
   replicas: 3
