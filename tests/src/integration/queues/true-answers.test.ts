@@ -246,3 +246,56 @@ it("gives a new queue one partition, whatever the broker's default is", () =>
     },
     { broker: { "num.partitions": "3" } },
   ));
+
+describe("a caller that may not create the queue's group waits for a result", () => {
+  const rule = (principal, operation, resourceType, name = "") => ({
+    effect: "allow",
+    patternType: name === "" ? "literal" : "prefixed",
+    principal,
+    operation,
+    resourceType,
+    name,
+  });
+  const reports = defineQueue("reports", { result: json() });
+
+  async function resultsAfter(prepare) {
+    const { broker, client } = await scene();
+    const auth = { username: "root", password: "the superuser's password" };
+    await client.admin().createTopic("reports");
+    await prepare(client);
+    await client.admin().users.create(auth.username, auth.password);
+    await client
+      .admin()
+      .acls.add([
+        rule("root", "all", "everything"),
+        rule("ANONYMOUS", "all", "topic", "reports"),
+        rule("ANONYMOUS", "describe", "group", "reports"),
+      ]);
+    const root = broker.client({ auth });
+    await root.admin().acls.enforce();
+    const queue = client.queue(reports);
+    const ids = [(await queue.add(1)).jobId, (await queue.add(2, { id: "own" })).jobId];
+    for (const id of ids) {
+      await expect(queue.result(id, { timeoutMs: 500 })).rejects.toMatchObject({
+        code: "REQUEST_TIMED_OUT",
+      });
+    }
+    await expect(queue.result("never-added")).rejects.toMatchObject({ code: "UNKNOWN_JOB" });
+    const results = Promise.all(ids.map((id) => queue.result(id)));
+    void root.queue(reports).work(({ data }) => data * 10);
+    return await results;
+  }
+
+  it("before the first worker", async () => {
+    expect(await resultsAfter(() => undefined)).toEqual([10, 20]);
+  });
+
+  it("while the group exists, and does not know its topic yet", async () => {
+    const joinElsewhere = async (client) => {
+      await client.admin().createTopic("others");
+      await using worker = client.consumer({ group: "reports", topics: "others", mode: "queue" });
+      await worker.ready();
+    };
+    expect(await resultsAfter(joinElsewhere)).toEqual([10, 20]);
+  });
+});

@@ -16,6 +16,7 @@ import { BatchCursor, type OpenBatch } from "../../../../partitions/batch-cursor
 import type { Isolation, Partition } from "../../../../partitions/partition.js";
 import { within } from "../../../../util/within.js";
 import { hasEnded } from "../../jobs/job-states.js";
+import { QueueWindow } from "../../jobs/queue-window.js";
 import type { QueueBroker } from "../../services.js";
 import { type QueueDefaults, QueueSettings } from "../../settings/queue-settings.js";
 import { caughtUp, isMissingGroup } from "../../storage/refusals.js";
@@ -79,12 +80,15 @@ async function readLed(
     (await currentState(broker, groupId, partition).catch((error: unknown) =>
       ignoreMissingGroup(broker, partition, request, error),
     ));
-  if (state?.window === undefined) {
+  // A defined queue's group exists a moment before it knows its topic.
+  const window =
+    state?.window ??
+    (groupId === partition.topic ? new QueueWindow(partition.logStartOffset) : undefined);
+  if (state === undefined || window === undefined) {
     return { named: names.map(() => []), placed: places.map(() => null), ended: watched };
   }
-  const { defaults, window } = state;
   const queue = broker.queues.find(groupId, partition);
-  const reading = new Reading(broker, { groupId, partition, window }, defaults);
+  const reading = new Reading(broker, { groupId, partition, window }, state.defaults);
   const named: LeaderJob[][] = [];
   for (const wanted of names) {
     named.push(await reading.named(wanted));

@@ -4,6 +4,7 @@ import { mirroredTopics, readOnlyReason } from "@millrace/controller";
 import { jobIdAt, MillraceError, type ResponseOf } from "@millrace/protocol";
 import { assertInvariant } from "@millrace/runtime";
 import { noError } from "../../../../util/wire-error.js";
+import { unlessMissingGroup } from "../../storage/refusals.js";
 import {
   answerForId,
   answerForPlace,
@@ -69,7 +70,13 @@ export async function checkWait(
   if (isOwn && (await countsAsResult(reader, record))) {
     return waitEnd("result", feedResult.value);
   }
-  const answer = await currentAnswer(reader, wait);
+  // A job can precede its queue's group, which its sender and its caller may lack the right to create.
+  const answer = await (record === null
+    ? currentAnswer(reader, wait).catch(unlessMissingGroup)
+    : currentAnswer(reader, wait));
+  if (answer === undefined) {
+    return undefined;
+  }
   const recordName = recordNameOf(reader, answer.record);
   wait.jobId = answer.jobId;
   if (answer.delayed !== null) {
