@@ -35,7 +35,7 @@ async function upgrade(context: CommandContext, options: UpgradeOptions): Promis
   }
   if (olderBrokers.length > 0) {
     terminal.note(
-      `Of an older release: broker ${olderBrokers.join(", ")}. Start a newer one there.`,
+      `An older release runs at least on broker ${olderBrokers.join(", ")}. Upgrade all brokers first; millrace brokers list shows their releases.`,
     );
   }
 }
