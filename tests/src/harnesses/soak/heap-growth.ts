@@ -53,6 +53,11 @@ export const brokerCaches: Caches = {
     fields: ["OffsetIndex.#bytes", "OffsetIndex.#view", "TimeIndex.#bytes", "TimeIndex.#view"],
     ceiling: 8,
   },
+  /** 16 MiB, after which the largest become files. */
+  "tables of the name index": {
+    fields: ["NameTable.#entries", "NameTable.#older", "NameTable.#newest"],
+    ceiling: 17,
+  },
   /** 70,000 calls of 100 bytes in each of the delay log's four partitions, and 256 responses. */
   "responses for repeated calls": {
     fields: ["RecentCalls.#newer", "RecentCalls.#older", "LetterTurns.#responses"],

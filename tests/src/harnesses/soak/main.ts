@@ -140,14 +140,13 @@ async function takeSnapshots(path: string): ReturnType<typeof writeSnapshots> {
 }
 
 function printable(
-  { bound, figure, perHour, problem = "ok", values: [start = 0, middle = 0, end = 0] }: HeapRow,
+  { bound, figure, perHour, problem = "ok", values: [start = 0, end = 0] }: HeapRow,
   of: string,
 ): Record<string, string | number> {
   return {
     figure,
     of,
     start: round(start),
-    middle: round(middle),
     end: round(end),
     "per hour": round(perHour),
     ...(bound !== "" && { bound, verdict: isJudged ? problem : "" }),
@@ -202,11 +201,8 @@ const folder =
   values.snapshots === undefined ? scratchFolder("soak-heaps") : resolve(values.snapshots);
 mkdirSync(folder, { recursive: true });
 const moments = [];
-for (const [name, share] of Object.entries({
-  start: WARMUP_SHARE,
-  middle: (1 + WARMUP_SHARE) / 2,
-  end: 1,
-})) {
+// A snapshot can leave 100 MB of resident memory behind, so none falls into the time that is judged.
+for (const [name, share] of Object.entries({ start: WARMUP_SHARE, end: 1 })) {
   await watchUntil(share);
   const written = visitors.pauseFor(() => takeSnapshots(join(folder, name)));
   load.pauseUntil(written);
@@ -235,9 +231,9 @@ const table = [
   ...Object.keys(figures)
     .flatMap((name) => [...seen.values()].filter(({ figure }) => figure === name))
     .map(({ figure, of, points }) => {
-      const { end, middle, perHour, start } = trendOf(points);
+      const { end, perHour, start } = trendOf(points);
       return printable(
-        { figure, values: [start, middle, end], perHour, ...verdictOn(points, figures[figure]) },
+        { figure, values: [start, end], perHour, ...verdictOn(points, figures[figure]) },
         of,
       );
     }),

@@ -10,9 +10,9 @@ const hourOf = (valueAt: (minute: number) => number): Point[] =>
   }));
 
 describe("trend", () => {
-  it("tells start, middle, end and what an hour adds", () => {
+  it("tells start, end and what an hour adds", () => {
     const trend = trendOf(hourOf((minute) => 100 + minute));
-    expect(trend).toEqual({ start: 105.5, middle: 129.5, end: 154.5, perHour: 60 });
+    expect(trend).toEqual({ start: 105.5, end: 154.5, perHour: 60 });
   });
 
   it("sees a leak through noise that is larger than it", () => {

@@ -1,4 +1,4 @@
-// What a figure does over time: where it stood at the start, in the middle and at the end, and whether it grows.
+// What a figure does over time: where it stood at the start and at the end, and whether it grows.
 
 import { median } from "../../support/figures/statistics.js";
 
@@ -8,9 +8,8 @@ export interface Point {
 }
 
 export interface Trend {
-  /** Medians of the first, the middle and the last fifth of the time. */
+  /** Medians of the first and the last fifth of the time. */
   readonly start: number;
-  readonly middle: number;
   readonly end: number;
   /** The median slope between all pairs of points (Theil and Sen): a few wild ones change nothing. */
   readonly perHour: number;
@@ -28,7 +27,6 @@ export function trendOf(points: readonly Point[]): Trend {
   );
   return {
     start: medianFrom(0),
-    middle: medianFrom(Math.floor((points.length - fifth) / 2)),
     end: medianFrom(points.length - fifth),
     perHour: slopes.length === 0 ? 0 : median(slopes) * HOUR_MS,
   };
