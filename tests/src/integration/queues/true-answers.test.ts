@@ -299,3 +299,13 @@ describe("a caller that may not create the queue's group waits for a result", ()
     expect(await resultsAfter(joinElsewhere)).toEqual([10, 20]);
   });
 });
+
+it("ends the waits for results when the queue's group is deleted without its topic", async () => {
+  const { client, queue } = await scene({ result: json() });
+  const ids = [(await queue.add(1)).jobId, (await queue.add(2, { delayMs: 1_000 })).jobId];
+  const codeOf = (id) => queue.result(id).catch(({ code }) => code);
+  const ends = Promise.all(ids.map(codeOf));
+  await queue.counts();
+  await client.admin().deleteGroup("reports", { keepTopic: true });
+  expect(await ends).toEqual(["UNKNOWN_JOB", "UNKNOWN_JOB"]);
+});

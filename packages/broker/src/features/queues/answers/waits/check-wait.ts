@@ -1,6 +1,6 @@
 // Checks once whether a job that a client waits for has ended, and how.
 
-import { mirroredTopics, readOnlyReason } from "@millrace/controller";
+import { mirroredTopics, queueObjects, readOnlyReason } from "@millrace/controller";
 import { jobIdAt, MillraceError, type ResponseOf } from "@millrace/protocol";
 import { assertInvariant } from "@millrace/runtime";
 import { noError } from "../../../../util/wire-error.js";
@@ -70,10 +70,9 @@ export async function checkWait(
   if (isOwn && (await countsAsResult(reader, record))) {
     return waitEnd("result", feedResult.value);
   }
-  // A job can precede its queue's group, which its sender and its caller may lack the right to create.
-  const answer = await (record === null
-    ? currentAnswer(reader, wait).catch(unlessMissingGroup)
-    : currentAnswer(reader, wait));
+  const answer = await currentAnswer(reader, wait).catch((error: unknown) =>
+    record === null && mayPrecedeGroup(reader) ? unlessMissingGroup(error) : Promise.reject(error),
+  );
   if (answer === undefined) {
     return undefined;
   }
@@ -101,6 +100,10 @@ export async function checkWait(
   }
   return end?.end === "done" || end?.end === "unknown" ? unlessCopying(reader, wait, end) : end;
 }
+
+/** A job's sender and its caller may lack the right to create the queue's group. A deleted group does not come. */
+const mayPrecedeGroup = ({ broker, groupId }: QueueReader): boolean =>
+  queueObjects.get(broker.controller.image, groupId)?.isDeleted !== true;
 
 function endOf({ delayed, job, removedAt, result }: FindJobResponse): WaitEnd | undefined {
   if (result !== null) {
