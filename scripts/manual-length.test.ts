@@ -3,8 +3,8 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 
-const GUIDE_WORDS_MAX = 38_200;
-const REFERENCE_WORDS_MAX = 23_500;
+const GUIDE_WORDS_MAX = 35_200;
+const REFERENCE_WORDS_MAX = 17_600;
 
 const read = (path: string) => readFileSync(new URL(`../${path}`, import.meta.url), "utf8");
 
