@@ -7,6 +7,7 @@
 
 import { spawnSync } from "node:child_process";
 import { dirname, resolve } from "node:path";
+import manifest from "../package.json" with { type: "json" };
 import { runShop } from "../tests/dist/harnesses/sim/job-service/course.js";
 import {
   ownRoot,
@@ -28,7 +29,11 @@ function report(name, isRight) {
 const { version } = previousRelease;
 const checkout = process.argv[2] === undefined ? buildPreviousRelease() : resolve(process.argv[2]);
 
-for (const program of recordedFiles("program.out").map(dirname)) {
+// A release is recorded before it becomes the previous one, and its program needs its own clients.
+const programs = recordedFiles("program.out")
+  .map(dirname)
+  .filter((program) => program === version || program !== manifest.version);
+for (const program of programs) {
   const output = await runFrozenProgram(program, checkout, ownRoot).catch(String);
   const isRight = output === expectedOutput(program);
   report(`the program of ${program}, with the clients of ${version}`, isRight);
