@@ -51,11 +51,11 @@ beforeAll(() => promisify(execFile)(process.execPath, ["-e", PROGRAM], { cwd: fo
 afterAll(() => rmSync(folder, { recursive: true }));
 
 function judge(hours, caches, snapshots = ["before", "after"]) {
-  const moments = snapshots.map((name, index) => ({
+  const [first, last] = snapshots.map((name, index) => ({
     atMs: index * hours * HOUR_MS,
     paths: [join(folder, name)],
   }));
-  const { retainers, rows } = judgeHeaps(moments, {
+  const { retainers, rows } = judgeHeaps(first, last, {
     ...caches,
     code: { fields: [CODE], ceiling: 64 },
   });

@@ -21,7 +21,7 @@ const sharedCaches: Caches = {
 export const clientCaches: Caches = {
   /** 1,000 in each consumer. */
   "retried records in the log": { fields: ["FailureLog.#notedAtMs"], ceiling: 1 },
-  /** They grow by 0.6 MB an hour, so this allows a week. */
+  /** They grow by 0.8 MB an hour, so this allows five days. */
   "the soak's own readings": { fields: ["Series.points"], ceiling: 100 },
   ...sharedCaches,
 };
@@ -90,7 +90,8 @@ export interface Moment {
 /** The numbers are megabytes. */
 export interface HeapRow {
   readonly figure: string;
-  readonly values: readonly number[];
+  readonly start: number;
+  readonly end: number;
   readonly perHour: number;
   readonly bound: string;
   readonly problem: string | undefined;
@@ -102,62 +103,58 @@ const HOUR_MS = 3_600_000;
 const sum = (values: Iterable<number>): number =>
   [...values].reduce((one, other) => one + other, 0);
 
+/** The bytes of one moment. */
+interface Heaps {
+  /** Leaders move, and their objects with them, so only the processes' sum is steady. */
+  readonly rest: ReadonlyMap<string, number>;
+  /** By process, and then by field. */
+  readonly cached: readonly ReadonlyMap<string, number>[];
+}
+
+function readHeaps({ paths }: Moment, fields: readonly string[]): Heaps {
+  const processes = paths.map((path) => sumBytes(path, fields));
+  const rest = new Map<string, number>();
+  for (const [retainer, bytes] of processes.flatMap((heap) => [...heap.rest])) {
+    addTo(rest, retainer, bytes);
+  }
+  return { rest, cached: processes.map(({ cached }) => cached) };
+}
+
 /** Returns a row for the rest and for each cache, and the rest's retainers, by their growth. */
 export function judgeHeaps(
-  moments: readonly Moment[],
+  first: Moment,
+  last: Moment,
   caches: Caches,
 ): { rows: HeapRow[]; retainers: HeapRow[] } {
   const allFields = Object.values(caches).flatMap(({ fields }) => fields);
-  const heaps = moments.map(({ paths }) => paths.map((path) => sumBytes(path, allFields)));
+  const [before, after] = [readHeaps(first, allFields), readHeaps(last, allFields)];
   // Some caches exist only at a leader, or after their first use.
   const missing = allFields.filter(
-    (field) => !heaps.flat().some(({ cached }) => cached.has(field)),
+    (field) => ![...before.cached, ...after.cached].some((cached) => cached.has(field)),
   );
   if (missing.length > 0) {
     throw new Error(
       `the heap has no ${missing.join(" and no ")}: give the cache its present name in heap-growth.ts`,
     );
   }
-  const hours = ((moments.at(-1)?.atMs ?? 0) - (moments[0]?.atMs ?? 0)) / HOUR_MS;
-  const rowOf = (figure: string, bytes: readonly number[]): HeapRow => {
-    const values = bytes.map((value) => value / MEGABYTE);
-    const perHour = ((values.at(-1) ?? 0) - (values[0] ?? 0)) / hours;
-    return { figure, values, perHour, bound: "", problem: undefined };
+  const hours = (last.atMs - first.atMs) / HOUR_MS;
+  const rowOf = (figure: string, bytesOf: (heaps: Heaps) => number): HeapRow => {
+    const [start, end] = [bytesOf(before) / MEGABYTE, bytesOf(after) / MEGABYTE];
+    return { figure, start, end, perHour: (end - start) / hours, bound: "", problem: undefined };
   };
-  // Leaders move, and their objects with them, so only the processes' sum is steady.
-  const rests = heaps.map((processes) => {
-    const sums = new Map<string, number>();
-    for (const [retainer, bytes] of processes.flatMap(({ rest }) => [...rest])) {
-      addTo(sums, retainer, bytes);
-    }
-    return sums;
-  });
-  const rest = rowOf(
-    "memory without caches",
-    rests.map((sums) => sum(sums.values())),
-  );
+  const rest = rowOf("memory without caches", (heaps) => sum(heaps.rest.values()));
   const ofCaches = Object.entries(caches).map(([name, { ceiling, fields }]): HeapRow => {
-    const row = rowOf(
-      name,
-      heaps.map((processes) =>
-        Math.max(
-          ...processes.map(({ cached }) => sum(fields.map((field) => cached.get(field) ?? 0))),
-        ),
-      ),
+    const row = rowOf(name, (heaps) =>
+      Math.max(...heaps.cached.map((cached) => sum(fields.map((field) => cached.get(field) ?? 0)))),
     );
-    const problem = Math.max(...row.values) > ceiling ? "TOO HIGH" : undefined;
+    const problem = Math.max(row.start, row.end) > ceiling ? "TOO HIGH" : undefined;
     return { ...row, bound: `at most ${ceiling}`, problem };
   });
   const problem = rest.perHour > REST_PER_HOUR_MAX ? "GROWS" : undefined;
   return {
     rows: [{ ...rest, bound: `+${REST_PER_HOUR_MAX} an hour`, problem }, ...ofCaches],
-    retainers: [...(rests.at(-1)?.keys() ?? [])]
-      .map((retainer) =>
-        rowOf(
-          retainer,
-          rests.map((sums) => sums.get(retainer) ?? 0),
-        ),
-      )
+    retainers: [...after.rest.keys()]
+      .map((retainer) => rowOf(retainer, (heaps) => heaps.rest.get(retainer) ?? 0))
       .sort((one, other) => other.perHour - one.perHour),
   };
 }

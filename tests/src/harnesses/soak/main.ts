@@ -20,7 +20,13 @@ import { createStore } from "../rig/object-store.js";
 import { Rig } from "../rig/rig.js";
 import { startFeatures } from "./features.js";
 import { figures, Gauges, type Reading } from "./figures.js";
-import { brokerCaches, clientCaches, type HeapRow, judgeHeaps } from "./heap-growth.js";
+import {
+  brokerCaches,
+  clientCaches,
+  type HeapRow,
+  judgeHeaps,
+  type Moment,
+} from "./heap-growth.js";
 import { writeSnapshots } from "./heap-snapshot.js";
 import { accounts, events, Load } from "./load.js";
 import { type Point, trendOf } from "./trend.js";
@@ -139,8 +145,20 @@ async function takeSnapshots(path: string): ReturnType<typeof writeSnapshots> {
   return paths;
 }
 
+async function runUntilSnapshots(
+  share: number,
+  path: string,
+): Promise<Record<"brokers" | "clients", Moment>> {
+  await watchUntil(share);
+  const written = visitors.pauseFor(() => takeSnapshots(path));
+  load.pauseUntil(written);
+  const { atMs } = run;
+  const { brokers, clients } = await written;
+  return { brokers: { atMs, paths: brokers }, clients: { atMs, paths: [clients] } };
+}
+
 function printable(
-  { bound, figure, perHour, problem = "ok", values: [start = 0, end = 0] }: HeapRow,
+  { bound, end, figure, perHour, problem = "ok", start }: HeapRow,
   of: string,
 ): Record<string, string | number> {
   return {
@@ -200,14 +218,9 @@ if (values.leak !== undefined) {
 const folder =
   values.snapshots === undefined ? scratchFolder("soak-heaps") : resolve(values.snapshots);
 mkdirSync(folder, { recursive: true });
-const moments = [];
 // A snapshot can leave 100 MB of resident memory behind, so none falls into the time that is judged.
-for (const [name, share] of Object.entries({ start: WARMUP_SHARE, end: 1 })) {
-  await watchUntil(share);
-  const written = visitors.pauseFor(() => takeSnapshots(join(folder, name)));
-  load.pauseUntil(written);
-  moments.push({ atMs: run.atMs, ...(await written) });
-}
+const first = await runUntilSnapshots(WARMUP_SHARE, join(folder, "start"));
+const last = await runUntilSnapshots(1, join(folder, "end"));
 const recordsPerSecond = (run.records / run.atMs) * 1_000;
 await visitors.stop();
 await load.stop();
@@ -215,14 +228,8 @@ await load.stop();
 await Promise.all([rig[Symbol.asyncDispose](), source[Symbol.asyncDispose]()]);
 
 const heaps = Object.entries({
-  brokers: judgeHeaps(
-    moments.map(({ atMs, brokers }) => ({ atMs, paths: brokers })),
-    brokerCaches,
-  ),
-  clients: judgeHeaps(
-    moments.map(({ atMs, clients }) => ({ atMs, paths: [clients] })),
-    clientCaches,
-  ),
+  brokers: judgeHeaps(first.brokers, last.brokers, brokerCaches),
+  clients: judgeHeaps(first.clients, last.clients, clientCaches),
 });
 const table = [
   ...heaps.flatMap(([of, { rows }]) =>
@@ -230,13 +237,9 @@ const table = [
   ),
   ...Object.keys(figures)
     .flatMap((name) => [...seen.values()].filter(({ figure }) => figure === name))
-    .map(({ figure, of, points }) => {
-      const { end, perHour, start } = trendOf(points);
-      return printable(
-        { figure, values: [start, end], perHour, ...verdictOn(points, figures[figure]) },
-        of,
-      );
-    }),
+    .map(({ figure, of, points }) =>
+      printable({ figure, ...trendOf(points), ...verdictOn(points, figures[figure]) }, of),
+    ),
 ];
 const retainers = heaps.flatMap(([of, heap]) =>
   heap.rows[0]?.problem === undefined
