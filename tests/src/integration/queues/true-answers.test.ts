@@ -262,7 +262,7 @@ describe("a caller that may not create the queue's group waits for a result", ()
     const { broker, client } = await scene();
     const auth = { username: "root", password: "the superuser's password" };
     await client.admin().createTopic("reports");
-    await prepare(client);
+    await prepare(broker.client());
     await client.admin().users.create(auth.username, auth.password);
     await client
       .admin()
@@ -274,20 +274,23 @@ describe("a caller that may not create the queue's group waits for a result", ()
     const root = broker.client({ auth });
     await root.admin().acls.enforce();
     const queue = client.queue(reports);
-    const ids = [(await queue.add(1)).jobId, (await queue.add(2, { id: "own" })).jobId];
+    const added = [{}, { id: "own" }, { delayMs: 100 }].map((how, at) => queue.add(at + 1, how));
+    const ids = (await Promise.all(added)).map(({ jobId }) => jobId);
+    const codeOf = (id) => queue.result(id, { timeoutMs: 2_000 }).catch(({ code }) => code);
+    expect(await Promise.all([...ids, "never-added"].map(codeOf))).toEqual([
+      ...ids.map(() => "REQUEST_TIMED_OUT"),
+      "UNKNOWN_JOB",
+    ]);
     for (const id of ids) {
-      await expect(queue.result(id, { timeoutMs: 500 })).rejects.toMatchObject({
-        code: "REQUEST_TIMED_OUT",
-      });
+      await expect.poll(() => queue.job(id)).toMatchObject({ state: "waiting" });
     }
-    await expect(queue.result("never-added")).rejects.toMatchObject({ code: "UNKNOWN_JOB" });
     const results = Promise.all(ids.map((id) => queue.result(id)));
     void root.queue(reports).work(({ data }) => data * 10);
     return await results;
   }
 
   it("before the first worker", async () => {
-    expect(await resultsAfter(() => undefined)).toEqual([10, 20]);
+    expect(await resultsAfter(() => undefined)).toEqual([10, 20, 30]);
   });
 
   it("while the group exists, and does not know its topic yet", async () => {
@@ -296,16 +299,27 @@ describe("a caller that may not create the queue's group waits for a result", ()
       await using worker = client.consumer({ group: "reports", topics: "others", mode: "queue" });
       await worker.ready();
     };
-    expect(await resultsAfter(joinElsewhere)).toEqual([10, 20]);
+    expect(await resultsAfter(joinElsewhere)).toEqual([10, 20, 30]);
+  });
+
+  it("after an earlier group was deleted without its topic", async () => {
+    const deleteGroup = async (client) => {
+      await client.queue(reports).ready();
+      await client.admin().deleteGroup("reports", { keepTopic: true });
+    };
+    expect(await resultsAfter(deleteGroup)).toEqual([10, 20, 30]);
   });
 });
 
-it("ends the waits for results when the queue's group is deleted without its topic", async () => {
+it("waits for results until the queue's topic is deleted, also without its group", async () => {
   const { client, queue } = await scene({ result: json() });
-  const ids = [(await queue.add(1)).jobId, (await queue.add(2, { delayMs: 1_000 })).jobId];
-  const codeOf = (id) => queue.result(id).catch(({ code }) => code);
-  const ends = Promise.all(ids.map(codeOf));
+  const ids = [(await queue.add(1)).jobId, (await queue.add(2, { delayMs: "1h" })).jobId];
+  const codesWith = (options) =>
+    Promise.all(ids.map((id) => queue.result(id, options).catch(({ code }) => code)));
+  const ends = codesWith({});
   await queue.counts();
   await client.admin().deleteGroup("reports", { keepTopic: true });
+  expect(await codesWith({ timeoutMs: 1_000 })).toEqual(ids.map(() => "REQUEST_TIMED_OUT"));
+  await client.admin().deleteTopic("reports");
   expect(await ends).toEqual(["UNKNOWN_JOB", "UNKNOWN_JOB"]);
 });

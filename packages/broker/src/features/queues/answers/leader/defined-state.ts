@@ -9,7 +9,7 @@ import { type QueueDefaults, workerDefaults } from "../../settings/queue-setting
 import { unlessMissingGroup } from "../../storage/refusals.js";
 import { currentState } from "./queue-figures.js";
 
-/** Like `currentState`. Before the queue's group has started, all jobs wait. */
+/** Like `currentState`. Without the queue's group all jobs wait, because the next worker runs them. */
 export async function definedState(
   broker: QueueBroker,
   partition: Partition,

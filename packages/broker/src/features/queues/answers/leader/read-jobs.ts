@@ -16,10 +16,9 @@ import { BatchCursor, type OpenBatch } from "../../../../partitions/batch-cursor
 import type { Isolation, Partition } from "../../../../partitions/partition.js";
 import { within } from "../../../../util/within.js";
 import { hasEnded } from "../../jobs/job-states.js";
-import { QueueWindow } from "../../jobs/queue-window.js";
 import type { QueueBroker } from "../../services.js";
 import { type QueueDefaults, QueueSettings } from "../../settings/queue-settings.js";
-import { caughtUp, isMissingGroup } from "../../storage/refusals.js";
+import { caughtUp } from "../../storage/refusals.js";
 import { withAdoptingQueue } from "./adopting-queue.js";
 import { definedState } from "./defined-state.js";
 import { contentOf } from "./job-content.js";
@@ -51,7 +50,7 @@ export const readJobs: NativeOperation<"readJobs", QueueBroker> = {
 
 /**
  * Reads the jobs of a defined queue on its leader, and resolves when the ends so far are durable.
- * Before the queue's group has started, all jobs wait.
+ * Without the queue's group, all jobs wait.
  */
 export async function readOwnJobs<T>(
   broker: QueueBroker,
@@ -75,20 +74,16 @@ async function readLed(
   request: Request,
 ): Promise<Response> {
   const { groupId, names, places, watched } = request;
-  const state =
+  const { defaults, window } =
     broker.queues.find(groupId, partition)?.leasedState ??
-    (await currentState(broker, groupId, partition).catch((error: unknown) =>
-      ignoreMissingGroup(broker, partition, request, error),
-    ));
-  // A defined queue's group exists a moment before it knows its topic.
-  const window =
-    state?.window ??
-    (groupId === partition.topic ? new QueueWindow(partition.logStartOffset) : undefined);
-  if (state === undefined || window === undefined) {
+    (await (groupId === partition.topic
+      ? definedState(broker, partition)
+      : currentState(broker, groupId, partition)));
+  if (window === undefined) {
     return { named: names.map(() => []), placed: places.map(() => null), ended: watched };
   }
   const queue = broker.queues.find(groupId, partition);
-  const reading = new Reading(broker, { groupId, partition, window }, state.defaults);
+  const reading = new Reading(broker, { groupId, partition, window }, defaults);
   const named: LeaderJob[][] = [];
   for (const wanted of names) {
     named.push(await reading.named(wanted));
@@ -109,24 +104,6 @@ async function readLed(
     offset < partition.logStartOffset ||
     offset >= partition.highWatermark;
   return { named, placed, ended: watched.filter(isOver) };
-}
-
-/** An id that no record has is unknown, whether the queue exists or not. */
-async function ignoreMissingGroup(
-  broker: QueueBroker,
-  partition: Partition,
-  { names, places, watched }: Request,
-  error: unknown,
-): Promise<undefined> {
-  if (!isMissingGroup(error) || places.length + watched.length > 0) {
-    throw error;
-  }
-  for (const { name } of names) {
-    if ((await offsetOfRecordId(broker, partition, name)) >= 0) {
-      throw error;
-    }
-  }
-  return undefined;
 }
 
 /** Resolves to the committed record that has the id within the topic's window; -1 for none. */

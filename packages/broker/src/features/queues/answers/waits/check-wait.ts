@@ -1,10 +1,9 @@
 // Checks once whether a job that a client waits for has ended, and how.
 
-import { mirroredTopics, queueObjects, readOnlyReason } from "@millrace/controller";
+import { mirroredTopics, readOnlyReason } from "@millrace/controller";
 import { jobIdAt, MillraceError, type ResponseOf } from "@millrace/protocol";
 import { assertInvariant } from "@millrace/runtime";
 import { noError } from "../../../../util/wire-error.js";
-import { unlessMissingGroup } from "../../storage/refusals.js";
 import {
   answerForId,
   answerForPlace,
@@ -70,12 +69,7 @@ export async function checkWait(
   if (isOwn && (await countsAsResult(reader, record))) {
     return waitEnd("result", feedResult.value);
   }
-  const answer = await currentAnswer(reader, wait).catch((error: unknown) =>
-    record === null && mayPrecedeGroup(reader) ? unlessMissingGroup(error) : Promise.reject(error),
-  );
-  if (answer === undefined) {
-    return undefined;
-  }
+  const answer = await currentAnswer(reader, wait);
   const recordName = recordNameOf(reader, answer.record);
   wait.jobId = answer.jobId;
   if (answer.delayed !== null) {
@@ -100,10 +94,6 @@ export async function checkWait(
   }
   return end?.end === "done" || end?.end === "unknown" ? unlessCopying(reader, wait, end) : end;
 }
-
-/** A job's sender and its caller may lack the right to create the queue's group. A deleted group does not come. */
-const mayPrecedeGroup = ({ broker, groupId }: QueueReader): boolean =>
-  queueObjects.get(broker.controller.image, groupId)?.isDeleted !== true;
 
 function endOf({ delayed, job, removedAt, result }: FindJobResponse): WaitEnd | undefined {
   if (result !== null) {
