@@ -4,13 +4,16 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Envelope, labelOf } from "@millrace/protocol";
 import { defineQueue } from "millrace";
+import { cpuSeconds } from "../../support/figures/proc.js";
 import { untilPasses } from "../../support/process/until.js";
+import type { Rig } from "../rig/rig.js";
 import { expectCount, inBackground, PATIENCE, type Row } from "./row.js";
 import { storeEnvelopes } from "./stored-schedule.js";
 
 const DAY_MS = 86_400_000;
-/** The time for the followers' indexes, and for the last save of each. */
 const SETTLE_MS = 3_000;
+/** A broker that uses less of a core than this has no work left. */
+const QUIET_SHARE = 0.1;
 const PROBE_MS = 250;
 
 const reminders = defineQueue("reminders", { partitions: 1 });
@@ -48,10 +51,22 @@ function demand(isSo: boolean, problem: string): void {
   }
 }
 
+/** Waits for background work, such as the followers' indexes, which would count as the next step's cost. */
+async function untilQuiet({ cluster }: Rig): Promise<void> {
+  const pids = cluster.urls.map((_, index) => cluster.broker(index).pid);
+  await untilPasses(async () => {
+    const before = cpuSeconds(pids);
+    await sleep(SETTLE_MS);
+    const share = ((cpuSeconds(pids) - before) * 1_000) / SETTLE_MS / pids.length;
+    demand(share < QUIET_SHARE, `each broker still uses ${Math.round(share * 100)} % of a core`);
+  }, PATIENCE);
+}
+
 const delayedJobs = (hasIds: boolean): Row => ({
   limit: 40_000_000,
   store: stored((index) => (hasIds ? labelOf("record", idOf(index)) : undefined)),
-  async fill({ client }, count) {
+  async fill(rig, count) {
+    const { client } = rig;
     const queue = client.queue(reminders);
     const works = async (): Promise<void> => {
       await client.queue(mails).counts();
@@ -63,7 +78,7 @@ const delayedJobs = (hasIds: boolean): Row => ({
       }
     };
     await untilPasses(works, PATIENCE);
-    await sleep(SETTLE_MS);
+    await untilQuiet(rig);
     const list = async (): Promise<void> => {
       const { next } = await queue.jobs({ state: "delayed" });
       const { jobs } = await queue.jobs({ state: "delayed", after: next });
@@ -132,15 +147,15 @@ export const delayedRows: Readonly<Record<string, Row>> = {
   schedules: {
     limit: 1_000_000,
     store: stored(scheduleLabel),
-    async fill({ client }) {
-      const queue = client.queue(reminders);
+    async fill(rig) {
+      const queue = rig.client.queue(reminders);
       const list = async (): Promise<void> => {
         const { next } = await queue.schedules();
         const { schedules } = await queue.schedules({ after: next });
         demand(schedules.length > 0, "the second page is empty");
       };
       await untilPasses(list, PATIENCE);
-      await sleep(SETTLE_MS);
+      await untilQuiet(rig);
       return { list };
     },
   },
