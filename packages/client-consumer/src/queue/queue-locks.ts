@@ -414,6 +414,13 @@ export class QueueLocks {
       return errors;
     } catch (cause) {
       const error = asMillraceError(cause);
+      // Many notes can exceed the size of a request. The client then has sent nothing.
+      if (error.code === "RECORD_LIST_TOO_LARGE" && outcomes.length > 1) {
+        const middle = outcomes.length >> 1;
+        const halves = [outcomes.slice(0, middle), outcomes.slice(middle)];
+        const asked = halves.map((half) => this.#ask(nodeId, half, maxWaitMs, onTransfer));
+        return new Map((await Promise.all(asked)).flatMap((errors) => [...errors]));
+      }
       return new Map(outcomes.map((outcome) => [outcome, error]));
     }
   }

@@ -49,6 +49,29 @@ it("shows a job's progress again at a new leader", () =>
     });
   }));
 
+it("lets failed jobs wait for their retry, if their notes together exceed the size of a request", () =>
+  SimulatedQueue.run({}, async ({ simulation, site }) => {
+    const COUNT = 1_000;
+    const note = "x".repeat(1_000);
+    const queue = clientOf(site).queue(definition);
+    await Promise.all(Array.from({ length: COUNT }, () => queue.add({})));
+    const allBegun = Promise.withResolvers();
+    let runs = 0;
+    const failTogether = async (job) => {
+      job.progress(note);
+      if (++runs === COUNT) {
+        allBegun.resolve();
+      }
+      await allBegun.promise;
+      throw new Error(note);
+    };
+    void queue.work(failTogether, { concurrency: COUNT });
+    await site.until(() => runs >= COUNT);
+    await simulation.sleep(45_000);
+    expect(runs).toBe(COUNT);
+    expect(await queue.counts()).toMatchObject({ retrying: COUNT, running: 0 });
+  }));
+
 it("needs a worker's rights to see or change jobs, and alterConfigs for a limit", () =>
   SimulatedQueue.run({}, async ({ site }) => {
     const { admin } = site;
