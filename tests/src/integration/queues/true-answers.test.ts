@@ -323,3 +323,18 @@ it("waits for results until the queue's topic is deleted, also without its group
   await client.admin().deleteTopic("reports");
   expect(await ends).toEqual(["UNKNOWN_JOB", "UNKNOWN_JOB"]);
 });
+
+it("calls no record a waiting job if an ordinary group has the topic's name", async () => {
+  const { client } = await scene();
+  const place = { topic: "orders", partition: 0, offset: 0 };
+  await client.admin().createTopic("orders", { partitions: 1 });
+  await client.producer().send({ topic: "orders", value: "x" });
+  const { queues } = client.admin();
+  expect(await queues.job("orders", place)).toMatchObject({ state: "waiting" });
+  await using consumer = client.consumer({ group: "orders", topics: "orders" });
+  await consumer.ready();
+  await expect(queues.job("orders", place)).rejects.toMatchObject({
+    code: "GROUP_ID_NOT_FOUND",
+    message: expect.stringContaining("ordinary group"),
+  });
+});

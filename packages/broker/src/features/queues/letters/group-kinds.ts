@@ -1,13 +1,8 @@
 // Tells the letters of queues from those of plain groups.
 
-import { errorFromItem } from "@millrace/client-core";
-import { deadLetterTopicOf, type Letter, type ResponseOf } from "@millrace/protocol";
-import { askNode } from "../answers/job/peer-requests.js";
+import { deadLetterTopicOf, type Letter } from "@millrace/protocol";
+import { type GroupKind, groupKindOf } from "../answers/job/peer-requests.js";
 import type { LetterTopic } from "./letter-topic.js";
-
-type GroupKind = ResponseOf<"listLetters">["letters"][number]["groupKind"];
-
-const NAME_LENGTH_MAX = 255;
 
 export class GroupKinds {
   readonly #topic: LetterTopic;
@@ -20,7 +15,7 @@ export class GroupKinds {
   async lookUp(letters: readonly Letter[]): Promise<void> {
     for (const { group } of letters) {
       if (group !== null && !this.#kinds.has(group)) {
-        this.#kinds.set(group, await this.#ask(group));
+        this.#kinds.set(group, await groupKindOf(this.#topic.broker, group));
       }
     }
   }
@@ -37,20 +32,5 @@ export class GroupKinds {
 
   #hasNamesOfQueue({ group, origin }: Letter): boolean {
     return group === origin?.topic && this.#topic.image.name === deadLetterTopicOf(group);
-  }
-
-  async #ask(groupId: string): Promise<GroupKind> {
-    const { broker } = this.#topic;
-    if (groupId === "" || groupId.length > NAME_LENGTH_MAX) {
-      return "gone";
-    }
-    const coordinator = await broker.groups.locate(groupId);
-    const request = { groupIds: [groupId] };
-    const [group] = (await askNode(broker, coordinator, "consumerGroupDescribe", request)).groups;
-    const error = group?.errorCode ? errorFromItem(group) : undefined;
-    if (error !== undefined && !/^GROUP_ID_NOT_FOUND$|^INVALID_/.test(error.code)) {
-      throw error;
-    }
-    return error ? "gone" : group?.type === "share" ? "queue" : "group";
   }
 }
