@@ -14,7 +14,7 @@ import {
 } from "@millrace/protocol";
 import { decodeUtf8 } from "@millrace/runtime";
 import { inParallel } from "../../../partitions/in-parallel.js";
-import { offsetAt } from "../answers/job/peer-requests.js";
+import { offsetAt } from "../answers/peers/peer-requests.js";
 import type { LetterTopic, StoredLetter } from "./letter-topic.js";
 import { requestHeader } from "./named-job.js";
 import { PeerLog } from "./peer-log.js";

@@ -1,7 +1,7 @@
 // Tells the letters of queues from those of plain groups.
 
 import { deadLetterTopicOf, type Letter } from "@millrace/protocol";
-import { type GroupKind, groupKindOf } from "../answers/job/peer-requests.js";
+import { type GroupKind, groupKindOf } from "../answers/peers/group-kind.js";
 import type { LetterTopic } from "./letter-topic.js";
 
 export class GroupKinds {

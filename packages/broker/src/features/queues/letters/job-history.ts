@@ -17,8 +17,8 @@ import {
 } from "@millrace/protocol";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import { headerText } from "../../../util/header-text.js";
-import { askNode, delayLogTopic, leaderOf } from "../answers/job/peer-requests.js";
 import type { QueueReader } from "../answers/job/queue-reader.js";
+import { askNode, delayLogTopic, leaderOf } from "../answers/peers/peer-requests.js";
 import { countDelayed } from "../requests/jobs/sweep-jobs.js";
 import { PeerLog } from "./peer-log.js";
 

@@ -27,7 +27,7 @@ import type { Steps } from "../../../requests/caller.js";
 import type { Call } from "../../../requests/operation.js";
 import { cut } from "../../../util/cut.js";
 import { marksOf } from "../answers/job/open-letters.js";
-import { askNode } from "../answers/job/peer-requests.js";
+import { askNode } from "../answers/peers/peer-requests.js";
 import type { QueueBroker } from "../services.js";
 import { type FoundRecord, PeerLog } from "./peer-log.js";
 

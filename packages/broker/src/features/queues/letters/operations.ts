@@ -14,7 +14,7 @@ import type { Call } from "../../../requests/operation.js";
 import { mapSliced } from "../../../requests/slices.js";
 import { KeyedSemaphore } from "../../../util/keyed-semaphore.js";
 import { itemError, noError } from "../../../util/wire-error.js";
-import { catchUp } from "../answers/job/peer-requests.js";
+import { catchUp } from "../answers/peers/peer-requests.js";
 import type { QueueBroker } from "../services.js";
 import { GroupKinds } from "./group-kinds.js";
 import { LetterPage } from "./letter-page.js";

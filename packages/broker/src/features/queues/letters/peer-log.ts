@@ -12,7 +12,7 @@ import {
   readBatch,
 } from "@millrace/protocol";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
-import { askNode, exchangeWith, leaderOf } from "../answers/job/peer-requests.js";
+import { askNode, exchangeWith, leaderOf } from "../answers/peers/peer-requests.js";
 import type { QueueBroker } from "../services.js";
 
 const READ_BYTES_MAX = 1024 * 1024;

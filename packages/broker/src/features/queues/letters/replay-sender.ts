@@ -14,7 +14,7 @@ import {
 } from "@millrace/protocol";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import type { Call } from "../../../requests/operation.js";
-import { askNode, leaderOf } from "../answers/job/peer-requests.js";
+import { askNode, leaderOf } from "../answers/peers/peer-requests.js";
 import type { QueueBroker } from "../services.js";
 import { hasKeyIndex } from "./audience.js";
 import type { EarlierAttempt } from "./earlier-attempt.js";

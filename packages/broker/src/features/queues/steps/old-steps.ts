@@ -26,7 +26,7 @@ import { deletionTime, SharedRun } from "@millrace/runtime";
 import type { StepHolds } from "../../../extensions.js";
 import type { Partition } from "../../../partitions/partition.js";
 import { ClusterRequests, demandSuccess } from "../../cluster-requests.js";
-import { askNode } from "../answers/job/peer-requests.js";
+import { askNode } from "../answers/peers/peer-requests.js";
 import { PeerLog } from "../letters/peer-log.js";
 import type { QueueBroker } from "../services.js";
 import {

@@ -13,6 +13,7 @@ import {
   partitionForKey,
   type ResponseOf,
 } from "@millrace/protocol";
+import { askNode, delayLogTopic, leaderOf } from "../peers/peer-requests.js";
 import {
   type FoundJob,
   hasFailed,
@@ -22,7 +23,6 @@ import {
   type RecordPlace,
   rightfulJobs,
 } from "./job-rules.js";
-import { askNode, delayLogTopic, leaderOf } from "./peer-requests.js";
 import type { QueueReader } from "./queue-reader.js";
 
 type Scheduled = ResponseOf<"findScheduled"> & { readonly schedulePartition: number };

@@ -14,7 +14,7 @@ import type { NativeOperation } from "../../../../handlers/base/handler.js";
 import { topicResource } from "../../../../requests/authorization.js";
 import { within } from "../../../../util/within.js";
 import type { QueueBroker } from "../../services.js";
-import { askNode, catchUp, demandTopic, leaderOf } from "./peer-requests.js";
+import { askNode, catchUp, demandTopic, leaderOf } from "../peers/peer-requests.js";
 import type { QueueReader } from "./queue-reader.js";
 import type { JobLetter } from "./side-records.js";
 

@@ -7,8 +7,8 @@ import { READ_JOBS_MAX } from "@millrace/protocol";
 import { groupResource, topicResource } from "../../../../requests/authorization.js";
 import type { Access } from "../../../../security/access.js";
 import type { QueueBroker } from "../../services.js";
+import { askNode, demandTopic, leaderOf } from "../peers/peer-requests.js";
 import type { FoundJob } from "./job-rules.js";
-import { askNode, demandTopic, leaderOf } from "./peer-requests.js";
 
 type Request = RequestOf<"readJobs">;
 type Response = ResponseOf<"readJobs">;

@@ -27,8 +27,8 @@ import {
 } from "@millrace/protocol";
 import { jobName, mayHaveName } from "../leader/named-records.js";
 import type { LeaderJob } from "../leader/read-jobs.js";
+import { askNode, leaderOf } from "../peers/peer-requests.js";
 import { FAILED, type RecordPlace } from "./job-rules.js";
-import { askNode, leaderOf } from "./peer-requests.js";
 import type { QueueReader } from "./queue-reader.js";
 
 type Searched = NonNullable<ResponseOf<"searchRecords">["record"]>;

@@ -8,7 +8,7 @@ import { QueueWindow } from "../../jobs/queue-window.js";
 import type { QueueBroker } from "../../services.js";
 import { type QueueDefaults, workerDefaults } from "../../settings/queue-settings.js";
 import { unlessMissingGroup } from "../../storage/refusals.js";
-import { groupKindOf } from "../job/peer-requests.js";
+import { groupKindOf } from "../peers/group-kind.js";
 import { currentState } from "./queue-figures.js";
 
 /**

@@ -11,9 +11,9 @@ import {
   type FindJobResponse,
 } from "../job/job-answer.js";
 import { DONE, FAILED, type RecordPlace } from "../job/job-rules.js";
-import { catchUp, delayLogTopic } from "../job/peer-requests.js";
 import type { QueueReader } from "../job/queue-reader.js";
 import { resultsTopic } from "../job/side-records.js";
+import { catchUp, delayLogTopic } from "../peers/peer-requests.js";
 import type { FeedResult } from "./result-feed.js";
 
 export type WaitEnd = Omit<ResponseOf<"awaitJobs">["ended"][number], "waitId">;

@@ -16,8 +16,8 @@ import { asWriter } from "../../../scheduling/shared.js";
 import { adoptResult } from "../../answers/job/job-answer.js";
 import { type FoundJob, isUnfinished, lastOfEachPartition } from "../../answers/job/job-rules.js";
 import { type DelayedJob, jobsOfId } from "../../answers/job/jobs-of-id.js";
-import { askNode, delayLogTopic, leaderOf } from "../../answers/job/peer-requests.js";
 import type { QueueReader } from "../../answers/job/queue-reader.js";
+import { askNode, delayLogTopic, leaderOf } from "../../answers/peers/peer-requests.js";
 import type { QueueBroker } from "../../services.js";
 import { demandOwn } from "./leader-operations.js";
 

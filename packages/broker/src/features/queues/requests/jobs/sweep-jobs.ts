@@ -14,14 +14,14 @@ import { Budget } from "@millrace/runtime";
 import type { Access } from "../../../../security/access.js";
 import { itemError, noError } from "../../../../util/wire-error.js";
 import { asWriter } from "../../../scheduling/shared.js";
+import type { QueueFigures } from "../../answers/leader/queue-figures.js";
 import {
   askNode,
   delayLogTopic,
   demandTopic,
   leaderOf,
   offsetAt,
-} from "../../answers/job/peer-requests.js";
-import type { QueueFigures } from "../../answers/leader/queue-figures.js";
+} from "../../answers/peers/peer-requests.js";
 import type { QueueBroker } from "../../services.js";
 import { changeDelayed, DELIVERY_POLL_INTERVAL_MS, type Tally } from "./change-job.js";
 import { demandOwn } from "./leader-operations.js";

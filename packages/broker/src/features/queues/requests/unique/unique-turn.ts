@@ -19,8 +19,8 @@ import {
   type SchedulingBroker,
   type SentJob,
 } from "../../../scheduling/shared.js";
-import { askNode, delayLogTopic } from "../../answers/job/peer-requests.js";
 import type { QueueReader } from "../../answers/job/queue-reader.js";
+import { askNode, delayLogTopic } from "../../answers/peers/peer-requests.js";
 import type { QueueBroker } from "../../services.js";
 import type { Holder } from "./holder.js";
 import { batchesOf, type JobBatch } from "./job-batches.js";

@@ -6,7 +6,6 @@ import type { TopicImage } from "@millrace/controller";
 import { visibleTopic } from "@millrace/controller";
 import {
   type ApiName,
-  GROUP_ID_LENGTH_MAX,
   isMillraceError,
   MillraceError,
   type NodeId,
@@ -47,23 +46,6 @@ export async function askNode<Name extends ApiName>(
   ...parameters: Parameters<typeof exchangeWith<Name>>
 ): Promise<ResponseOf<Name>> {
   return (await exchangeWith(...parameters)).body;
-}
-
-export type GroupKind = ResponseOf<"listLetters">["letters"][number]["groupKind"];
-
-/** Asks the group's coordinator whether it is a queue, an ordinary group, or gone. */
-export async function groupKindOf(broker: QueueBroker, groupId: string): Promise<GroupKind> {
-  if (groupId === "" || groupId.length > GROUP_ID_LENGTH_MAX) {
-    return "gone";
-  }
-  const coordinator = await broker.groups.locate(groupId);
-  const request = { groupIds: [groupId] };
-  const [group] = (await askNode(broker, coordinator, "consumerGroupDescribe", request)).groups;
-  const error = group?.errorCode ? errorFromItem(group) : undefined;
-  if (error !== undefined && !/^GROUP_ID_NOT_FOUND$|^INVALID_/.test(error.code)) {
-    throw error;
-  }
-  return error ? "gone" : group?.type === "share" ? "queue" : "group";
 }
 
 /** @throws MillraceError `LEADER_NOT_AVAILABLE` */
