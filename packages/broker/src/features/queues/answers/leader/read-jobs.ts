@@ -18,7 +18,7 @@ import { within } from "../../../../util/within.js";
 import { hasEnded } from "../../jobs/job-states.js";
 import type { QueueBroker } from "../../services.js";
 import { type QueueDefaults, QueueSettings } from "../../settings/queue-settings.js";
-import { caughtUp } from "../../storage/refusals.js";
+import { caughtUp, isMissingGroup } from "../../storage/refusals.js";
 import { withAdoptingQueue } from "./adopting-queue.js";
 import { definedState } from "./defined-state.js";
 import { contentOf } from "./job-content.js";
@@ -74,14 +74,17 @@ async function readLed(
   request: Request,
 ): Promise<Response> {
   const { groupId, names, places, watched } = request;
-  const { defaults, window } =
+  const state =
     broker.queues.find(groupId, partition)?.leasedState ??
     (await (groupId === partition.topic
       ? definedState(broker, partition)
-      : currentState(broker, groupId, partition)));
-  if (window === undefined) {
+      : currentState(broker, groupId, partition).catch((error: unknown) =>
+          ignoreMissingGroup(broker, partition, request, error),
+        )));
+  if (state?.window === undefined) {
     return { named: names.map(() => []), placed: places.map(() => null), ended: watched };
   }
+  const { defaults, window } = state;
   const queue = broker.queues.find(groupId, partition);
   const reading = new Reading(broker, { groupId, partition, window }, defaults);
   const named: LeaderJob[][] = [];
@@ -104,6 +107,24 @@ async function readLed(
     offset < partition.logStartOffset ||
     offset >= partition.highWatermark;
   return { named, placed, ended: watched.filter(isOver) };
+}
+
+/** An id that no record has is unknown, whether the queue exists or not. */
+async function ignoreMissingGroup(
+  broker: QueueBroker,
+  partition: Partition,
+  { names, places, watched }: Request,
+  error: unknown,
+): Promise<undefined> {
+  if (!isMissingGroup(error) || places.length + watched.length > 0) {
+    throw error;
+  }
+  for (const { name } of names) {
+    if ((await offsetOfRecordId(broker, partition, name)) >= 0) {
+      throw error;
+    }
+  }
+  return undefined;
 }
 
 /** Resolves to the committed record that has the id within the topic's window; -1 for none. */
