@@ -338,3 +338,19 @@ it("calls no record a waiting job if an ordinary group has the topic's name", as
     message: expect.stringContaining("ordinary group"),
   });
 });
+
+it("gives a stored result after the queue's group was deleted, and ends no other wait", async () => {
+  const { broker, client, queue } = await scene({ result: json() });
+  const other = broker.client();
+  void other.queue(defineQueue("reports", { result: json() })).work(({ data }) => data * 10);
+  const done = await queue.add(1);
+  expect(await queue.result(done.jobId)).toBe(10);
+  await other.close();
+  const waiting = await queue.add(2);
+  await queue.counts();
+  await client.admin().deleteGroup("reports", { keepTopic: true });
+  const outcomeOf = ({ jobId }) =>
+    queue.result(jobId, { timeoutMs: 1_000 }).catch(({ code }) => code);
+  expect(await Promise.all([done, waiting].map(outcomeOf))).toEqual([10, "REQUEST_TIMED_OUT"]);
+  expect(await queue.job(done.jobId)).toMatchObject({ state: "waiting" });
+});

@@ -3,8 +3,9 @@
 import type { Partition } from "../../../../partitions/partition.js";
 import type { QueueBroker } from "../../services.js";
 import { QueueStore } from "../../storage/queue-store.js";
+import { unlessMissingGroup } from "../../storage/refusals.js";
 
-/** Runs the work while the queue is open. One that is new or was reset stays closed, as it has delivered nothing. */
+/** Runs the work while the queue is open. One that is new, reset or without its group stays closed, as it has delivered nothing. */
 export async function withAdoptingQueue<Result>(
   broker: QueueBroker,
   groupId: string,
@@ -12,7 +13,10 @@ export async function withAdoptingQueue<Result>(
   work: () => Promise<Result>,
 ): Promise<Result> {
   const isOpen = broker.queues.find(groupId, partition)?.window !== undefined;
-  if (isOpen || (await new QueueStore(broker, groupId, partition).read()).formerLeaderEpoch < 0) {
+  const stored = isOpen
+    ? undefined
+    : await new QueueStore(broker, groupId, partition).read().catch(unlessMissingGroup);
+  if (stored === undefined || stored.formerLeaderEpoch < 0) {
     return await work();
   }
   return await broker.queues.withHolder(groupId, async (holder) => {
