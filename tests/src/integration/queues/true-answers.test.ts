@@ -247,32 +247,38 @@ it("gives a new queue one partition, whatever the broker's default is", () =>
     { broker: { "num.partitions": "3" } },
   ));
 
-describe("a caller that may not create the queue's group waits for a result", () => {
-  const rule = (principal, operation, resourceType, name = "") => ({
-    effect: "allow",
-    patternType: name === "" ? "literal" : "prefixed",
-    principal,
-    operation,
-    resourceType,
-    name,
-  });
-  const reports = defineQueue("reports", { result: json() });
+const rule = (principal, operation, resourceType, name = "") => ({
+  effect: "allow",
+  patternType: name === "" ? "literal" : "prefixed",
+  principal,
+  operation,
+  resourceType,
+  name,
+});
+const reports = defineQueue("reports", { result: json() });
 
+/** Lets the client use the topic, but not create its group. Resolves to a client that may do anything. */
+async function restrictToTopic(broker, client) {
+  const auth = { username: "root", password: "the superuser's password" };
+  await client.admin().users.create(auth.username, auth.password);
+  await client
+    .admin()
+    .acls.add([
+      rule("root", "all", "everything"),
+      rule("ANONYMOUS", "all", "topic", "reports"),
+      rule("ANONYMOUS", "describe", "group", "reports"),
+    ]);
+  const root = broker.client({ auth });
+  await root.admin().acls.enforce();
+  return root;
+}
+
+describe("a caller that may not create the queue's group waits for a result", () => {
   async function resultsAfter(prepare) {
     const { broker, client } = await scene();
-    const auth = { username: "root", password: "the superuser's password" };
     await client.admin().createTopic("reports");
     await prepare(broker.client());
-    await client.admin().users.create(auth.username, auth.password);
-    await client
-      .admin()
-      .acls.add([
-        rule("root", "all", "everything"),
-        rule("ANONYMOUS", "all", "topic", "reports"),
-        rule("ANONYMOUS", "describe", "group", "reports"),
-      ]);
-    const root = broker.client({ auth });
-    await root.admin().acls.enforce();
+    const root = await restrictToTopic(broker, client);
     const queue = client.queue(reports);
     const added = [{}, { id: "own" }, { delayMs: 100 }].map((how, at) => queue.add(at + 1, how));
     const ids = (await Promise.all(added)).map(({ jobId }) => jobId);
@@ -353,4 +359,49 @@ it("gives a stored result after the queue's group was deleted, and ends no other
     queue.result(jobId, { timeoutMs: 1_000 }).catch(({ code }) => code);
   expect(await Promise.all([done, waiting].map(outcomeOf))).toEqual([10, "REQUEST_TIMED_OUT"]);
   expect(await queue.job(done.jobId)).toMatchObject({ state: "waiting" });
+});
+
+describe("while an ordinary group has a queue's name, a sender that may not create groups", () => {
+  async function occupiedQueue() {
+    const { broker, client } = await scene();
+    await client.admin().createTopic("reports", { partitions: 1 });
+    const root = await restrictToTopic(broker, client);
+    await root.consumer({ group: "reports", topics: "reports" }).ready();
+    return client.queue(reports);
+  }
+
+  it("adds unique jobs, and learns of duplicates", async () => {
+    const queue = await occupiedQueue();
+    await queue.add(1, { id: "taken", unique: true });
+    const added = await Promise.all(
+      ["a", "taken", "b"].map((id) => queue.add(1, { id, unique: true })),
+    );
+    expect(added.map(({ duplicate }) => duplicate)).toEqual([false, true, false]);
+  });
+
+  it("finds and removes its delayed jobs", async () => {
+    const queue = await occupiedQueue();
+    await queue.add(1, { id: "later", delayMs: "1h" });
+    expect(await queue.job("never-added")).toMatchObject({ state: "unknown" });
+    expect(await queue.job("later")).toMatchObject({ state: "delayed" });
+    expect(await queue.remove("later")).toBe(true);
+  });
+
+  it("gets its delayed jobs delivered beside a unique schedule", async () => {
+    const queue = await occupiedQueue();
+    const waitingIds = async () =>
+      (await queue.jobs({ state: "waiting" })).jobs.map(({ jobId }) => jobId);
+    await queue.schedule("tick", { everyMs: 1_000, unique: true }, 0);
+    await expect.poll(waitingIds, { timeout: 10_000 }).toHaveLength(1);
+    await queue.add(1, { id: "later", delayMs: 1_500 });
+    await expect.poll(waitingIds, { timeout: 10_000 }).toContain("later");
+  });
+
+  it("is told why a result cannot come", async () => {
+    const queue = await occupiedQueue();
+    await expect(queue.result((await queue.add(1)).jobId)).rejects.toMatchObject({
+      code: "UNKNOWN_JOB",
+      message: expect.stringContaining("ordinary group"),
+    });
+  });
 });

@@ -218,7 +218,7 @@ function countUnreadGaps(
     .catch(() => ({ gaps: 0, unread: offsets.length }));
 }
 
-interface QueueState {
+export interface QueueState {
   readonly defaults: QueueDefaults;
   /** Undefined if the queue does not read the topic. */
   readonly window: QueueWindow<QueueHolder> | undefined;

@@ -5,6 +5,7 @@ import {
   contentChecksum,
   countsFor,
   LISTED_JOBS_MAX,
+  MillraceError,
   RECORD_COPY_HEADER,
   replayGroupIn,
   replayOriginIn,
@@ -19,11 +20,12 @@ import { hasEnded } from "../../jobs/job-states.js";
 import type { QueueBroker } from "../../services.js";
 import { type QueueDefaults, QueueSettings } from "../../settings/queue-settings.js";
 import { caughtUp, isMissingGroup } from "../../storage/refusals.js";
+import { groupKindOf } from "../peers/group-kind.js";
 import { withAdoptingQueue } from "./adopting-queue.js";
 import { definedState } from "./defined-state.js";
 import { contentOf } from "./job-content.js";
 import { hasHeader, jobName, offsetsOfAny } from "./named-records.js";
-import { currentState } from "./queue-figures.js";
+import { currentState, type QueueState } from "./queue-figures.js";
 import { DONE, inState, jobOf, type QueueView, startOfWindow, statusOf } from "./queue-jobs.js";
 
 type Request = RequestOf<"readJobs">;
@@ -76,11 +78,9 @@ async function readLed(
   const { groupId, names, places, watched } = request;
   const state =
     broker.queues.find(groupId, partition)?.leasedState ??
-    (await (groupId === partition.topic
-      ? definedState(broker, partition)
-      : currentState(broker, groupId, partition).catch((error: unknown) =>
-          ignoreMissingGroup(broker, partition, request, error),
-        )));
+    (await stateOf(broker, groupId, partition).catch((error: unknown) =>
+      ignoreMissingGroup(broker, partition, request, error),
+    ));
   if (state?.window === undefined) {
     return { named: names.map(() => []), placed: places.map(() => null), ended: watched };
   }
@@ -107,6 +107,23 @@ async function readLed(
     offset < partition.logStartOffset ||
     offset >= partition.highWatermark;
   return { named, placed, ended: watched.filter(isOver) };
+}
+
+/** @throws MillraceError `GROUP_ID_NOT_FOUND` also if an ordinary group has a defined queue's name, so no worker can come */
+async function stateOf(
+  broker: QueueBroker,
+  groupId: string,
+  partition: Partition,
+): Promise<Pick<QueueState, "defaults" | "window">> {
+  if (groupId !== partition.topic) {
+    return await currentState(broker, groupId, partition);
+  }
+  const state = await definedState(broker, partition);
+  if (!state.hasGroup && (await groupKindOf(broker, groupId)) === "group") {
+    const message = `${groupId} is an ordinary group, and only a queue has jobs`;
+    throw new MillraceError("GROUP_ID_NOT_FOUND", message);
+  }
+  return state;
 }
 
 /** An id that no record has is unknown, whether the queue exists or not. */
