@@ -38,8 +38,24 @@ export async function checkReplicas(site: Site, topic: string): Promise<void> {
   }
 }
 
-/** Compares a topic without writers with its copy. */
-export async function checkCopy(source: Site, copy: Site, topic: string): Promise<void> {
-  const found = difference(await copy.read(topic), await source.read(topic));
+/**
+ * Compares a topic without writers with its copy.
+ * @param trimmedTo The offset of an operator's trim of partition 0. If it missed an immediate
+ *   promotion, the new source still has the records, and its copy rightly lacks them.
+ */
+export async function checkCopy(
+  source: Site,
+  copy: Site,
+  topic: string,
+  trimmedTo = 0,
+): Promise<void> {
+  const [copied, original] = [await copy.read(topic), await source.read(topic)];
+  const isTrimmed = (line: string): boolean => isBefore(line, trimmedTo);
+  const expected = copied.some(isTrimmed) ? original : original.filter((it) => !isTrimmed(it));
+  const found = difference(copied, expected);
   demandSoon("A mirror equals its source", found === "", `${topic} of ${copy.name}: ${found}`);
 }
+
+/** Whether the line is that of a record of partition 0 before the offset. */
+export const isBefore = (line: string, offset: number): boolean =>
+  Number(/^0@(\d+)/.exec(line)?.[1]) < offset;

@@ -5,6 +5,7 @@ import { isMillraceError } from "@millrace/protocol";
 import { cutLink, type Site } from "../site.js";
 import { COUNTS } from "./applications/counts.js";
 import { readTopic } from "./audit.js";
+import { isBefore } from "./cluster-checks.js";
 import { MIRROR } from "./clusters.js";
 import { demand, demandSoon, difference, type Fork } from "./guarantees.js";
 import { openShop } from "./region-steps.js";
@@ -130,10 +131,11 @@ async function switchOver(world: World, fork: Fork): Promise<void> {
     const arrived = new Set(await next.readWhole(topic));
     // A promotion can undo a trim on one side. Those records had arrived, and were deleted.
     const trimmedTo = topic === EVENTS ? await startAt(next) : 0;
-    const isTrimmed = (line: string): boolean => Number(/^0@(\d+)/.exec(line)?.[1]) < trimmedTo;
     stranded.set(
       topic,
-      (await old.readWhole(topic)).filter((line) => !arrived.has(line) && !isTrimmed(line)),
+      (await old.readWhole(topic)).filter(
+        (line) => !arrived.has(line) && !isBefore(line, trimmedTo),
+      ),
     );
   }
   clusters.standby = old;

@@ -228,7 +228,8 @@ export class World {
     await checkCopy(active, restored, EVENTS);
     restored.retire();
     for (const topic of this.topics) {
-      await checker.eventually(() => checkCopy(active, standby, topic));
+      const trimmedTo = topic === EVENTS ? checker.history(topic).starts.get(0) : 0;
+      await checker.eventually(() => checkCopy(active, standby, topic, trimmedTo));
     }
     // A result that is repeated comes after the first.
     for (const application of this.applications) {
