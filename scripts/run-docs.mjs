@@ -171,6 +171,10 @@ class Reader {
       : this.#shell.run(command);
   }
 
+  checkRunning() {
+    this.#shell.checkRunning();
+  }
+
   leave() {
     return this.#shell.interruptAll();
   }
@@ -219,6 +223,7 @@ async function read(pages, folder, clone) {
       await readPage(reader, page, log);
     }
     await reader.checkTypes();
+    reader.checkRunning();
     return true;
   } catch (error) {
     log(`FAILED  ${error.message}`);

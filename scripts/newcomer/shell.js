@@ -61,6 +61,15 @@ export class Shell {
     return started.output();
   }
 
+  /** @throws with its output if a program that should run until Ctrl-C has failed */
+  checkRunning() {
+    const failed = this.#running.find(({ child }) => child.exitCode > 0);
+    if (failed !== undefined) {
+      const { exitCode, spawnargs } = failed.child;
+      throw new Error(`${spawnargs.at(-1)} ended with ${exitCode}:\n${failed.output()}`);
+    }
+  }
+
   /** Ctrl-C, or another signal, for all that runs, the last first. */
   async interruptAll(signal = "SIGINT") {
     for (const { child, ended } of this.#running.splice(0).reverse()) {

@@ -227,8 +227,9 @@ export class World {
     const restored = await clusters.restore(await clusters.backUp(), EVENTS);
     await checkCopy(active, restored, EVENTS);
     restored.retire();
+    const mayUndoTrim = this.plan.steps.some((step) => step.startsWith("promote --now"));
     for (const topic of this.topics) {
-      const trimmedTo = topic === EVENTS ? checker.history(topic).starts.get(0) : 0;
+      const trimmedTo = mayUndoTrim && topic === EVENTS ? checker.history(topic).starts.get(0) : 0;
       await checker.eventually(() => checkCopy(active, standby, topic, trimmedTo));
     }
     // A result that is repeated comes after the first.
