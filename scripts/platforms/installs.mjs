@@ -1,8 +1,9 @@
 // npm run verify -- installs [MANAGER...] [WAY...]
 //
 // Installs Millrace in each way with each package manager, into a folder with a space. The README's
-// hello.mjs must then run, or the failure must name a way that works. No install may ask a registry
-// for one of Millrace's names. The SDK alone, which is a bundle, also runs the releases' programs.
+// programs must then run, or the failure must name a way that works. No install may ask a registry
+// for one of Millrace's names. The SDK alone gets its broker from a global install. As it is a bundle,
+// it also runs the releases' programs.
 // A run that includes the git URL packs the last commit in a fresh clone. Others pack the working tree.
 
 import assert from "node:assert/strict";
@@ -12,13 +13,13 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { createTestBroker } from "@millrace/testing";
 import { recordedFiles } from "../../tests/dist/integration/releases/checkout.js";
 import {
   expectedOutput,
   runFrozenProgram,
 } from "../../tests/dist/integration/releases/frozen-program.js";
 import { freePort } from "../../tests/dist/support/process/ports.js";
+import { stepsOf } from "../newcomer/document.js";
 import { isServing } from "../newcomer/is-serving.js";
 import { Shell } from "../newcomer/shell.js";
 import { packInto, root } from "../packing.js";
@@ -82,8 +83,8 @@ const clone = join(work, "Zoë clone");
 const gitPort = await freePort();
 const gitServer = new Shell(work, {});
 const gitUrl = `git://127.0.0.1:${gitPort}/millrace.git#${outputOf("git", ["rev-parse", "HEAD"])}`;
-const [, hello] = /`hello\.mjs`.*?```js\n(.*?)```/s.exec(
-  readFileSync(join(root, "README.md"), "utf8"),
+const programs = stepsOf(readFileSync(join(root, "README.md"), "utf8")).filter(
+  ({ kind }) => kind === "file",
 );
 const realRegistry = outputOf(...npmCommand("config", "get", "registry")).replace(/\/$/, "");
 
@@ -145,39 +146,55 @@ async function runRecordedPrograms(project) {
   }
 }
 
-/** Installs, and runs hello.mjs against the installed broker. @param {string} name @param {string} way */
-async function sayHello(name, way) {
+/**
+ * Starts a broker, and runs the README's programs against it.
+ * @param {Shell} shell @param {string} node @param {string} millrace the commands of this install
+ */
+async function followReadme(shell, node, millrace) {
+  const port = await freePort();
+  for (const { name, text } of programs) {
+    writeFileSync(join(shell.folder, name), text.replace(":9092", `:${port}`));
+  }
+  await shell.start(`${millrace} start --port ${port}`, () => isServing(port));
+  assert.match(await shell.run(`${node} hello.mjs`), /^0 hello$/m);
+  await shell.start(`${node} mailer.mjs`, (output) => output.includes("mailing ada@example.com"));
+  const order = `echo "one coffee" | ${millrace} produce orders --bootstrap ws://127.0.0.1:${port}`;
+  let hasOrdered = false;
+  await shell.start(`${node} billing.mjs`, async (output) => {
+    if (!hasOrdered && output.includes("waiting for orders")) {
+      hasOrdered = true;
+      await shell.run(order);
+    }
+    return output.includes("charging for one coffee");
+  });
+  shell.checkRunning();
+}
+
+/** @param {string} name @param {string} way */
+async function installAndRun(name, way) {
   const { command, linker } = managers[name];
   const shell = projectFor(name, way);
   await shell.run(`${command} add ${ways[way]}`);
   const node = linker === "pnp" ? "yarn node" : "node";
-  const millrace = command === "npm" ? "npx --no-install millrace" : `${command} millrace`;
-  const port = await freePort();
-  const ownBroker = way === "sdk" ? await createTestBroker() : undefined;
-  try {
-    const url = ownBroker?.url ?? `ws://127.0.0.1:${port}`;
-    writeFileSync(join(shell.folder, "hello.mjs"), hello.replace("ws://127.0.0.1:9092", url));
-    await shell.run(`${node} --eval 'import("millrace")'`);
-    if (ownBroker === undefined) {
-      await shell.start(`${millrace} start --port ${port}`, () => isServing(port));
-    }
-    assert.match(await shell.run(`${node} hello.mjs`), /^0 hello$/m);
-    if (name === "npm" && way === "sdk") {
-      await runRecordedPrograms(shell.folder);
-    }
-  } finally {
-    await shell.interruptAll();
-    await ownBroker?.close();
+  await shell.run(`${node} --eval 'import("millrace")'`);
+  let millrace = command === "npm" ? "npx --no-install millrace" : `${command} millrace`;
+  if (way === "sdk") {
+    await shell.run(`npm install --global --registry ${registry} ${ways["all-in-one"]}`);
+    millrace = '"$npm_config_prefix/bin/millrace"';
+  }
+  await followReadme(shell, node, millrace).finally(() => shell.interruptAll());
+  if (name === "npm" && way === "sdk") {
+    await runRecordedPrograms(shell.folder);
   }
 }
 
 /** Prints one cell of the table. @param {string} name @param {string} way */
 async function check(name, way) {
   const refusal = managers[name].refusals?.[way];
-  const failure = await sayHello(name, way).catch((error) => error.message);
+  const failure = await installAndRun(name, way).catch((error) => error.message);
   const advice = failure?.split("\n").findLast((line) => refusal?.test(line));
   const asked = forbidden.splice(0);
-  let verdict = advice === undefined ? "0 hello" : `refused: ${advice.trim()}`;
+  let verdict = advice === undefined ? "the README's programs ran" : `refused: ${advice.trim()}`;
   if (asked.length > 0 || (failure !== undefined && advice === undefined)) {
     verdict = `FAILED: ${asked.length > 0 ? `it asked for ${asked[0]}` : failure.slice(-1_500)}`;
     process.exitCode = 1;
