@@ -3,6 +3,7 @@
 
 import type { ClusterMetadata } from "@millrace/controller";
 import { readBarrier } from "@millrace/controller";
+import { MillraceError } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
 import { SharedRun } from "@millrace/runtime";
 import { within } from "../util/within.js";
@@ -33,5 +34,18 @@ export class FreshMetadata {
   /** As {@link whenCurrent}. Resolves to false if the controller has not responded. */
   confirm(): Promise<boolean> {
     return this.#barrier.run();
+  }
+
+  /**
+   * Resolves when the image has a topic, or when the topic is known not to exist.
+   * @throws MillraceError `LEADER_NOT_AVAILABLE`, which clients retry, if neither is true in time
+   */
+  async resolveTopic(isMissing: () => boolean): Promise<void> {
+    if (isMissing() && !(await this.confirm()) && isMissing()) {
+      throw new MillraceError(
+        "LEADER_NOT_AVAILABLE",
+        "this broker does not know the topic, and the controller has not said whether it exists",
+      );
+    }
   }
 }

@@ -2,15 +2,20 @@
 
 import { MillraceError } from "@millrace/protocol";
 import type { Needs } from "../broker-services.js";
+import type { Resource } from "../security/access.js";
 import type { Exchange } from "./exchange.js";
 import { type Call, createCall, type Operation } from "./operation.js";
 import { throttled } from "./throttled.js";
 
-export type PipelineServices = Needs<"audit" | "callers" | "controller" | "quotas" | "runtime">;
+export type PipelineServices = Needs<
+  "audit" | "callers" | "controller" | "freshMetadata" | "quotas" | "runtime"
+>;
+
+const NO_RESOURCES: readonly Resource[] = [];
 
 /**
- * Serves a request. Unless a quota applies, the handler runs synchronously up to its first wait,
- * and a handler that does not wait yields its reply without a promise.
+ * Serves a request. Unless a quota applies or its topic's id is unknown, the handler runs
+ * synchronously up to its first wait, and one that does not wait yields its reply without a promise.
  * @throws MillraceError (also as a rejection) the error to answer with, unless `exchange.refuse`
  *   converts it
  */
@@ -119,16 +124,31 @@ function reply<Request, Response, Reply, Context extends Call, Services extends 
 
 function authorized<Request, Response, Context extends Call, Services extends PipelineServices>(
   broker: Services,
-  { authorize, handle }: Operation<Request, Response, Context, Services>,
-  { call, request }: Pick<Exchange<Request, Response, unknown, Context>, "call" | "request">,
+  operation: Operation<Request, Response, Context, Services>,
+  exchange: Pick<Exchange<Request, Response, unknown, Context>, "call" | "request">,
+  hasCaughtUp = false,
 ): Response | Promise<Response> {
-  const access = broker.callers.access(call.caller, authorize);
-  if (authorize.whole !== undefined) {
-    access.demand(authorize.whole(request));
+  const { authorize, handle } = operation;
+  const { call, request } = exchange;
+  const resources = authorize.whole?.(request) ?? NO_RESOURCES;
+  // Another broker may just have created the topic, and its ACLs go by its name.
+  if (!hasCaughtUp && hasUnknownTopic(broker, resources)) {
+    return broker.freshMetadata
+      .resolveTopic(() => hasUnknownTopic(broker, resources))
+      .then(() => authorized(broker, operation, exchange, true));
   }
+  const access = broker.callers.access(call.caller, authorize);
+  access.demand(resources);
   // The same object, because the adapter reads what the handler sets in it.
   (call as { access?: Call["access"] }).access = access;
   return handle(broker, request, call as Context);
+}
+
+function hasUnknownTopic(
+  { controller }: PipelineServices,
+  resources: readonly Resource[],
+): boolean {
+  return resources.some((it) => "topicId" in it && !controller.image.topicsById.has(it.topicId));
 }
 
 /** Returns the part with the error codes. Native responses wrap it, beside their records. */

@@ -67,8 +67,8 @@ export class EncodedTopics {
 const encodeTopic = (topic: TopicResponse): Uint8Array => encodeCbor(topic, topicMetadata);
 
 /**
- * A client asks a second broker after one second without a response. A broker with outdated
- * metadata waits a little longer, so its response counts only if no other broker gives one.
+ * A client asks a second broker after one second without a response. A broker whose metadata may be
+ * outdated waits a little longer, so its response counts only if no other broker gives one.
  */
 const OUTDATED_DELAY_MS = 1_250;
 
@@ -108,7 +108,11 @@ async function withUnknown(
   request: RequestOf<"metadata">,
   call: Call,
 ): Promise<HandlerResponse<"metadata">> {
-  await broker.freshMetadata.whenCurrent();
+  const { clock } = broker.runtime;
+  const endMs = clock.monotonicMs() + OUTDATED_DELAY_MS;
+  if (!(await broker.freshMetadata.confirm())) {
+    await clock.sleep(Math.max(0, endMs - clock.monotonicMs()));
+  }
   const steps = call.caller.steps();
   await steps.next(true);
   const items: Uint8Array[] = [];

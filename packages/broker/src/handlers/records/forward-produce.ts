@@ -17,6 +17,7 @@ type Services = Needs<
   | "extensions"
   | "figures"
   | "fitness"
+  | "freshMetadata"
   | "groups"
   | "logins"
   | "nodeId"

@@ -116,7 +116,7 @@ async function createMissing(
       operation: createTopics,
       request,
     });
-    await broker.freshMetadata.whenCurrent();
+    await broker.freshMetadata.resolveTopic(() => topics.some(isMissing));
     demandSuccess(
       body.topics.filter(
         ({ name, topicId }) => topicId !== null || !broker.controller.image.topicsByName.has(name),
