@@ -63,10 +63,14 @@ export class Shell {
 
   /** @throws with its output if a program that should run until Ctrl-C has failed */
   checkRunning() {
-    const failed = this.#running.find(({ child }) => child.exitCode > 0);
+    const failed = this.#running.find(
+      ({ child }) => child.exitCode > 0 || child.signalCode !== null,
+    );
     if (failed !== undefined) {
-      const { exitCode, spawnargs } = failed.child;
-      throw new Error(`${spawnargs.at(-1)} ended with ${exitCode}:\n${failed.output()}`);
+      const { exitCode, signalCode, spawnargs } = failed.child;
+      throw new Error(
+        `${spawnargs.at(-1)} ended with ${exitCode ?? signalCode}:\n${failed.output()}`,
+      );
     }
   }
 

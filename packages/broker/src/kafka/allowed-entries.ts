@@ -3,6 +3,7 @@
 
 import type { ApiName, RequestOf, ResponseInput } from "@millrace/kafka-protocol";
 import type { BrokerServices } from "../broker-services.js";
+import { resolveTopicIds } from "../requests/authorization.js";
 import { problemOf } from "./translation/errors.js";
 import type { KafkaCall, KafkaOperation, KafkaResponse } from "./translation/handler.js";
 
@@ -13,12 +14,20 @@ type Lists = Readonly<Record<string, readonly unknown[] | null>>;
 export function withEntryChecks<N extends ApiName>(
   operation: KafkaOperation<N, BrokerServices>,
 ): KafkaOperation<N, BrokerServices> {
-  return operation.authorize.entries === undefined
-    ? operation
-    : {
-        ...operation,
-        handle: (broker, request, call) => serveAllowed(broker, operation, request, call),
-      };
+  const { entries } = operation.authorize;
+  if (entries === undefined) {
+    return operation;
+  }
+  return {
+    ...operation,
+    handle(broker, request, call) {
+      const resources = entries.flatMap(({ list, resource }) =>
+        ((request as Lists)[list] ?? []).flatMap((entry) => resource(entry as never) ?? []),
+      );
+      const serve = () => serveAllowed(broker, operation, request, call);
+      return resolveTopicIds(broker, resources)?.then(serve) ?? serve();
+    },
+  };
 }
 
 function serveAllowed<N extends ApiName>(

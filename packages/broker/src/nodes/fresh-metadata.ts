@@ -10,17 +10,23 @@ import { within } from "../util/within.js";
 
 /** Without the controller the response is what this node knows. */
 const WAIT_MS_MAX = 1_000;
+/** Longer, because the request fails afterwards, and a slow link would fail each retry too. */
+const TOPIC_WAIT_MS_MAX = 5_000;
 
 export class FreshMetadata {
   readonly #barrier: SharedRun<boolean>;
+  readonly #topicBarrier: SharedRun<boolean>;
 
   constructor(clock: Clock, controller: ClusterMetadata) {
-    this.#barrier = new SharedRun(() =>
-      within(clock, WAIT_MS_MAX, readBarrier(controller)).then(
-        () => true,
-        () => false,
-      ),
-    );
+    const barrierWithin = (ms: number): SharedRun<boolean> =>
+      new SharedRun(() =>
+        within(clock, ms, readBarrier(controller)).then(
+          () => true,
+          () => false,
+        ),
+      );
+    this.#barrier = barrierWithin(WAIT_MS_MAX);
+    this.#topicBarrier = barrierWithin(TOPIC_WAIT_MS_MAX);
   }
 
   /**
@@ -41,7 +47,7 @@ export class FreshMetadata {
    * @throws MillraceError `LEADER_NOT_AVAILABLE`, which clients retry, if neither is true in time
    */
   async resolveTopic(isMissing: () => boolean): Promise<void> {
-    if (isMissing() && !(await this.confirm()) && isMissing()) {
+    if (isMissing() && !(await this.#topicBarrier.run()) && isMissing()) {
       throw new MillraceError(
         "LEADER_NOT_AVAILABLE",
         "this broker does not know the topic, and the controller has not said whether it exists",

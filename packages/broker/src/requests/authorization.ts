@@ -1,5 +1,6 @@
 // How an operation declares its permissions, and the declarations that several operations share.
 
+import type { Needs } from "../broker-services.js";
 import type { Operations, Resource } from "../security/access.js";
 
 /** The ACL operation that a request needs on each type of resource that it touches. */
@@ -30,3 +31,16 @@ export const ofGroup = ({ groupId }: { readonly groupId: string }): readonly Res
 export const onCluster = (
   operation: NonNullable<Operations["cluster"]>,
 ): Authorization<unknown> => ({ cluster: operation, whole: () => [clusterResource] });
+
+/**
+ * Catches up if a topic's id is unknown, and returns undefined otherwise. Another broker may just have
+ * created the topic, and its ACLs cannot be applied without its name.
+ */
+export function resolveTopicIds(
+  { controller, freshMetadata }: Needs<"controller" | "freshMetadata">,
+  resources: readonly Resource[],
+): Promise<void> | undefined {
+  const isMissing = (): boolean =>
+    resources.some((it) => "topicId" in it && !controller.image.topicsById.has(it.topicId));
+  return isMissing() ? freshMetadata.resolveTopic(isMissing) : undefined;
+}

@@ -2,7 +2,7 @@
 
 import { MillraceError } from "@millrace/protocol";
 import type { Needs } from "../broker-services.js";
-import type { Resource } from "../security/access.js";
+import { resolveTopicIds } from "./authorization.js";
 import type { Exchange } from "./exchange.js";
 import { type Call, createCall, type Operation } from "./operation.js";
 import { throttled } from "./throttled.js";
@@ -10,8 +10,6 @@ import { throttled } from "./throttled.js";
 export type PipelineServices = Needs<
   "audit" | "callers" | "controller" | "freshMetadata" | "quotas" | "runtime"
 >;
-
-const NO_RESOURCES: readonly Resource[] = [];
 
 /**
  * Serves a request. Unless a quota applies or its topic's id is unknown, the handler runs
@@ -130,25 +128,18 @@ function authorized<Request, Response, Context extends Call, Services extends Pi
 ): Response | Promise<Response> {
   const { authorize, handle } = operation;
   const { call, request } = exchange;
-  const resources = authorize.whole?.(request) ?? NO_RESOURCES;
-  // Another broker may just have created the topic, and its ACLs go by its name.
-  if (!hasCaughtUp && hasUnknownTopic(broker, resources)) {
-    return broker.freshMetadata
-      .resolveTopic(() => hasUnknownTopic(broker, resources))
-      .then(() => authorized(broker, operation, exchange, true));
+  const resources = authorize.whole?.(request);
+  const catchingUp = hasCaughtUp ? undefined : resources && resolveTopicIds(broker, resources);
+  if (catchingUp !== undefined) {
+    return catchingUp.then(() => authorized(broker, operation, exchange, true));
   }
   const access = broker.callers.access(call.caller, authorize);
-  access.demand(resources);
+  if (resources !== undefined) {
+    access.demand(resources);
+  }
   // The same object, because the adapter reads what the handler sets in it.
   (call as { access?: Call["access"] }).access = access;
   return handle(broker, request, call as Context);
-}
-
-function hasUnknownTopic(
-  { controller }: PipelineServices,
-  resources: readonly Resource[],
-): boolean {
-  return resources.some((it) => "topicId" in it && !controller.image.topicsById.has(it.topicId));
 }
 
 /** Returns the part with the error codes. Native responses wrap it, beside their records. */

@@ -28,12 +28,18 @@ const calls = {
   },
 };
 
-// A broker waits one second for the controller.
-it.each([100, 1_300])("serves new topics beside a broker whose metadata is %i ms late", (ms) => {
+function withLateBroker(ms, play) {
   const simulation = new Simulation({ seed: 1, maxVirtualMs: 3_600_000 });
   return simulation.run(async () => {
-    const { client } = await cluster(simulation, 3, {});
+    const world = await cluster(simulation, 3, {});
     simulation.network.setLink("b0", "b2", { minLatencyMs: ms, maxLatencyMs: ms });
+    await play(world);
+  });
+}
+
+// For a topic's name, a broker waits one second for the controller.
+it.each([100, 1_300])("serves new topics beside a broker whose metadata is %i ms late", (ms) =>
+  withLateBroker(ms, async ({ client }) => {
     const failures = [];
     for (const [kind, call] of Object.entries(calls)) {
       for (let at = 0; at < NAMES; at++) {
@@ -42,5 +48,26 @@ it.each([100, 1_300])("serves new topics beside a broker whose metadata is %i ms
       }
     }
     expect(failures).toEqual([]);
-  });
-});
+  }),
+);
+
+it("refuses only the delayed records of a deleted topic", () =>
+  withLateBroker(1_300, async ({ client, simulation }) => {
+    const producer = client.producer();
+    const send = (topic, recordId) =>
+      producer.send({ topic, recordId, value: "v", delayMs: 60_000 }).then(
+        () => "stored",
+        ({ code }) => code,
+      );
+    for (const topic of ["live", "gone"]) {
+      await created(client, topic);
+      expect(await send(topic, "first")).toBe("stored");
+    }
+    await client.admin().deleteTopic("gone");
+    await simulation.sleep(5_000);
+    const ids = Array.from({ length: NAMES }, (_, at) => `id-${at}`);
+    const sendAll = (topic) => Promise.all(ids.map((id) => send(topic, id)));
+    const [gone, live] = await Promise.all([sendAll("gone"), sendAll("live")]);
+    expect(live).toEqual(ids.map(() => "stored"));
+    expect(gone).toEqual(ids.map(() => "INVALID_RECORD"));
+  }));
