@@ -25,7 +25,8 @@ export function withEntryChecks<N extends ApiName>(
         ((request as Lists)[list] ?? []).flatMap((entry) => resource(entry as never) ?? []),
       );
       const serve = () => serveAllowed(broker, operation, request, call);
-      return resolveTopicIds(broker, resources)?.then(serve) ?? serve();
+      const catchingUp = resolveTopicIds(broker, resources)?.then(() => call.access.refresh());
+      return catchingUp === undefined ? serve() : catchingUp.then(serve);
     },
   };
 }

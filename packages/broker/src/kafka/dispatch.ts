@@ -53,7 +53,7 @@ export interface KafkaRequest<N extends ApiName> {
 }
 
 /**
- * Runs the handler up to its first wait, synchronously.
+ * Runs the handler up to its first wait, synchronously, unless a topic's id is unknown.
  * @throws ProtocolError `INVALID_REQUEST`, only before it returns: the message is malformed
  */
 export function serve<N extends ApiName>(

@@ -14,19 +14,16 @@ const WAIT_MS_MAX = 1_000;
 const TOPIC_WAIT_MS_MAX = 5_000;
 
 export class FreshMetadata {
+  readonly #clock: Clock;
   readonly #barrier: SharedRun<boolean>;
-  readonly #topicBarrier: SharedRun<boolean>;
+  readonly #topicBarrier: SharedRun<unknown>;
 
   constructor(clock: Clock, controller: ClusterMetadata) {
-    const barrierWithin = (ms: number): SharedRun<boolean> =>
-      new SharedRun(() =>
-        within(clock, ms, readBarrier(controller)).then(
-          () => true,
-          () => false,
-        ),
-      );
-    this.#barrier = barrierWithin(WAIT_MS_MAX);
-    this.#topicBarrier = barrierWithin(TOPIC_WAIT_MS_MAX);
+    this.#clock = clock;
+    this.#barrier = new SharedRun(() => this.#succeedsWithin(WAIT_MS_MAX, readBarrier(controller)));
+    this.#topicBarrier = new SharedRun(() =>
+      within(clock, TOPIC_WAIT_MS_MAX, readBarrier(controller)),
+    );
   }
 
   /**
@@ -43,15 +40,24 @@ export class FreshMetadata {
   }
 
   /**
-   * Resolves when the image has a topic, or when the topic is known not to exist.
-   * @throws MillraceError `LEADER_NOT_AVAILABLE`, which clients retry, if neither is true in time
+   * Catches up if the image lacks a topic. Afterwards a topic that it still lacks does not exist.
+   * @throws MillraceError `LEADER_NOT_AVAILABLE`, which clients retry, if that remains unknown
    */
   async resolveTopic(isMissing: () => boolean): Promise<void> {
-    if (isMissing() && !(await this.#topicBarrier.run()) && isMissing()) {
+    const isCurrent =
+      !isMissing() || (await this.#succeedsWithin(TOPIC_WAIT_MS_MAX, this.#topicBarrier.run()));
+    if (!isCurrent && isMissing()) {
       throw new MillraceError(
         "LEADER_NOT_AVAILABLE",
         "this broker does not know the topic, and the controller has not said whether it exists",
       );
     }
+  }
+
+  #succeedsWithin(ms: number, work: Promise<unknown>): Promise<boolean> {
+    return within(this.#clock, ms, work).then(
+      () => true,
+      () => false,
+    );
   }
 }

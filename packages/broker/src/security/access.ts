@@ -186,6 +186,16 @@ export class Access {
   }
 
   /**
+   * As `topicProblem`, which lets an unknown id pass, for a handler that waits before it looks the
+   * topic up. This node could learn of the topic meanwhile.
+   */
+  knownTopicProblem(topicId: TopicId): MillraceError | undefined {
+    return this.isUnbound || this.#image.topicsById.has(topicId)
+      ? this.topicProblem(topicId)
+      : new MillraceError("UNKNOWN_TOPIC_ID");
+  }
+
+  /**
    * As `topicProblem`, for reading the records of one key. The right to read the whole topic allows
    * that, and so do a token's right `readKeys` and a link that names the key.
    */
