@@ -186,8 +186,8 @@ export class Access {
   }
 
   /**
-   * As `topicProblem`, which lets an unknown id pass, for a handler that waits before it looks the
-   * topic up. This node could learn of the topic meanwhile.
+   * As `topicProblem`, but refuses an unknown id. Use it in a handler that waits before it looks the
+   * topic up, because this node could learn of the topic meanwhile.
    */
   knownTopicProblem(topicId: TopicId): MillraceError | undefined {
     return this.isUnbound || this.#image.topicsById.has(topicId)
