@@ -7,6 +7,7 @@
 // is paused or has no token *rests* outside all lines, so that no search passes it.
 
 import type { Offset } from "@millrace/protocol";
+import { firstIndexWhere } from "@millrace/runtime";
 import { heldBackCounts, type JobPage } from "./job-page.js";
 
 interface Backlog {
@@ -17,11 +18,16 @@ interface Backlog {
   line: Set<number> | undefined;
 }
 
+interface RankedLine {
+  readonly rank: number;
+  readonly line: Set<number>;
+}
+
 export class Subqueues {
   readonly #backlogs = new Map<number, Backlog>();
   readonly #first = new Set<number>();
   /** The further lines, in the order of their ranks. */
-  #ranked = new Map<number, Set<number>>();
+  #ranked: RankedLine[] = [];
 
   get size(): number {
     return this.#backlogs.size;
@@ -36,18 +42,19 @@ export class Subqueues {
     return this.#first;
   }
 
-  get rankedLines(): Iterable<Iterable<number>> {
-    return this.#ranked.values();
+  get rankedLines(): Iterable<{ readonly line: Iterable<number> }> {
+    return this.#ranked;
   }
 
   /** Moves the subqueue to the end of the line with this rank. */
   rank(subqueue: number, rank: number): void {
-    if (!this.#ranked.has(rank)) {
-      this.#ranked.set(rank, new Set());
-      const used = [...this.#ranked].filter(([each, line]) => each === rank || line.size > 0);
-      this.#ranked = new Map(used.sort(([one], [other]) => one - other));
+    let ranked = this.#ranked[this.#placeOf(rank)];
+    if (ranked?.rank !== rank) {
+      ranked = { rank, line: new Set() };
+      this.#ranked = this.#ranked.filter(({ line }) => line.size > 0);
+      this.#ranked.splice(this.#placeOf(rank), 0, ranked);
     }
-    this.#move(subqueue, this.#ranked.get(rank));
+    this.#move(subqueue, ranked.line);
   }
 
   rest(subqueue: number): void {
@@ -97,6 +104,11 @@ export class Subqueues {
     for (const [subqueue, count] of heldBackCounts(page)) {
       this.#add(subqueue, sign * count, page.first);
     }
+  }
+
+  #placeOf(rank: number): number {
+    const ranked = this.#ranked;
+    return firstIndexWhere(ranked.length, (at) => (ranked[at] as RankedLine).rank >= rank);
   }
 
   #add(subqueue: number, count: number, from: Offset): void {

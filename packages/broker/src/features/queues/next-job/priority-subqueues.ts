@@ -57,7 +57,7 @@ export class PrioritySubqueues {
       }
       subqueues.rank(subqueue, priority);
     }
-    for (const line of subqueues.rankedLines) {
+    for (const { line } of subqueues.rankedLines) {
       for (const subqueue of line) {
         const known = this.#ofKeys.get(subqueue);
         if (known === undefined || this.#keyLimit.mayServe(subqueue, known.keyHash)) {
