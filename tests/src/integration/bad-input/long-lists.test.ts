@@ -1,3 +1,5 @@
+import { errorCode } from "@millrace/protocol";
+import { Millrace } from "millrace";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { BrokerProcess } from "../../support/process/broker-process.js";
 import { CountedWork, withWorkCounter } from "../../support/process/counted-work.js";
@@ -25,6 +27,37 @@ beforeAll(async () => {
   client.destroy();
 });
 afterAll(() => scene.end());
+
+it("a long commit in a forbidden topic does not block the broker", async () => {
+  await using client = new Millrace(broker.url);
+  const admin = client.admin();
+  const { topicId } = await admin.createTopic("forbidden");
+  await admin.acls.add([
+    {
+      effect: "deny",
+      operation: "read",
+      patternType: "literal",
+      principal: "ANONYMOUS",
+      resourceType: "topic",
+      name: "forbidden",
+    },
+  ]);
+  const position = { topicId, epoch: -1, offset: 0, leaderEpoch: -1, metadata: null };
+  const partitions = Array.from({ length: 20_000 }, (_, partition) => ({ ...position, partition }));
+  const raw = await RawClient.greeted(broker.port);
+  scene.defer(() => raw.destroy());
+  const blockedMs = await work.longestRoundMs(async () => {
+    const { body } = await raw.request("offsetCommit", {
+      groupId: "x",
+      memberId: null,
+      partitions,
+    });
+    expect(body.partitions.map((each) => each.errorCode)).toEqual(
+      partitions.map(() => errorCode("TOPIC_AUTHORIZATION_FAILED")),
+    );
+  });
+  expect(blockedMs).toBeLessThan(BLOCKED_MS_MAX);
+});
 
 it.each(longRequests)("a long list does not block the broker: $name", async (request) => {
   const blockedMs = await work.longestRoundMs(await request.prepare(broker.port));
