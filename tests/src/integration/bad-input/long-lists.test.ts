@@ -32,16 +32,17 @@ it("a long commit in a forbidden topic does not block the broker", async () => {
   await using client = new Millrace(broker.url);
   const admin = client.admin();
   const { topicId } = await admin.createTopic("forbidden");
-  await admin.acls.add([
-    {
-      effect: "deny",
-      operation: "read",
-      patternType: "literal",
-      principal: "ANONYMOUS",
-      resourceType: "topic",
-      name: "forbidden",
-    },
-  ]);
+  const denial = {
+    effect: "deny",
+    operation: "read",
+    patternType: "literal",
+    principal: "ANONYMOUS",
+    resourceType: "topic",
+    name: "forbidden",
+  };
+  await admin.acls.add([denial]);
+  // It would add work to each check in the other tests.
+  await using _denial = { [Symbol.asyncDispose]: () => admin.acls.remove([denial]) };
   const position = { topicId, epoch: -1, offset: 0, leaderEpoch: -1, metadata: null };
   const partitions = Array.from({ length: 20_000 }, (_, partition) => ({ ...position, partition }));
   const raw = await RawClient.greeted(broker.port);
