@@ -28,7 +28,12 @@ export async function wrongClock(world: World): Promise<void> {
   for (const machine of wrong) {
     machine.jumpClock(errorMs);
   }
+  const readings = (): number[] => wrong.map(({ clock }) => clock.nowMs());
+  const fromMs = Math.min(...readings());
   await simulation.sleep(2_000 + random.below(3_000));
+  if (errorMs < 0) {
+    world.timers?.clockWasBehind({ fromMs, untilMs: Math.max(...readings()), byMs: -errorMs });
+  }
   for (const machine of wrong) {
     machine.jumpClock(-errorMs);
   }

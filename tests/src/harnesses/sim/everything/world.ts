@@ -88,6 +88,7 @@ export class World {
   readonly plan: Plan;
   /** Only a world with users has it. */
   printShop: PrintShop | undefined;
+  timers: Timers | undefined;
   /** Only the full world has these two. */
   #orders: Writer | undefined;
   #counts: Counts | undefined;
@@ -277,12 +278,13 @@ export class World {
   #addShop(context: Context): void {
     this.#orders = new Writer(context, "orders", 300);
     this.#counts = new Counts(context, COUNTS);
+    this.timers = new Timers(context, "timers");
     this.producers.push(
       this.#orders,
       new Writer(context, "jobs", 600),
       new Receipts(context, RECEIPTS),
       new Transfers(context, "transfers"),
-      new Timers(context, "timers"),
+      this.timers,
       new Schemas(context, "schemas"),
     );
     this.consumers.push(

@@ -25,6 +25,13 @@ interface Timer {
   knownAtMs: number;
 }
 
+/** The times that clocks showed while they were set back by `byMs`. */
+interface SetBack {
+  readonly fromMs: number;
+  readonly untilMs: number;
+  readonly byMs: number;
+}
+
 /** The source of a planned promotion gives its records away while the application still runs there. */
 const hasHandedOver = (admin: Admin): Promise<boolean> =>
   admin.mirrors.list().then(
@@ -36,6 +43,12 @@ export class Timers extends Application {
   readonly #timers: Timer[] = [];
   /** The records that a disaster may have delivered twice. */
   #repeatable = new Set<Timer>();
+  readonly #setBacks: SetBack[] = [];
+
+  /** A record that was due before a clock was set back gets its timestamp from that clock. */
+  clockWasBehind(setBack: SetBack): void {
+    this.#setBacks.push(setBack);
+  }
 
   override fork({ isOneMoment, safeBeforeMs }: Fork): void {
     for (const timer of this.#timers) {
@@ -55,7 +68,7 @@ export class Timers extends Application {
       const { deliverAt, expected, value } = timer;
       const arrived = records.filter((record) => record.value === value);
       const detail = `${value} arrived ${arrived.length} times, not ${expected}`;
-      const isEarly = arrived.some(({ timestamp }) => timestamp < deliverAt);
+      const isEarly = arrived.some(({ timestamp }) => this.#latestTimeOf(timestamp) < deliverAt);
       demand(GUARANTEE, !isEarly, `${value} arrived early`);
       demand(GUARANTEE, arrived.length <= (expected ?? 1) || this.#repeatable.has(timer), detail);
       demandSoon(GUARANTEE, arrived.length >= (expected ?? 0), detail);
@@ -74,6 +87,12 @@ export class Timers extends Application {
       this.repeat(signal, 700, () => this.#send(producer, runtime.clock.nowMs())),
       this.repeat(signal, 1_500, cancelOne),
     ]);
+  }
+
+  /** Returns the latest true time at which a broker can have given that timestamp. */
+  #latestTimeOf(timestamp: number): number {
+    const setBack = this.#setBacks.find((it) => it.fromMs <= timestamp && timestamp <= it.untilMs);
+    return timestamp + (setBack?.byMs ?? 0);
   }
 
   async #send(producer: Producer, nowMs: number): Promise<void> {
