@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, realpathSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";
 import { globSync } from "tinyglobby";
@@ -158,25 +158,16 @@ const brokerOfCheckout = [
   "@millrace/schema-registry",
 ];
 
-/** Gives the tests those packages of the checkout. In 0.10.0, some of their names are in a second entry. */
+/** Gives the tests those packages of the checkout. */
 function packagesOf(root: string): Plugin {
   const { resolve } = createRequire(`${root}/`);
-  const entriesOf = (name: string): string[] => {
-    const folder = `${root}/node_modules/${name}`;
-    const second = `${folder}/dist/internal/index.mjs`;
-    // The build of an earlier commit may have left that file behind.
-    const hasSecond = existsSync(second) && existsSync(`${folder}/src/internal`);
-    return [resolve(name), ...(hasSecond ? [realpathSync(second)] : [])];
-  };
   return {
     name: "packages-of-checkout",
     enforce: "pre",
     resolveId: (id) => (brokerOfCheckout.includes(id) ? `\0${id}` : undefined),
     load: (id) =>
       brokerOfCheckout.includes(id.slice(1))
-        ? entriesOf(id.slice(1))
-            .map((file) => `export * from ${JSON.stringify(file)};`)
-            .join("\n")
+        ? `export * from ${JSON.stringify(resolve(id.slice(1)))};`
         : undefined,
   };
 }

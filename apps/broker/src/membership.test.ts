@@ -499,8 +499,8 @@ describe("the controller", () => {
 });
 
 describe("a broker of a release before the previous one", () => {
-  const outdated = { softwareVersion: "0.9.0" };
-  const refusal = { code: "UNSUPPORTED_VERSION", message: expect.stringContaining("0.9.0") };
+  const outdated = { softwareVersion: "0.10.0" };
+  const refusal = { code: "UNSUPPORTED_VERSION", message: expect.stringContaining("0.10.0") };
 
   it("gets no client and no new node", () =>
     World.run(async (world) => {

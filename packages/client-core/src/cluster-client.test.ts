@@ -141,6 +141,21 @@ describe("ClusterClient", () => {
       expect(await codeOf(describeCluster(client))).toBe("none");
     }));
 
+  it.each([
+    [undefined, "UNSUPPORTED_VERSION"],
+    [21, "UNSUPPORTED_VERSION"],
+    [22, "none"],
+  ])("answers a request of version 22 to a broker of %s with %s", (maxMetadataVersion, code) =>
+    inWorld(async (world) => {
+      const broker = await world.broker("broker");
+      broker.handlers.hello = () => ({ body: { ...broker.hello(), maxMetadataVersion } });
+      const gate = { version: 22, subject: "a new option" };
+      const request = world.client().request("any", "describeCluster", {}, { gate });
+      expect(await codeOf(request)).toBe(code);
+      expect(broker.seen("describeCluster")).toHaveLength(code === "none" ? 1 : 0);
+    }),
+  );
+
   it("writes each API in the highest version that both sides know, and hello in the first", () =>
     inWorld(async (world) => {
       const broker = await world.broker("broker");

@@ -118,7 +118,11 @@ export {
   MIRROR_CUTS_TOPIC,
   SCHEMAS_TOPIC,
 } from "./image/metadata-topic.js";
-export { NEWEST_KNOWN as METADATA_VERSION_MAX, olderBrokers } from "./image/metadata-version.js";
+export {
+  isGateOpen,
+  NEWEST_KNOWN as METADATA_VERSION_MAX,
+  olderBrokers,
+} from "./image/metadata-version.js";
 export { keyWord } from "./image/paused-keys.js";
 export {
   type QueueSettingName,
@@ -134,7 +138,6 @@ export {
   valuesInForce,
 } from "./image/start-up-values.js";
 export { mayHaveUniqueSchedules } from "./image/unique-schedules.js";
-export { demandUpgradedBrokers } from "./image/upgraded-brokers.js";
 export { type BrokerConfigKey, configText } from "./keys/broker-key.js";
 export {
   type BrokerConfigKeyName,

@@ -144,11 +144,6 @@ const clientApis = {
     scheduling.prepareScheduleRequest,
     scheduling.prepareScheduleResponse,
   ),
-  cancelScheduled: forClients(
-    1057,
-    scheduling.cancelScheduledRequest,
-    scheduling.cancelScheduledResponse,
-  ),
   confirmScheduled: forClients(
     1111,
     scheduling.confirmScheduledRequest,

@@ -6,7 +6,7 @@ export const CLIENT_SOFTWARE = "millrace-js";
 /** The name that a broker gives in its response. */
 export const BROKER_SOFTWARE = "millrace";
 
-const OLDEST_MINOR = 10;
+const OLDEST_MINOR = 11;
 
 /** The oldest release that works beside this one. */
 export const OLDEST_PEER_RELEASE: string = `0.${OLDEST_MINOR}.0`;
@@ -19,3 +19,19 @@ export function isOutdatedPeer(peer: {
   const isOurs = peer.software === CLIENT_SOFTWARE || peer.software === BROKER_SOFTWARE;
   return isOurs && Number(/^0\.(\d+)\./.exec(peer.softwareVersion)?.[1]) < OLDEST_MINOR;
 }
+
+/** A stored form or a request that the previous release would misread or ignore. */
+export interface Gate {
+  /** The first `metadata.version` whose release knows it. */
+  readonly version: number;
+  /** Its name in a refusal. */
+  readonly subject: string;
+}
+
+/**
+ * All gates. A stored form waits until the cluster has its gate's version, and a request until
+ * its broker knows that version. A test fails for a gate that the previous release passes.
+ */
+export const gates = {
+  longCursors: { version: 21, subject: "a cursor of more than 128 partitions" },
+} as const satisfies Record<string, Gate>;

@@ -29,9 +29,9 @@ describe("a connection", () => {
     }));
 
   it.each([
-    ["millrace-js", "0.9.0", "UNSUPPORTED_VERSION"],
+    ["millrace-js", "0.10.0", "UNSUPPORTED_VERSION"],
     ["millrace-js", "0.1.3", "UNSUPPORTED_VERSION"],
-    ["millrace-js", "0.10.0", "NONE"],
+    ["millrace-js", "0.11.0", "NONE"],
     ["millrace-js", "1.2.0", "NONE"],
     ["millrace-doctor", "0", "NONE"],
     ["another-client", "0.1.0", "NONE"],

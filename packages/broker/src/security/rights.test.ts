@@ -344,7 +344,6 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
   describeQueue: ({ topicId }) => ({ groupId: GROUP, partitions: [{ topicId, partition: 0 }] }),
   prepareSchedule: ({ topicId }) => ({ topicId }),
   listScheduled: ({ topicId }) => ({ partition: 0, topicId, after: null, limit: 1 }),
-  cancelScheduled: () => ({ partition: 0, offset: 0, token: null }),
   findScheduled: ({ topicId }) => ({ topicId, recordId: "x" }),
   addUniqueJobs: ({ topicId }) => ({ topicId }),
   confirmScheduled: ({ topicId }) => ({ partition: 0, topicId, recordIds: ["x"] }),
@@ -928,11 +927,9 @@ describe("the declarations of the operations", () => {
         .filter(([, { authorize }]) => !authorize.callers && operationsOf(authorize).length === 0)
         .map(([name]) => name);
     // The request that `schemaRegistry` carries runs an operation with its own permission.
-    // `cancelScheduled` checks the topic of the record that it finds; see scheduling.test.ts.
-    // `deleteSchedule` does the same for schedules.
+    // `deleteSchedule` checks the topic of the schedule that it finds.
     // `readMirrorCut` needs the random id of a cut, and leaves out what the ACLs hide.
     expect(unguarded(nativeOperations).sort()).toEqual([
-      "cancelScheduled",
       "deleteSchedule",
       "readMirrorCut",
       "schemaRegistry",

@@ -15,17 +15,6 @@ describe("who decides", () => {
     expect(cluster.asked.map(({ target }) => target)).toEqual(["any", { nodeId: 2 }]);
   });
 
-  it.each([
-    [3, [2]],
-    [1, []],
-  ])("is named as older if it holds %i brokers at version 19", async (length, olderBrokers) => {
-    const cluster = new AdminScript(
-      () => ({ from: 19, to: 19, olderBrokers: [] }),
-      () => ({ controllerId: 2, brokers: Array.from({ length }, () => ({})) }),
-    );
-    expect(await cluster.admin.quorum.upgrade()).toEqual({ from: 19, to: 19, olderBrokers });
-  });
-
   it("is changed, and upgraded", async () => {
     const upgrade = { from: 2, to: 3, olderBrokers: [] };
     const cluster = new AdminScript(

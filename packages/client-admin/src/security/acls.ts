@@ -9,15 +9,9 @@ import {
   textOf,
   trueOrFalse,
 } from "@millrace/client-core";
-import {
-  type AclOperation,
-  type AclResourceType,
-  type AclRule,
-  MillraceError,
-  type RequestOf,
-} from "@millrace/protocol";
+import type { AclOperation, AclResourceType, AclRule, RequestOf } from "@millrace/protocol";
 import { callOptions, right } from "../arguments.js";
-import { type AdminContext, askAny, type CallOptions, call } from "../calls/call.js";
+import { type AdminContext, askAny, type CallOptions } from "../calls/call.js";
 import { readCallOptions } from "../calls/call-options.js";
 
 /** The ACLs of a cluster. */
@@ -96,12 +90,11 @@ export class AclAdmin {
   /**
    * Turns ACL enforcement on or off for the whole cluster.
    * @throws MillraceError `POLICY_VIOLATION` while no user may do everything: the rules could not
-   *   be changed any more; `UNSUPPORTED_VERSION` for `false` until all brokers are upgraded
+   *   be changed any more
    */
   enforce(isEnforced = true, options: CallOptions = {}): Promise<void> {
-    return readArgument(isEnforced, "isEnforced", trueOrFalse)
-      ? this.#alter({ create: [], delete: [], isEnforced: true }, options)
-      : this.#turnOff(options);
+    readArgument(isEnforced, "isEnforced", trueOrFalse);
+    return this.#alter({ create: [], delete: [], isEnforced }, options);
   }
 
   /** Returns whether a user may perform an operation, and the reason. */
@@ -109,21 +102,6 @@ export class AclAdmin {
     const context = this.#context();
     const request = readArgument(asked, "question", question);
     return askAny(context, "checkAccess", request, readCallOptions(context, options, callOptions));
-  }
-
-  /** A broker of 0.10.0 would report success, and leave the cluster undecided. */
-  async #turnOff(options: CallOptions): Promise<void> {
-    const context = this.#context();
-    const { client } = context;
-    await call(context, readCallOptions(context, options, callOptions), async (attempt) => {
-      const { body } = await client.request("controller", "describeAcls", {}, attempt);
-      if (body.isUndecided === undefined) {
-        const message = "acls enforce --off needs this release on all brokers: upgrade them first";
-        throw new MillraceError("UNSUPPORTED_VERSION", message, { fatal: false });
-      }
-      const request = { create: [], delete: [], isEnforced: false };
-      await client.request("controller", "alterAcls", request, attempt);
-    });
   }
 
   async #alter(request: RequestOf<"alterAcls">, options: CallOptions): Promise<void> {

@@ -25,7 +25,6 @@ import {
   LINK_KEYS_MAX,
   LINK_LIFETIME_MS_DEFAULT,
   LINK_LIFETIME_MS_MAX,
-  MillraceError,
   TOKEN_BYTES,
   type TokenRight,
   tokenFrom,
@@ -160,12 +159,12 @@ export class TokenAdmin {
       rights: given.rights?.map((right) => ({ keyPrefix: null, ...right })) ?? null,
       endsWithPassword: given.endsWithPassword,
     };
-    const { endsWithPassword, ...created } = await askAny(context, "createToken", request, given);
-    if (given.endsWithPassword && endsWithPassword !== true) {
-      // Its secret is dropped here, so that token is unusable.
-      const message = "endsWithPassword needs a newer broker: upgrade all brokers first";
-      throw new MillraceError("UNSUPPORTED_VERSION", message, { fatal: false });
-    }
+    const { endsWithPassword: _, ...created } = await askAny(
+      context,
+      "createToken",
+      request,
+      given,
+    );
     return { token, tokenId, ...created };
   }
 
@@ -186,7 +185,7 @@ export class TokenAdmin {
   async list(options: CallOptions = {}): Promise<readonly TokenListing[]> {
     const context = this.#context();
     const given = readCallOptions(context, options, callOptions);
-    return (await askAny(context, "describeTokens", { knowsReadKeys: true }, given)).tokens;
+    return (await askAny(context, "describeTokens", {}, given)).tokens;
   }
 
   /**

@@ -304,16 +304,9 @@ export async function createPartitions(
     options,
     send: async (items, attempt) => {
       const timeoutMs = Math.ceil(attempt.timeoutMs);
-      const ask = (topics: { name: string; totalCount: number }[]) => {
-        const body = { topics, validateOnly, timeoutMs, ...(keepsOrder && { keepsOrder }) };
-        return context.client.request("controller", "createPartitions", body, attempt);
-      };
-      // The change cannot be undone, so an empty request finds out whether the broker checks it.
-      if (keepsOrder && (await ask([])).body.keepsOrder !== true) {
-        const message = `createPartitions needs a newer broker to check the order of keys: upgrade all brokers, or pass allowReordering (--allow-reordering)`;
-        throw new MillraceError("UNSUPPORTED_VERSION", message, { fatal: false });
-      }
-      const answer = await ask([{ name, totalCount }]);
+      const topics = [{ name, totalCount }];
+      const body = { topics, validateOnly, timeoutMs, ...(keepsOrder && { keepsOrder }) };
+      const answer = await context.client.request("controller", "createPartitions", body, attempt);
       for (const { message } of answer.body.warnings ?? []) {
         context.client.runtime.logger.warn({ topic: name }, message);
       }

@@ -6,7 +6,7 @@ import { alterUsers } from "./access/alter-users.js";
 import { createToken, revokeToken } from "./access/tokens.js";
 import { allocateProducerIds } from "./allocate-producer-ids.js";
 import { alterVoters, upgradeMetadata } from "./brokers/alter-voters.js";
-import { reportDisk, reportDiskUse, setFault } from "./brokers/broker-fitness.js";
+import { reportDiskUse, setFault } from "./brokers/broker-fitness.js";
 import {
   brokerHeartbeat,
   controlledShutdown,
@@ -20,11 +20,11 @@ import type { CommandHandler } from "./command.js";
 import { alterMirror } from "./features/alter-mirror.js";
 import { claimSnapshot, commitCopy, endBackup, requestBackup } from "./features/backups.js";
 import { deleteQueue } from "./features/delete-queue.js";
+import { enableSchedules } from "./features/enable-schedules.js";
 import { alterQueue } from "./features/queue-objects.js";
 import { beginRestore, reportRestore } from "./features/restore-topic.js";
 import { alterGroupConfig } from "./features/share-groups.js";
 import { moveLogStart } from "./features/tiering.js";
-import { flagCommands } from "./previous-release.js";
 import { alterPartition, confirmLogs } from "./replicas/alter-partition.js";
 import { requestRebalance, startMoves, unpinPartitions } from "./replicas/balancing.js";
 import { balanceLeaders, electLeaders } from "./replicas/elect-leaders.js";
@@ -53,7 +53,6 @@ export const commands = {
   fenceBroker,
   controlledShutdown,
   setFault,
-  reportDisk,
   reportDiskUse,
   settleConfiguration,
   alterPartition,
@@ -76,7 +75,7 @@ export const commands = {
   createPartitions,
   alterConfigs,
   alterGroupConfig,
-  ...flagCommands,
+  enableSchedules,
   enableRecordIds,
   indexTopic,
   endKeyCheck,

@@ -18,28 +18,28 @@ function clusterAt(brokers, version) {
   return cluster;
 }
 
-const today = { state: { maxMetadataVersion: 20 } };
+const today = { state: { maxMetadataVersion: 21 } };
 
 it("raises a single broker's version, and gives it no voters", () => {
   const cluster = clusterAt(1, 1);
   cluster.register(0, today);
-  expect(metadataVersion(cluster.image)).toBe(19);
+  expect(metadataVersion(cluster.image)).toBe(20);
   expect(cluster.image.voters).toEqual([]);
 });
 
 it("migrates a cluster whose other brokers never return, and refuses their release", () => {
   const cluster = clusterAt(3, 2);
   cluster.register(0, today);
-  expect(metadataVersion(cluster.image)).toBe(19);
+  expect(metadataVersion(cluster.image)).toBe(20);
   expect(cluster.image.voters).toMatchObject([{ nodeId: 0 }]);
-  expect(() => cluster.register(1, { state: { maxMetadataVersion: 18 } })).toThrow(
+  expect(() => cluster.register(1, { state: { maxMetadataVersion: 19 } })).toThrow(
     "UNSUPPORTED_VERSION",
   );
 });
 
 it("migrates nothing for a broker of an older release", () => {
   const cluster = clusterAt(3, 2);
-  expect(() => cluster.register(1, { state: { maxMetadataVersion: 18 } })).toThrow(
+  expect(() => cluster.register(1, { state: { maxMetadataVersion: 19 } })).toThrow(
     "UNSUPPORTED_VERSION",
   );
   expect(metadataVersion(cluster.image)).toBe(2);
@@ -49,10 +49,18 @@ it("lets the previous release return until the operator upgrades the cluster", (
   const cluster = TestCluster.of(2);
   const upgrade = () => cluster.run("upgradeMetadata", { validateOnly: false });
   cluster.register(0, today);
-  expect(upgrade()).toEqual({ from: 19, to: 19, olderBrokers: [1] });
+  expect(upgrade()).toEqual({ from: 20, to: 20, olderBrokers: [1] });
   cluster.register(1, today);
   expect(olderBrokers(cluster.image)).toEqual([]);
-  expect(metadataVersion(cluster.image)).toBe(19);
-  expect(upgrade()).toMatchObject({ to: 20 });
+  expect(metadataVersion(cluster.image)).toBe(20);
+  expect(upgrade()).toMatchObject({ to: 21 });
   expect(() => cluster.register(1)).toThrow("UNSUPPORTED_VERSION");
+});
+
+it("upgrades a single broker when the operator asks for it", () => {
+  const cluster = TestCluster.of(1);
+  cluster.register(0, today);
+  expect(metadataVersion(cluster.image)).toBe(20);
+  cluster.run("upgradeMetadata", { validateOnly: false });
+  expect(metadataVersion(cluster.image)).toBe(21);
 });

@@ -50,7 +50,7 @@ describe("what is wrong with a cluster", () => {
     const cluster = TestCluster.of(3);
     cluster.create("t");
     for (const nodeId of [0, 1, 2]) {
-      cluster.run("reportDisk", { ...cluster.incarnation(nodeId), isDiskFull: true });
+      cluster.run("setFault", { ...cluster.incarnation(nodeId), isDiskFull: true });
       if (nodeId === 0) {
         expect(problemsOf(cluster)).toEqual([
           "warning: The disk of broker 0 (ws://node-0:9092) is full, and others lead in its place: free space there, or give it a larger disk. It recovers automatically.",

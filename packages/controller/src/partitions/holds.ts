@@ -1,5 +1,5 @@
 // The metadata's tables about holds (ADR 64): the holds that have ended, and the topics that refuse
-// records because a firm hold fills a disk. Release 0.10.0 ignores these tables.
+// records because a firm hold fills a disk.
 
 import { type Infer, integer, map, oneOf, pasteable, type TopicId, text } from "@millrace/protocol";
 import type { MetadataImage } from "../image/metadata-image.js";

@@ -258,7 +258,7 @@ function apply(model: Model, { name, value }: { name: string; value: unknown }):
     },
     disk: () => {
       const [full, isDiskFull] = value as [number, boolean];
-      cluster.run("reportDisk", { ...cluster.incarnation(full), isDiskFull });
+      cluster.run("setFault", { ...cluster.incarnation(full), isDiskFull });
     },
     move: () => reassign({ partitions: [{ partition: 0, replicas: value }] }),
     cancel: () => reassign({ partitions: [{ partition: 0, replicas: null }] }),

@@ -27,7 +27,7 @@ function threeReplicas(config: Record<string, string> = {}): TestCluster {
 
 describe("a broker whose disk is full", () => {
   const report = (cluster: TestCluster, nodeId: number, isDiskFull: boolean): void =>
-    void cluster.run("reportDisk", { ...cluster.incarnation(nodeId), isDiskFull });
+    void cluster.run("setFault", { ...cluster.incarnation(nodeId), isDiskFull });
 
   it("leads nothing that another one can lead, and nobody waits for it", () => {
     const cluster = threeReplicas();

@@ -1,7 +1,6 @@
 import { expect, it } from "vitest";
 import { applyRecord } from "../image/apply.js";
 import { emptyImage } from "../image/metadata-image.js";
-import { NEWEST_KNOWN } from "../image/metadata-version.js";
 import { reportRecords } from "../image/start-up-values.js";
 import { loginRolloutRecords, undecidedAcls } from "./acl-default.js";
 import { aclDecision, aclRecord, enforcementRecords } from "./acls.js";
@@ -9,22 +8,20 @@ import { userRecord } from "./users.js";
 
 const verifier = { salt: "", iterations: 4096, storedKey: "", serverKey: "" };
 
-/** A step such as `1+` starts broker 1 with logins, `1-` without, and `1+old` on the release before. */
+/** A step such as `1+` starts broker 1 with logins, and `1-` without. */
 function after(steps: string) {
   const image = emptyImage();
   const start = (step: string, index: number) => {
-    const isOld = step.endsWith("old");
     const broker = {
       nodeId: Number(step[0]),
       incarnationId: String(index),
-      maxMetadataVersion: NEWEST_KNOWN - Number(isOld),
       isFenced: false,
     };
     const report = step[1] === "+" ? { "--require-login": "true" } : {};
     return [
       { kind: "registerBroker", body: broker },
       ...reportRecords(image, broker, report),
-      ...(isOld ? [] : loginRolloutRecords(image, { registered: { broker, report } })),
+      ...loginRolloutRecords(image, { registered: { broker, report } }),
     ];
   };
   const others = {
@@ -46,14 +43,10 @@ it.each([
   ["1- superuser 1+", "enforced"],
   ["1- 2- superuser 1+", "undecided"],
   ["1- 2- 1+ superuser 2+", "enforced"],
-  ["1-old 2-old superuser 1- 2- 1+ 2+", "enforced"],
   ["1- superuser off 1+", "off"],
   ["1- 1+ superuser 1+", "undecided warning"],
-  // An upgrade, also one that brings the flag along, and one after a rollback.
-  ["1+old 2+old superuser 1+", "undecided notice"],
-  ["1+old 2+old superuser 1+ 2+", "undecided warning"],
-  ["1-old 2-old superuser 1+ 2+", "undecided warning"],
-  ["1- 2- superuser 1+ 1+old 2+old 1+ 2+", "undecided warning"],
+  // A restart or an upgrade decides nothing.
+  ["1+ 2+ superuser 1+ 2+", "undecided warning"],
   // One broker's forgotten flag.
   ["1+ 2+ superuser 1- 1+", "undecided warning"],
   // A restored cluster has users, but no broker.

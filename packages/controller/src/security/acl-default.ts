@@ -3,7 +3,6 @@
 import type { NodeId } from "@millrace/protocol";
 import type { BrokerImage, MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
-import { olderBrokers } from "../image/metadata-version.js";
 import { inForceOf, reportOf, type StartUpValues } from "../image/start-up-values.js";
 import { plainText, storedTable } from "../image/stored-table.js";
 import type { Problem } from "../partitions/problem.js";
@@ -59,11 +58,8 @@ export function loginRolloutRecords(
     ...demandsOf(image, others),
     ...(registered ? [requiresLogin(registered.report)] : []),
   ];
-  const joined = new Map(registered ? [[registered.broker.nodeId, registered.broker]] : []);
-  const isUpgraded = olderBrokers(image).length + olderBrokers({ brokers: joined }).length === 0;
   const hasBegun = loginRollout.has(image, KEY);
   const counts =
-    isUpgraded &&
     aclDecision(image) === "undecided" &&
     after.includes(true) &&
     (hasBegun || (before.length > 0 && !before.includes(true)));
@@ -76,13 +72,12 @@ export function loginRolloutRecords(
   ];
 }
 
-/** `--off` is refused until all brokers are upgraded, so only then does the problem fail health. */
 export function undecidedAcls(image: MetadataImage): Problem[] {
   const demands = demandsOf(image, image.brokers.values());
   if (aclDecision(image) !== "undecided" || demands.length === 0 || demands.includes(false)) {
     return [];
   }
-  const isUpgraded = olderBrokers(image).length === 0;
-  const message = `Logins are required, but every user may do all that no ACL denies. ${isUpgraded ? "Decide" : "After the upgrade of all brokers, decide"}: give each user its ACLs and run \`millrace acls enforce\`, or run \`millrace acls enforce --off\`.`;
-  return [{ code: "acls-undecided", severity: isUpgraded ? "warning" : "notice", message }];
+  const message =
+    "Logins are required, but every user may do all that no ACL denies. Decide: give each user its ACLs and run `millrace acls enforce`, or run `millrace acls enforce --off`.";
+  return [{ code: "acls-undecided", severity: "warning", message }];
 }

@@ -45,7 +45,7 @@ export const connectionLimits = map({
   idleTimeoutMs: milliseconds,
 });
 
-export const helloResponse = withOptional<"takesReceipts" | "idleWaitMs">()(
+export const helloResponse = withOptional<"takesReceipts" | "idleWaitMs" | "maxMetadataVersion">()(
   map({
     software: text(249),
     softwareVersion: text(249),
@@ -68,5 +68,7 @@ export const helloResponse = withOptional<"takesReceipts" | "idleWaitMs">()(
     takesReceipts: sparse(boolean, false),
     /** An idle reader's request may wait this long, because the broker ends it at any news. */
     idleWaitMs: sparse(milliseconds, 0),
+    /** The newest `metadata.version` that the broker knows. Unlike `softwareVersion`, it also tells a build from git from the last release. */
+    maxMetadataVersion: sparse(count, 0),
   }),
 );

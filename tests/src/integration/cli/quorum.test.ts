@@ -33,8 +33,8 @@ it("millrace cluster quorum, upgrade and recover tell who decides, and let a sur
 
   // The third broker makes voters of all.
   await votersAre([0, 1, 2]);
-  expect((await run("upgrade", ...bootstrap)).stdout).toContain("version 20");
-  expect((await run("upgrade", ...bootstrap)).stdout).toContain("the newest that this cluster");
+  expect((await run("upgrade", ...bootstrap)).stdout).toContain("version 21");
+  expect((await run("upgrade", ...bootstrap)).stdout).toContain("the newest that this release");
 
   const alone = await run("quorum", "--voters", "0", ...bootstrap);
   expect(alone.stderr).toContain("One voter becomes three again");

@@ -38,7 +38,7 @@ it(
     try {
       await client.admin().createTopic("orders", { partitions: 3 });
       const application = new Application(client, "orders");
-      expect(await quorum.describe()).toMatchObject({ metadataVersion: 19 });
+      expect(await quorum.describe()).toMatchObject({ metadataVersion: 20 });
       await restart(0, newerApis);
       await restart(1, newerApis);
       // Two releases side by side: what the older one cannot read is not written, and it is asked as it understands.

@@ -151,15 +151,6 @@ describe("the settings for keys", () => {
     expect(await drain(site)).toEqual([0, 2]);
   };
 
-  it("raise the metadata's version at their first use, which a lock and a reset do not", () =>
-    onCluster({ lockMs: "1m", limitPerKey: null }, async ({ queues, site }) => {
-      const version = async () => (await site.admin.quorum.describe()).metadataVersion;
-      await queues.resume(GROUP, { key: "a" });
-      expect(await version()).toBe(19);
-      await queues.pause(GROUP, { key: "a" });
-      expect(await version()).toBe(20);
-    }));
-
   it("are restored from a backup", () =>
     World.run(async (world) => {
       await world.prod.admin.createTopic(TOPIC);

@@ -3,7 +3,6 @@
 import { loadMirrors } from "@millrace/broker";
 import { ENVELOPE_KEY_BYTES, SCHEDULED_TOPIC } from "@millrace/protocol";
 import { expect, it } from "vitest";
-import { OldRelease } from "../../harnesses/sim/everything/old-release.js";
 import { Site } from "../../harnesses/sim/site.js";
 import { clientOf } from "../backups/shop.js";
 import { World } from "../backups/world.js";
@@ -77,25 +76,3 @@ it("stay in a mirror's copy", () =>
     },
     { broker },
   ));
-
-it("stay until all brokers are upgraded, because an older one would tell the mirrors", () => {
-  const old = new OldRelease();
-  return World.run(
-    async ({ prod, simulation }) => {
-      await prod.admin.createTopics([{ name: topic }]);
-      await clientOf(prod).producer().send({ topic, value: "later", delayMs: HOUR_MS });
-      await prod.admin.deleteTopic(topic);
-      await simulation.sleep(RETENTION_MS + 70_000);
-      expect(await heldBy(prod)).toBe(1);
-      old.isReplaced = true;
-      for (const host of prod.host.hosts) {
-        const { node } = host;
-        host.stop(0);
-        await prod.until(() => host.isServing && host.node !== node);
-      }
-      await simulation.sleep(70_000);
-      expect(await heldBy(prod)).toBe(0);
-    },
-    { broker, nodes: 3, planted: old.plant({}) },
-  );
-});

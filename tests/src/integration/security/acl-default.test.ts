@@ -1,7 +1,4 @@
-// Required logins enforce ACLs, or leave them undecided.
-
-import { ClusterClient } from "@millrace/client-core";
-import { expect, it, onTestFinished, vi } from "vitest";
+import { expect, it } from "vitest";
 import { millrace } from "../../support/cli/millrace.js";
 import { alice, clientOf, outcome, PASSWORD, start, startWithAlice, useScene } from "./scene.js";
 
@@ -79,21 +76,4 @@ it("an undecided cluster applies denials, and is unhealthy until the operator de
   expect(await outcome(bob.deleteTopic("orders"))).toBe("served");
   await admin.acls.enforce();
   expect(await outcome(bob.deleteTopic("mine"))).toBe("TOPIC_AUTHORIZATION_FAILED");
-});
-
-it("turning ACLs off is refused on brokers of 0.10.0, which would not store that", async () => {
-  const admin = clientOf(await startWithAlice(), { auth: alice }).admin();
-  const { request } = ClusterClient.prototype;
-  const spy = vi.spyOn(ClusterClient.prototype, "request");
-  onTestFinished(() => spy.mockRestore());
-  spy.mockImplementation(async function (this: ClusterClient, ...call) {
-    const response = await request.apply(this, call);
-    return call[1] === "describeAcls"
-      ? { body: { ...response.body, isUndecided: undefined } }
-      : response;
-  });
-  expect(await outcome(admin.acls.enforce(false))).toBe("UNSUPPORTED_VERSION");
-  expect(await admin.acls.list()).toMatchObject({ isUndecided: false });
-  spy.mockRestore();
-  expect(await admin.acls.list()).toMatchObject({ isUndecided: true });
 });

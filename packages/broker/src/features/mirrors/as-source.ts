@@ -7,7 +7,6 @@ import {
   type Mirror,
   mirrorsOf,
   queueObjects,
-  queueSettingOf,
   SCHEMAS_TOPIC,
   topicConfig,
 } from "@millrace/controller";
@@ -34,7 +33,7 @@ type Description = ResponseOf<"describeMirrorSource">;
 
 export async function describeSource(
   broker: MirrorBroker,
-  { pattern, withGroups, withKeySettings = false }: RequestOf<"describeMirrorSource">,
+  { pattern, withGroups }: RequestOf<"describeMirrorSource">,
   access: Access,
 ): Promise<Description> {
   const standingOf = await checkLeaders(broker, pattern);
@@ -67,7 +66,7 @@ export async function describeSource(
       standingOf(schemasLog) !== "confirmed"
         ? -1
         : schemasLog.highWatermark,
-    groupConfigs: withGroups ? groupConfigs(image, access, withKeySettings) : undefined,
+    groupConfigs: withGroups ? groupConfigs(image, access) : undefined,
     queues: withGroups ? queuesOf(image, access) : undefined,
     keptRetention: kept.size > 0 ? Object.fromEntries(keptRetention) : undefined,
     topics: topics.map((topic) =>
@@ -82,20 +81,12 @@ function checkLeaders(broker: MirrorBroker, pattern: string): Promise<LeaderStan
   return broker.leaderCheck.confirm(topics.flatMap((topic) => topic?.partitions ?? []));
 }
 
-const groupConfigs = (
-  image: MetadataImage,
-  access: Access,
-  withKeySettings: boolean,
-): Description["groupConfigs"] =>
+const groupConfigs = (image: MetadataImage, access: Access): Description["groupConfigs"] =>
   configuredGroups(image)
     .filter((groupId) => access.shows("group", groupId))
     .map((groupId) => ({
       groupId,
-      config: Object.fromEntries(
-        [...(groupConfig(image, groupId) ?? [])].filter(
-          ([key]) => withKeySettings || !queueSettingOf(key)?.needsNewestVersion,
-        ),
-      ),
+      config: Object.fromEntries(groupConfig(image, groupId) ?? []),
     }));
 
 const queuesOf = (image: MetadataImage, access: Access): Description["queues"] =>

@@ -46,11 +46,13 @@ const returnAndLead = () =>
     await simulation.sleep(1_000);
     await cluster.kill(AWAY);
     await simulation.sleep(1_000);
-    const cancelled = await (await leader()).request("cancelScheduled", {
+    const cancelled = await (await leader()).request("changeScheduled", {
       partition: 0,
-      offset: 2,
+      id: { offset: 2, token: "" },
+      name: null,
+      time: null,
     });
-    expect(cancelled.body).toEqual({ isCancelled: true });
+    expect(cancelled.body).toEqual({ isChanged: true });
     await simulation.sleep(MINUTE_MS);
     await schedule(0);
     await simulation.sleep(6 * MINUTE_MS);

@@ -67,11 +67,17 @@ it("checks delayed records, schedules and their changes against their own topics
       expect(await send(alice, { timeMs: 400 * 86_400_000 })).toBe("INVALID_RECORD");
       expect(await send(alice, {}, 20)).toBe("INVALID_RECORD");
 
-      const cancel = (offset: number) => alice.request("cancelScheduled", { partition: 0, offset });
+      const cancel = (offset: number, client = alice) =>
+        client.request("changeScheduled", {
+          partition: 0,
+          id: { offset, token: "" },
+          name: null,
+          time: null,
+        });
       const everything = { partition: 0, topicId: null, after: null, limit: 9 };
       expect((await alice.request("listScheduled", everything)).body.records).toEqual([]);
       expect((await cancel(1)).error).toBe("TOPIC_AUTHORIZATION_FAILED");
-      expect((await cancel(0)).body).toEqual({ isCancelled: true });
+      expect((await cancel(0)).body).toEqual({ isChanged: true });
       const { records } = (await admin.request("listScheduled", everything)).body;
       expect(records).toMatchObject([{ topic: "theirs", offset: 1 }]);
 
@@ -86,8 +92,8 @@ it("checks delayed records, schedules and their changes against their own topics
       );
       expect((await admin.request("changeScheduled", move)).body).toEqual({ isChanged: true });
       // An id that is only a place stays valid too.
-      expect((await admin.request("cancelScheduled", { partition: 0, offset: 1 })).body).toEqual({
-        isCancelled: true,
+      expect((await cancel(1, admin)).body).toEqual({
+        isChanged: true,
       });
 
       // The name "a" belongs in partition 0, and "c" does not.

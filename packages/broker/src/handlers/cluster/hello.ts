@@ -1,6 +1,7 @@
 // The first request of a connection: who both sides are, which APIs there are, and what the
 // connection may have outstanding.
 
+import { METADATA_VERSION_MAX } from "@millrace/controller";
 import { apis, BROKER_SOFTWARE, MillraceError } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { IDLE_WAIT_MS } from "../../fetching/parked-fetches.js";
@@ -69,6 +70,7 @@ export const hello: ConnectionOperation<"hello", Services> = {
         authenticationRequired: call.caller.credentials.mustAuthenticate,
         takesReceipts: request.takesReceipts === true,
         idleWaitMs: IDLE_WAIT_MS,
+        maxMetadataVersion: METADATA_VERSION_MAX,
       },
     };
   },

@@ -65,7 +65,6 @@ export async function produceAt(
     timeoutMs,
     partitions,
     deduplicate: true,
-    knowsDiffers: true,
   };
   const records = joined(targets.map(({ bytes }) => bytes));
   if (leader === broker.nodeId) {

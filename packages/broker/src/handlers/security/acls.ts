@@ -1,6 +1,6 @@
 // The cluster's ACLs, and what they mean for one user.
 
-import { allAcls, demandUpgradedBrokers } from "@millrace/controller";
+import { allAcls } from "@millrace/controller";
 import { type AclRule, rightText } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { ruleText } from "../../requests/audit-texts.js";
@@ -33,9 +33,6 @@ export const alterAcls: NativeOperation<"alterAcls", Services> = {
   quota: "time",
   async handle(broker, request, { caller }) {
     assertNoToken(caller);
-    if (request.isEnforced === false) {
-      demandUpgradedBrokers(broker.controller.image, "acls enforce --off");
-    }
     await broker.controller.submit("alterAcls", request);
     return { body: {} };
   },

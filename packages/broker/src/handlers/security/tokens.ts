@@ -1,6 +1,6 @@
 // Tokens that act for users.
 
-import { demandUpgradedBrokers, findToken, tokens } from "@millrace/controller";
+import { findToken, tokens } from "@millrace/controller";
 import { MillraceError, rightText } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { clusterResource, onCluster } from "../../requests/authorization.js";
@@ -43,9 +43,6 @@ export const createToken: NativeOperation<"createToken", Services> = {
         "INVALID_REQUEST",
         "say which user the token acts for: this connection has not logged in",
       );
-    }
-    if (request.endsWithPassword === true) {
-      demandUpgradedBrokers(broker.controller.image, "a token that ends with its owner's password");
     }
     const verifier = verifierToKeep(request.verifier);
     const created = await broker.controller.submit("createToken", { ...request, owner, verifier });

@@ -98,7 +98,6 @@ export class InternalProducer {
       acks: ALL_REPLICAS,
       timeoutMs: TIMEOUT_MS,
       partitions: [{ topicId, partition, recordsLength: batch.length }],
-      knowsDiffers: true,
     };
     const options = { channel: "control", records: batch, timeoutMs: 2 * TIMEOUT_MS } as const;
     const [produced] = (await nodes.request(leader, "produce", request, options)).body.partitions;

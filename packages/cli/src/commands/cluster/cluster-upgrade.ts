@@ -25,7 +25,7 @@ async function upgrade(context: CommandContext, options: UpgradeOptions): Promis
   if (isHeldBack) {
     terminal.out(`The cluster's metadata stay at version ${to} until all brokers are upgraded.`);
   } else if (from === to) {
-    terminal.out(`The cluster's metadata have version ${to}, the newest that this cluster needs.`);
+    terminal.out(`The cluster's metadata have version ${to}, the newest that this release knows.`);
   } else if (validateOnly) {
     terminal.out(
       `The cluster's metadata would go from version ${from} to ${to}. A downgrade to a release without that version is impossible afterwards.`,

@@ -58,10 +58,8 @@ export function upgradeMetadata(
   image: MetadataImage,
   { validateOnly }: UpgradeMetadataRequest,
 ): CommandOutcome<UpgradeMetadataResponse> {
-  const brokers = [...image.brokers.values()];
   const from = metadataVersion(image);
-  // A node alone stays where the release before can take its data back.
-  const to = brokers.length > 1 ? Math.max(from, commonVersion(brokers)) : from;
+  const to = Math.max(from, commonVersion(image.brokers.values()));
   return {
     ok: true,
     records: validateOnly ? [] : versionRecords(image, to),

@@ -44,23 +44,6 @@ export function setFault(
   };
 }
 
-export interface ReportDiskRequest extends BrokerIncarnation {
-  /** Whether the broker refuses records because its disk is full. */
-  readonly isDiskFull: boolean;
-}
-
-/** Records a full disk. A broker of 0.10.0 sends this if its heartbeats have had no effect. */
-export function reportDisk(image: MetadataImage, request: ReportDiskRequest): CommandOutcome<null> {
-  const broker = incarnationOf(image, request);
-  if ("error" in broker) {
-    return broker;
-  }
-  const { isDiskFull } = request;
-  const records =
-    broker.isDiskFull === isDiskFull ? [] : handoverRecords(image, broker, { isDiskFull });
-  return { ok: true, records, response: null, isDivisible: true };
-}
-
 /** New partitions avoid a broker while its disk is above `balancer.disk.max.percent`. */
 export function reportDiskUse(
   image: MetadataImage,

@@ -34,7 +34,7 @@ export interface BeginRestoreRequest {
   readonly partitions: number;
   /** It is lowered if the cluster has fewer brokers. */
   readonly replicationFactor: number;
-  /** The number up to which the topic grows, as it is stored. A broker of 0.10.0 omits it. */
+  /** The number up to which the topic grows, as it is stored. */
   readonly wantedReplicas?: number | null;
   readonly config: Readonly<Record<string, string>>;
   /** The topic's history. Its last branch is the restore's, and gets its starts from the parts. */

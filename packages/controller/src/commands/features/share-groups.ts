@@ -13,14 +13,12 @@ import {
 } from "../../image/group-config.js";
 import type { MetadataImage } from "../../image/metadata-image.js";
 import type { MetadataRecord } from "../../image/metadata-record.js";
-import { NEWEST_KNOWN, versionRecords } from "../../image/metadata-version.js";
 import {
   changePausedKeys,
   PAUSED_TEXT_MAX,
   type PausedKeysChange,
 } from "../../image/paused-keys.js";
-import { type QueueSetting, queueSettings } from "../../image/queue-settings.js";
-import { olderBrokersProblem } from "../../image/upgraded-brokers.js";
+import { queueSettings } from "../../image/queue-settings.js";
 import {
   type CommandContext,
   type CommandOutcome,
@@ -74,12 +72,6 @@ export function alterGroupConfig(
       records.push(groupConfigs.of(groupId).record(key, value));
     }
   }
-  const newest = changes.map(newSettingIn).find(Boolean);
-  const outdated = newest && olderBrokersProblem(image, newest.subject);
-  if (outdated !== undefined) {
-    return refusal("UNSUPPORTED_VERSION", outdated);
-  }
-  records.unshift(...(newest ? versionRecords(image, NEWEST_KNOWN) : []));
   const problem = limitProblem(image, groupId, changes);
   return problem === undefined
     ? { ok: true, records: validateOnly ? [] : records, response: {} }
@@ -92,17 +84,6 @@ function entryProblem(key: string, value: string): string | undefined {
     return `unknown group configuration ${key}; there are ${[...groupConfigKeys.keys()].join(", ")}`;
   }
   return known.accepts(value) ? undefined : `${key}: expected ${known.expected}, not "${value}"`;
-}
-
-/** Returns the setting that the change turns on, if the previous release would ignore it. */
-function newSettingIn({
-  key,
-  value,
-}: AlterGroupConfigRequest["changes"][number]): QueueSetting | undefined {
-  const setting = queueSettingOf(key);
-  return setting?.needsNewestVersion && value !== null && value !== setting.off
-    ? setting
-    : undefined;
 }
 
 /** Returns the changed entry of the paused keys, if there is one. */

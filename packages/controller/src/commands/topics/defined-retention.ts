@@ -1,6 +1,6 @@
 // Flags the topics whose `retention.ms` a queue's definition has set, so that a later definition can
 // raise it, and an operator's stays. A flag has the value that was set. It counts only while the topic
-// has that value, because release 0.10.0 ignores the flags, and may have changed the setting.
+// has that value, because a broker of 0.10.0 may have changed the setting after a rollback.
 
 import { type MetadataImage, type TopicImage, topicConfig } from "../../image/metadata-image.js";
 import type { MetadataRecord } from "../../image/metadata-record.js";

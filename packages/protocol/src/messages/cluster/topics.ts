@@ -268,7 +268,7 @@ const topicWarning = tuple({ name: topicName, message: text() });
 export const createPartitionsResponse = withOptional<"keepsOrder" | "warnings">()(
   map({
     topics: array(topicResult),
-    /** Repeats the request's field, which a broker of 0.10.0 ignores. */
+    /** Repeats the request's field. Only an SDK of 0.11.0 reads it. */
     keepsOrder: sparse<boolean | undefined>(boolean, undefined),
     /** The features that the change ends, also with `validateOnly`. */
     warnings: sparse<readonly Infer<typeof topicWarning>[] | undefined>(

@@ -229,9 +229,7 @@ export const offsetCommitResponse = map({
   partitions: array(tuple({ topicId, partition: count, errorCode: errorNumber, errorMessage })),
 });
 
-export const offsetFetchRequest = withOptional<
-  "knowsFailures" | "withEndedHolds" | "withStandstills" | "withoutLostRecords"
->()(
+export const offsetFetchRequest = withOptional<"withEndedHolds" | "withStandstills">()(
   map({
     groupId,
     /** null: every partition with a committed offset. */
@@ -241,14 +239,10 @@ export const offsetFetchRequest = withOptional<
      * commit is refused with `UNSTABLE_OFFSET_COMMIT`.
      */
     withProgress: optional(boolean, false),
-    /** Only a broker of 0.10.0 reads it, and needs true. */
-    knowsFailures: sparse<boolean | undefined>(boolean, undefined),
     /** The response has `endedHolds`. */
     withEndedHolds: sparse<boolean | undefined>(boolean, undefined),
     /** The response has `standstills`. */
     withStandstills: sparse<boolean | undefined>(boolean, undefined),
-    /** Only a broker of 0.10.0 reads it. It then lowers an offset that counts lost records. */
-    withoutLostRecords: sparse<boolean | undefined>(boolean, undefined),
   }),
 );
 

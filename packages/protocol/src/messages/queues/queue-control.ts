@@ -164,14 +164,10 @@ export const limitQueueRequest = withOptional<
   }),
 );
 
-export const limitQueueResponse = withOptional<"prioritized" | "keepUnfinished" | "isWhole">()(
+export const limitQueueResponse = withOptional<"isWhole">()(
   map({
-    /** True if the request has one of its last four fields, which a broker of 0.10.0 ignores. */
+    /** Always true. Only an SDK of 0.11.0 reads it. */
     isWhole: ifAny(boolean),
-    /** Repeats the field of the request, for the SDK of 0.10.0. */
-    prioritized: ifAny(boolean),
-    /** Repeats the field of the request, for the SDK of 0.10.0. */
-    keepUnfinished: ifAny(boolean),
   }),
 );
 

@@ -121,7 +121,7 @@ export const queueFetchRequest = withOptional<
   }),
 );
 
-export const queueFetchResponse = withOptional<"hasJobControl" | "waitingRank">()(
+export const queueFetchResponse = withOptional<"waitingRank">()(
   map({
     /** A lock ends this long after it was taken or renewed. */
     lockMs: milliseconds,
@@ -152,8 +152,6 @@ export const queueFetchResponse = withOptional<"hasJobControl" | "waitingRank">(
         errorMessage,
       }),
     ),
-    /** Always true. Only an SDK of 0.10.0 reads it. */
-    hasJobControl: sparse(boolean, false),
     /** With `ranks`: the lowest one in which records still wait; -1 for none. */
     waitingRank: sparse(int32, -1),
   }),

@@ -22,28 +22,12 @@ export const LISTED_SCHEDULED_MAX = 1_000;
 /**
  * Checks that the caller may write to a topic, and creates `__millrace_scheduled` if it is missing.
  */
-export const prepareScheduleRequest = withOptional<"replaces">()(
-  map({
-    topicId,
-    /** An SDK of 0.10.0 sends it. It has no effect. */
-    hasLabels: sparse(boolean, false),
-    /** An SDK of 0.10.0 sends it. It has no effect. */
-    replaces: sparse(boolean, false),
-  }),
-);
+export const prepareScheduleRequest = map({ topicId });
 
-export const prepareScheduleResponse = withOptional<"canBeUnique">()(
-  map({
-    /** The topic is compacted, so each record needs a key. */
-    requiresKey: boolean,
-    /** Always true. Only an SDK of 0.10.0 reads it. */
-    canReplace: sparse(boolean, false),
-    /** Always true. Only an SDK of 0.10.0 reads it. */
-    canLimitDelay: sparse(boolean, false),
-    /** Always true. Only an SDK of 0.10.0 reads it. */
-    canBeUnique: sparse<boolean | undefined>(boolean, undefined),
-  }),
-);
+export const prepareScheduleResponse = map({
+  /** The topic is compacted, so each record needs a key. */
+  requiresKey: boolean,
+});
 
 export const listScheduledRequest = withOptional<"countsStranded">()(
   map({
@@ -89,19 +73,6 @@ export const listScheduledResponse = withOptional<"stranded">()(
     stranded: sparse(array(tuple({ topic: topicName, records: count })), []),
   }),
 );
-
-export const cancelScheduledRequest = map({
-  /** The envelope's place in `__millrace_scheduled`. */
-  partition: count,
-  offset: integer(0),
-  /** The last part of the id, which must fit the envelope; null: the client knows only places. */
-  token: sparse(nullable(text(16)), null),
-});
-
-export const cancelScheduledResponse = map({
-  /** False: no such record waits, because its delivery has begun or it was cancelled before. */
-  isCancelled: boolean,
-});
 
 export const findScheduledRequest = withOptional<"id" | "withValue">()(
   map({

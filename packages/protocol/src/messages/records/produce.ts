@@ -40,7 +40,7 @@ export const initProducerIdRequest = map({
 
 export const initProducerIdResponse = map({ producerId: safeInteger, producerEpoch: int32 });
 
-export const produceRequest = withOptional<"deduplicate" | "knowsDiffers">()(
+export const produceRequest = withOptional<"deduplicate">()(
   map({
     /** 0: answered at once, nothing promised; 1: durable on the leader; -1: durable on every in-sync replica. */
     acks: integer(-1, 1),
@@ -50,8 +50,6 @@ export const produceRequest = withOptional<"deduplicate" | "knowsDiffers">()(
     partitions: array(tuple({ topicId, partition: count, recordsLength: count })),
     /** Whether the broker drops records whose ids it has. A client that passes ids on unknowingly leaves it out. */
     deduplicate: sparse(boolean, false),
-    /** Only a broker of 0.10.0 reads it, and needs true. */
-    knowsDiffers: sparse(boolean, false),
   }),
 );
 

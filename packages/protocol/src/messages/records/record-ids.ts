@@ -62,64 +62,39 @@ export const findDuplicatesResponse = withOptional<"restsMs">()(
   }),
 );
 
-/** The most `names` of one `searchRecords`. */
-export const SEARCHED_NAMES_MAX = 1_000;
-
-export const searchRecordsRequest = withOptional<"names" | "withBatch" | "withCounts">()(
-  map({
-    topicId,
-    /** A partition that this broker leads. */
-    partition: count,
-    /** The first offset to look at. */
-    offset: integer(0),
-    /** Records with an earlier timestamp are passed over; -1: none is. */
-    sinceMs: safeInteger,
-    /** The record's id, which may be a copy's, or its header `__job.token`; null: any. */
-    name: nullable(text(RECORD_ID_BYTES_MAX)),
-    /** `[key, value]`: a header that the record must have. */
-    header: nullable(tuple({ key: text(), value: text() })),
-    /** True: the last match among the records that the request reads. False: the first. */
-    wantsLast: boolean,
-    /** The response has at most this much of the key and of the value. */
-    maxBytes: count,
-    /** Asks for `lastOffsets` in place of a record. */
-    names: sparse<readonly string[] | undefined>(
-      array(text(RECORD_ID_BYTES_MAX), SEARCHED_NAMES_MAX),
-      undefined,
-    ),
-    /** Asks for `batch`. */
-    withBatch: sparse<boolean | undefined>(boolean, undefined),
-    /** With `names`, asks for `counts`. */
-    withCounts: sparse<boolean | undefined>(boolean, undefined),
-  }),
-);
+export const searchRecordsRequest = map({
+  topicId,
+  /** A partition that this broker leads. */
+  partition: count,
+  /** The first offset to look at. */
+  offset: integer(0),
+  /** Records with an earlier timestamp are passed over; -1: none is. */
+  sinceMs: safeInteger,
+  /** The record's id, which may be a copy's, or its header `__job.token`; null: any. */
+  name: nullable(text(RECORD_ID_BYTES_MAX)),
+  /** `[key, value]`: a header that the record must have. */
+  header: nullable(tuple({ key: text(), value: text() })),
+  /** True: the last match among the records that the request reads. False: the first. */
+  wantsLast: boolean,
+  /** The response has at most this much of the key and of the value. */
+  maxBytes: count,
+});
 
 const content = nullable(bytes(0x7fffffff));
 
-export const searchRecordsResponse = withOptional<"lastOffsets" | "batch" | "counts">()(
-  map({
-    record: nullable(
-      map({
-        offset: integer(0),
-        timestamp: safeInteger,
-        key: content,
-        value: content,
-        /** The size of the whole value. */
-        valueBytes: count,
-        /** `[key, value]`: the first 64 headers whose keys begin with two underscores, with up to 4,096 bytes of each. */
-        headers: array(tuple({ key: text(), value: text() })),
-      }),
-    ),
-    /** The `offset` for the next request; null if the search has reached the end. */
-    nextOffset: nullable(integer(0)),
-    /** For each of `names`, the last offset from `offset` on whose record may have it; -1 for none. */
-    lastOffsets: sparse<readonly number[] | undefined>(
-      array(integer(-1), SEARCHED_NAMES_MAX),
-      undefined,
-    ),
-    /** An uncompressed batch with only the whole `record`. It is left out if that has more than 1 MiB. */
-    batch: sparse<Uint8Array | undefined>(bytes(0x7fffffff), undefined),
-    /** For each of `names`, the number of records from `offset` on that may have it. */
-    counts: sparse<readonly number[] | undefined>(array(integer(0), SEARCHED_NAMES_MAX), undefined),
-  }),
-);
+export const searchRecordsResponse = map({
+  record: nullable(
+    map({
+      offset: integer(0),
+      timestamp: safeInteger,
+      key: content,
+      value: content,
+      /** The size of the whole value. */
+      valueBytes: count,
+      /** `[key, value]`: the first 64 headers whose keys begin with two underscores, with up to 4,096 bytes of each. */
+      headers: array(tuple({ key: text(), value: text() })),
+    }),
+  ),
+  /** The `offset` for the next request; null if the search has reached the end. */
+  nextOffset: nullable(integer(0)),
+});

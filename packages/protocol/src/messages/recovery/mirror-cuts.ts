@@ -55,15 +55,11 @@ export const takeMirrorCutResponse = map({
   ),
 });
 
-export const readMirrorCutRequest = /* @__PURE__ */ withOptional<"knowsFailures">()(
-  map({
-    cutId,
-    /** Ends the cut on this broker. Only `intactPartitions` is filled in. */
-    isRelease: optional(boolean, false),
-    /** Only a broker of 0.10.0 reads it, and needs true. */
-    knowsFailures: sparse<boolean | undefined>(boolean, undefined),
-  }),
-);
+export const readMirrorCutRequest = map({
+  cutId,
+  /** Ends the cut on this broker. Only `intactPartitions` is filled in. */
+  isRelease: optional(boolean, false),
+});
 
 /** A group's position in a partition. */
 export const sourceCutPosition = /* @__PURE__ */ withOptional<"pages">()(
@@ -129,8 +125,6 @@ export const readMirrorScheduleRequest = map({
   topicIds,
   offset: integer(0),
   end: scheduleEnd,
-  /** Only a broker of 0.10.0 reads it, and needs true. */
-  knowsLabels: sparse(boolean, false),
 });
 
 const waitingRecord = map({

@@ -158,16 +158,12 @@ const sourceQuestion = map({
   pattern: name,
   /** The response has `groupConfigs`. */
   withGroups: sparse<boolean | undefined>(boolean, undefined),
-  /** Only a broker of 0.10.0 reads it, and needs true. */
-  knowsPriorities: sparse<boolean | undefined>(boolean, undefined),
-  /** Only a broker of 0.10.0 reads it, and needs true. */
-  knowsKeptJobs: sparse<boolean | undefined>(boolean, undefined),
-  /** `groupConfigs` includes the settings for keys, which a mirror of 0.10.0 would refuse. */
+  /** Only a broker of 0.11.0 reads it, and needs true to include the settings for keys. */
   withKeySettings: sparse<boolean | undefined>(boolean, undefined),
 });
 
 export const describeMirrorSourceRequest = /* @__PURE__ */ withOptional<
-  "knowsKeptJobs" | "knowsPriorities" | "withGroups" | "withKeySettings"
+  "withGroups" | "withKeySettings"
 >()(sourceQuestion);
 
 const groupConfig = map({ groupId, config: textMap });

@@ -72,7 +72,7 @@ export const describeAclsRequest = map({});
 export const describeAclsResponse = map({
   /** Whether a client may do only what a rule allows. */
   isEnforced: boolean,
-  /** Logins are required, and no operator has turned ACLs on or off. Only the rules that deny count. A broker of 0.10.0 leaves it out. */
+  /** Logins are required, and no operator has turned ACLs on or off. Only the rules that deny count. */
   isUndecided: sparse<boolean | undefined>(boolean, undefined),
   /** By principal. */
   rules: array(aclRule),

@@ -65,7 +65,7 @@ export const createTokenResponse = withOptional<"endsWithPassword">()(
     owner: text(249),
     /** When it ends, by the controller's clock. */
     expiresAtMs: safeInteger,
-    /** Repeats the request's field, which a broker of 0.10.0 ignores. */
+    /** Repeats the request's field. Only an SDK of 0.11.0 reads it. */
     endsWithPassword: sparse(boolean, false),
   }),
 );
@@ -94,12 +94,7 @@ export const createLinkResponse = map({
   expiresAtMs: safeInteger,
 });
 
-export const describeTokensRequest = withOptional<"knowsReadKeys">()(
-  map({
-    /** Only a broker of 0.10.0 reads it, and needs true. */
-    knowsReadKeys: sparse(boolean, false),
-  }),
-);
+export const describeTokensRequest = map({});
 
 export const describeTokensResponse = map({
   /** Those that have not ended; the newest last. */

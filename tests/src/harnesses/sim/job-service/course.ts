@@ -26,9 +26,7 @@ async function loadEarlier(root: string): Promise<Code> {
       Object.defineProperty(runtime[name], Symbol.hasInstance, { value });
     }
   }
-  // 0.10.0 has that function in a second entry.
-  const main = await entry("broker/dist/index.mjs");
-  await (main.loadMirrors ? main : await entry("broker/dist/internal/index.mjs")).loadMirrors();
+  await (await entry("broker/dist/index.mjs")).loadMirrors();
   return await loadCode(root);
 }
 

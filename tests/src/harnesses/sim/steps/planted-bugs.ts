@@ -17,7 +17,8 @@ export const bugs: Readonly<Record<string, Bug>> = {
     async (args, call) => {
       const answer = (await call(args)) as { partitions: readonly { offset: number }[] };
       const partitions = answer.partitions.map((it) => ({ ...it, offset: it.offset + 5 }));
-      return (args[0] as { knowsFailures?: boolean }).knowsFailures
+      const request = args[0] as { partitions: unknown; withProgress: boolean };
+      return request.withProgress && request.partitions === null
         ? { ...answer, partitions }
         : answer;
     },

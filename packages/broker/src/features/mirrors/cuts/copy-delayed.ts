@@ -67,7 +67,7 @@ export async function copyDelayed(
     for (const range of ranges) {
       // The known topics' tombstones before `from` were applied by earlier cuts.
       const isUnread = range.end === end;
-      for await (const page of remote.changes({ ...range, partition, knowsLabels: true })) {
+      for await (const page of remote.changes({ ...range, partition })) {
         await admitSchemas(copy, page.records);
         const records = page.records.map((it) => ({
           ...it,

@@ -113,7 +113,7 @@ export class RemoteCut {
     const leaders = new Set(topics.flatMap((it) => it.partitions.map(({ leaderId }) => leaderId)));
     const ask = async (nodeId: NodeId): Promise<Reading> => {
       const options = isRelease ? {} : longTimeout;
-      const request = { cutId, isRelease, knowsFailures: true };
+      const request = { cutId, isRelease };
       return (await this.#client.request({ nodeId }, "readMirrorCut", request, options)).body;
     };
     return Promise.all(Array.from(leaders, ask));

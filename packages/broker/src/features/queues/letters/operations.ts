@@ -1,6 +1,6 @@
 // The requests about dead letters. The leader of a dead-letter topic's first partition owns all its letters (ADR 72).
 
-import { demandUpgradedBrokers, type TopicImage } from "@millrace/controller";
+import type { TopicImage } from "@millrace/controller";
 import {
   deadLetterMarksGroup,
   MillraceError,
@@ -68,7 +68,6 @@ type Services = QueueBroker & { readonly letterTurns: LetterTurns };
 async function ownedTopic(broker: QueueBroker, topicId: string): Promise<TopicImage> {
   await catchUp(broker);
   const { image } = broker.controller;
-  demandUpgradedBrokers(image, "a request about dead letters");
   broker.partitions.led(topicId, 0);
   const topic = image.topicsById.get(topicId);
   if (topic === undefined) {

@@ -4,7 +4,7 @@
 // A restore reads the entries of its backup, and takes the later ones from here (restore/load-delayed.ts).
 // So in a cluster with backups, an entry stays until the backups from before its arrival have expired.
 
-import { olderBrokers, readBarrier, roundsOf } from "@millrace/controller";
+import { readBarrier, roundsOf } from "@millrace/controller";
 import type { Offset } from "@millrace/protocol";
 import { Budget, deletionTime, RETRY_PAUSE_MS, type Timer } from "@millrace/runtime";
 import type { SchedulerContext } from "../context.js";
@@ -59,13 +59,8 @@ export class DeletedTopics {
   }
 
   get #hasWork(): boolean {
-    const { log, services } = this.#context;
-    // A leader of 0.10.0 would pass the tombstones to mirrors, whose copies keep their entries.
-    return (
-      log.isLed &&
-      this.#orphaned.some(({ waitingCount }) => waitingCount > 0) &&
-      olderBrokers(services.controller.image).length === 0
-    );
+    const { log } = this.#context;
+    return log.isLed && this.#orphaned.some(({ waitingCount }) => waitingCount > 0);
   }
 
   #isOrphaned({ topicId }: SectionTally): boolean {

@@ -2,7 +2,7 @@
 
 import { errorFromItem } from "@millrace/client-core";
 import type { TopicImage } from "@millrace/controller";
-import { demandUpgradedBrokers, topicConfig, visibleTopic } from "@millrace/controller";
+import { topicConfig, visibleTopic } from "@millrace/controller";
 import {
   deadLetterMarksGroup,
   deadLetterTopicOf,
@@ -136,7 +136,6 @@ export const countLetters: NativeOperation<"countLetters", QueueBroker> = {
   quota: "time",
   async handle(broker, request) {
     await catchUp(broker);
-    demandUpgradedBrokers(broker.controller.image, "a count of open letters");
     const topic = demandTopic(broker, request.topic);
     const [{ count, unread }, losses] = await Promise.all([
       countOpen(broker, "", topic),

@@ -7,7 +7,7 @@ import { Budget } from "@millrace/runtime";
 export type JobContent = NonNullable<ResponseOf<"findJob">["content"]>;
 
 /** A larger record has its batch nearly to itself, so a client fetches it as cheaply. */
-export const CONTENT_BYTES_MAX = 1024 * 1024;
+const CONTENT_BYTES_MAX = 1024 * 1024;
 const CONTENT_HEADERS_MAX = 1_000;
 /** A list's response ends with the job that passes this size. */
 export const LIST_BYTES = new Budget("queue.list.bytes", 1024 * 1024);

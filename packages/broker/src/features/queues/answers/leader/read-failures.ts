@@ -36,7 +36,7 @@ function failureOf({ headers, offset: own }: DecodedRecord, partition: number): 
   const queue = group === topic ? topic : "";
   const place = `${field("partition")} ${offset}`;
   const hasPlace = topic !== "" && /^\d+ \d+$/.test(place);
-  // Brokers of 0.10.0 compute the same for a queue's letters.
+  // Brokers compare these, so a queue's letters keep this form in every release.
   const source = queue === "" ? `${group} ${topic} ` : "";
   const name = hasPlace ? `${source}${place} ${field("recordTimestamp")}` : `${partition}@${own}`;
   const low = (hasPlace ? Number(offset) : own) & (OFFSET_RANGE - 1);

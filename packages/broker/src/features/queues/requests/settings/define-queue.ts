@@ -2,14 +2,8 @@
 // sender may have no right to find the queue's coordinator. Each part needs the rights of its own request,
 // and has that request's entry in the audit log.
 
-import { demandUpgradedBrokers, isHidden, visibleTopic } from "@millrace/controller";
-import {
-  MillraceError,
-  pasteable,
-  type RequestOf,
-  stepsTopicOf,
-  topicsOfQueue,
-} from "@millrace/protocol";
+import { isHidden, visibleTopic } from "@millrace/controller";
+import { MillraceError, pasteable, type RequestOf, topicsOfQueue } from "@millrace/protocol";
 import { type TopicConfigKeyName, topicConfigKeys } from "@millrace/storage";
 import { createTopics } from "../../../../handlers/admin/create-topics.js";
 import type { NativeOperation } from "../../../../handlers/base/handler.js";
@@ -51,10 +45,6 @@ export const ensureQueue: NativeOperation<"ensureQueue", QueueBroker> = {
       queue,
       topics.map(({ name }) => name),
     );
-    if (topics.some(({ name }) => name === stepsTopicOf(queue))) {
-      // An older leader does not say which run a retried job belongs to.
-      demandUpgradedBrokers(broker.controller.image, "a queue with steps");
-    }
     demandVisible(broker, request);
     await createMissing(broker, request, call);
     const topicId = visibleTopic(broker.controller.image, queue)?.topicId;

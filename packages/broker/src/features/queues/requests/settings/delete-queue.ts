@@ -1,7 +1,6 @@
 // Deletes a defined queue. Its topics and its settings go in one batch of metadata. The group goes last:
 // the topic must not be left without it, and a second request can finish an interrupted one.
 
-import { demandUpgradedBrokers } from "@millrace/controller";
 import { errorCode, MillraceError } from "@millrace/protocol";
 import type { NativeOperation } from "../../../../handlers/base/handler.js";
 import { groupText, topicText } from "../../../../requests/audit-texts.js";
@@ -22,7 +21,6 @@ export const deleteQueue: NativeOperation<"deleteQueue", QueueBroker> = {
   async handle(broker, { queue: groupId, topics }) {
     const { controller, groups, partitions } = broker;
     demandOwnTopics(groupId, topics);
-    demandUpgradedBrokers(controller.image, "the deletion of a queue");
     await assertQueue(broker, groupId);
     if (groups.of(groupId).workersOf(groupId).count > 0) {
       throw new MillraceError(
