@@ -27,6 +27,11 @@ it.each([
   [unfit, 1, { attempts: 3, isRetriable: () => true }, retryAfter(1_000)],
   [threw, 3, { attempts: 9 }, retryAfter(4_000)],
   [threw, 8, { attempts: 9 }, retryAfter(30_000)],
+  [threw, 8, { attempts: 9, backoffMs: "29s" }, retryAfter(30_000)],
+  [threw, 1, { attempts: 8, backoffMs: "1m" }, retryAfter(60_000)],
+  [threw, 7, { attempts: 8, backoffMs: "1m" }, retryAfter(64 * 60_000)],
+  [threw, 20, { attempts: 30, backoffMs: "1m" }, retryAfter(64 * 60_000)],
+  [threw, 20, { attempts: 30, backoffMs: "1d" }, retryAfter((2 ** 31 - 1) / 2)],
   [threw, 2, { attempts: 3, backoffMs: (attempt) => `${attempt}h` }, retryAfter(7_200_000)],
   [threw, 2, { attempts: 3, backoffMs: () => 99.5, backoffMaxMs: 50 }, retryAfter(50)],
   [
@@ -52,7 +57,6 @@ it.each([
 });
 
 it.each([
-  [{ retry: { attempts: 10, backoffMs: "1m" } }, /set backoffMaxMs/],
   [{ retry: { attempts: 10, backoffMs: "1m", backoffMaxMs: "1s" } }, /raise backoffMaxMs/],
   [{ holdAfterTimeout: true }, /add timeoutMs/],
   [{ compression: "gzip" }, /add transactional/],

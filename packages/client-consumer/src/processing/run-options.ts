@@ -37,7 +37,7 @@ export interface RetryOptions {
   readonly backoffMs?: Duration | ((attempt: number, error: unknown) => Duration) | undefined;
   /**
    * The longest time between two attempts, in milliseconds. Stay far below the topic's retention.
-   * Default 60,000; a `backoffMs` that could not double below that needs this option. If `backoffMs` is a function, the default is the longest possible wait, 24.8 days.
+   * Default 60,000, or 128 times a `backoffMs` of 30 seconds or more. If `backoffMs` is a function, the default is the longest possible wait, 24.8 days.
    */
   readonly backoffMaxMs?: Duration | undefined;
   /**
@@ -103,6 +103,8 @@ export interface TransactionalRunOptions extends RunOptions {
 export const TIME_MAX = 0x7fffffff;
 export const BACKOFF_MS = 1_000;
 export const BACKOFF_MAX_MS = 60_000;
+/** A `backoffMs` that `BACKOFF_MAX_MS` would keep from doubling grows by this factor. */
+const BACKOFF_GROWTH = 128;
 
 type BackoffFunction = (attempt: number, error: unknown) => Duration;
 
@@ -128,12 +130,15 @@ const retryFields = objectOf<object>(retryTable, {
 
 /** The rule for the option `retry`. */
 export const retryOption: Rule<RetryOptions> = (value, name, warn) => {
-  const retry = retryFields(value, name, warn);
-  const problem = backoffProblem(retry as RetryConfig);
-  if (problem !== undefined) {
+  const retry = retryFields(value, name, warn) as RetryConfig;
+  const problem = backoffProblem(retry);
+  if (problem === undefined) {
+    return retry;
+  }
+  if (retry.backoffMaxMs !== undefined) {
     throw refusal(problem);
   }
-  return retry as RetryOptions;
+  return { ...retry, backoffMaxMs: Math.min(BACKOFF_GROWTH * Number(retry.backoffMs), TIME_MAX) };
 };
 
 /** Returns a message if `backoffMaxMs` cancels the doubling of `backoffMs`, against all intent. */
