@@ -2,7 +2,7 @@ import { runInNewContext } from "node:vm";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { cbor } from "./cbor-serde.js";
-import { json, toSerde } from "./serde.js";
+import { json, nullable, toOutcomeSerde, toSerde } from "./serde.js";
 
 const read = (serde, text) => toSerde(serde).deserialize(new TextEncoder().encode(text));
 const ID = 9_007_199_254_740_993n;
@@ -56,8 +56,32 @@ describe("writing JSON", () => {
     }
   });
 
-  it("refuses undefined in a list", () => {
-    expect(refusalOf(() => json().serialize([1, undefined])).issues[0].path).toEqual(["1"]);
+  it("writes null for undefined and for a function in a list", () => {
+    const serde = json<[number, undefined, () => void]>();
+    const value = read(serde, serde.serialize([1, undefined, () => {}]));
+    expect(value).toEqual([1, null, null]);
+  });
+
+  it.each([
+    ["json()", json()],
+    ["nullable(json())", nullable(json())],
+    ["a validator", z.array(z.unknown())],
+  ])("stores an Error in an outcome of %s, and still refuses bytes", (_, like) => {
+    const errors = [
+      Object.assign(new TypeError("declined"), { code: "E_CARD", request: { token: "secret" } }),
+      runInNewContext('new Error("elsewhere")'),
+      new DOMException("too slow", "TimeoutError"),
+    ];
+    const serde = toOutcomeSerde(like);
+    expect(read(serde, serde.serialize([...errors, ID]))).toEqual([
+      { name: "TypeError", message: "declined", code: "E_CARD" },
+      { name: "Error", message: "elsewhere" },
+      { name: "TimeoutError", message: "too slow", code: 23 },
+      ID,
+    ]);
+    const withBytes = [errors[0], Uint8Array.of(1)];
+    expect(refusalOf(() => serde.serialize(withBytes)).issues[0].path).toEqual(["1"]);
+    expect(refusalOf(() => toSerde(like).serialize(errors)).issues[0].path).toEqual(["0"]);
   });
 
   it("passes what loses nothing", () => {

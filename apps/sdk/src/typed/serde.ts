@@ -3,6 +3,7 @@
 
 import {
   type AsJson,
+  type ErrorRule,
   isBytes,
   JsonLoss,
   kindOf,
@@ -131,7 +132,7 @@ export const bytes = (): Serde<Uint8Array> => ({
  * is read as its ISO text. An integer whose digits a number would change is read as a `bigint`.
  */
 export const json = <T>(): Serde<T, AsJson<T>> => ({
-  serialize: writeJson,
+  serialize: sendJson,
   deserialize: (content) => readJson(present(content)) as AsJson<T>,
   encoding: "json",
 });
@@ -176,6 +177,21 @@ export function toSerde<In, Out>(like: SerdeLike<In, Out>): Serde<In, Out> {
   return "~standard" in like ? checkedJson(like) : like;
 }
 
+/** Like `toSerde`, for the value of work that has run. JSON stores an `Error` in it as its name, message and code. */
+export function toOutcomeSerde<In, Out>(like: SerdeLike<In, Out>): Serde<In, Out> {
+  const inner = innerOfNullable(like);
+  if (inner !== undefined) {
+    return nullable(toOutcomeSerde(inner)) as Serde<In, Out>;
+  }
+  if ("~standard" in like && !("~codec" in like)) {
+    return checkedJson(like, undefined, "store");
+  }
+  const serde = toSerde(like);
+  return serde.serialize === sendJson
+    ? { ...serde, serialize: (data) => writeJson(data, "store") }
+    : serde;
+}
+
 function refuseWithoutTopic(): never {
   throw new TypeError(
     "avro() and protobuf() need the registry; pass them as the key or the value of a topic",
@@ -186,6 +202,7 @@ function refuseWithoutTopic(): never {
 export function checkedJson<In, Out>(
   schema: StandardSchema<In, Out>,
   checkSent?: (json: unknown) => void,
+  errors: ErrorRule = "refuse",
 ): Serde<In, Out> {
   return {
     encoding: "json",
@@ -193,7 +210,7 @@ export function checkedJson<In, Out>(
       // The value is validated but sent unchanged: the consumer applies the schema's
       // transformations.
       validate(schema, data);
-      const content = writeJson(data);
+      const content = writeJson(data, errors);
       checkSent?.(JSON.parse(content));
       acceptJson(content, (value) => validateAsRead(schema, value, JSON_ADVICE));
       return content;
@@ -241,10 +258,14 @@ export function validate<In, Out>(schema: StandardSchema<In, Out>, value: unknow
   return result.value;
 }
 
-function writeJson(data: unknown): string {
+function sendJson(data: unknown): string {
+  return writeJson(data, "refuse");
+}
+
+function writeJson(data: unknown, errors: ErrorRule): string {
   let content: string | undefined;
   try {
-    content = losslessJson(data);
+    content = losslessJson(data, errors);
   } catch (cause) {
     throw cause instanceof JsonLoss
       ? new InvalidDataError([{ message: cause.message, path: cause.path }])

@@ -16,7 +16,7 @@ const invalid = (problem: string): MillraceError =>
 export function progressNote(value: unknown): string {
   let text: string | undefined;
   try {
-    text = losslessJson(value);
+    text = losslessJson(value, "store");
   } catch (error) {
     throw invalid(`expected a value that JSON can hold: ${reasonOf(error)}`);
   }

@@ -1,9 +1,21 @@
 // Writes JSON with a `bigint` as its digits, and refuses a value whose content JSON would lose.
 
+import { reasonOf } from "@millrace/protocol";
 import { kindOf } from "../options/wording.js";
 
 type Holder = Readonly<Record<string, unknown>>;
-type Check = (holder: Holder, key: string, value: unknown) => void;
+/** Returns what is written for a member. */
+type Check = (holder: Holder, key: string, value: unknown) => unknown;
+
+/** The part of an error that is stored. */
+export interface ErrorFields {
+  readonly name: string;
+  readonly message: string;
+  readonly code?: string | number;
+}
+
+/** What becomes of an `Error`. Work that has run must not fail for it, while a sender can still correct its call. */
+export type ErrorRule = "refuse" | "store";
 
 /** JSON would lose the content of the member at `path`. */
 export class JsonLoss extends Error {
@@ -22,10 +34,7 @@ export function stringifyJson(data: unknown, indent?: number, check?: Check): st
       hasBigInt = true;
       return mark + value;
     }
-    if (typeof value !== "string") {
-      check?.(this, key, value);
-    }
-    return value;
+    return check === undefined || typeof value === "string" ? value : check(this, key, value);
   }
   const text = JSON.stringify(data, replace, indent);
   if (!hasBigInt) {
@@ -45,26 +54,27 @@ export function stringifyJson(data: unknown, indent?: number, check?: Check): st
  * Returns undefined for what is no data at all, such as a function.
  * @throws JsonLoss, and what `JSON.stringify` throws
  */
-export function losslessJson(data: unknown): string | undefined {
+export function losslessJson(data: unknown, errors: ErrorRule = "refuse"): string | undefined {
+  const check = errors === "store" ? storeErrors : refuseLoss;
   try {
-    return stringifyJson(data, undefined, refuseLoss);
+    return stringifyJson(data, undefined, check);
   } catch (error) {
     if (error instanceof JsonLoss) {
-      error.path = pathOfLoss(data);
+      error.path = pathOfLoss(data, check);
     }
     throw error;
   }
 }
 
 /** Writes the data again, so that data without a loss pays nothing for paths. */
-function pathOfLoss(data: unknown): readonly string[] {
+function pathOfLoss(data: unknown, check: Check): readonly string[] {
   const paths = new Map<unknown, readonly string[]>();
   let path: readonly string[] = [];
   try {
     stringifyJson(data, undefined, (holder, key, value) => {
       path = paths.get(holder)?.concat(key) ?? [];
       paths.set(value, path);
-      refuseLoss(holder, key, value);
+      return check(holder, key, value);
     });
   } catch {
     // The last path is that of the loss.
@@ -74,7 +84,23 @@ function pathOfLoss(data: unknown): readonly string[] {
 
 const OR_CBOR = ", or use cbor()";
 
-function refuseLoss(holder: Holder, key: string, value: unknown): void {
+/** Other fields can hold credentials, such as the headers of a failed request. */
+export function errorFields(error: unknown): ErrorFields {
+  const { code, message, name } = Object(error);
+  return {
+    name: typeof name === "string" ? name : "Error",
+    message: typeof message === "string" ? message : reasonOf(error),
+    ...((typeof code === "string" || Number.isFinite(code)) && { code }),
+  };
+}
+
+const storeErrors: Check = (holder, key, value) =>
+  typeof value === "object" && (value instanceof Error || tagOf(value) === "Error")
+    ? errorFields(value)
+    : refuseLoss(holder, key, value);
+
+/** `undefined` and functions have no content. An object leaves them out, and a list has null for them. */
+function refuseLoss(holder: Holder, key: string, value: unknown): unknown {
   let problem: string | undefined;
   if (typeof value === "number") {
     problem = Number.isFinite(value) ? undefined : `${value}; convert it${OR_CBOR}`;
@@ -82,13 +108,11 @@ function refuseLoss(holder: Holder, key: string, value: unknown): void {
     problem = problemOfObject(holder[key], value);
   } else if (typeof value === "symbol") {
     problem = "a symbol; convert it";
-  } else if (typeof value !== "boolean" && Array.isArray(holder)) {
-    // As a property, `undefined` reads back as itself, and a function is a method.
-    problem = `${kindOf(value)} in a list; write null`;
   }
   if (problem !== undefined) {
     throw new JsonLoss(`JSON cannot hold ${problem}`);
   }
+  return value;
 }
 
 /** @param given the member before its `toJSON` */

@@ -123,6 +123,22 @@ describe("a step", () => {
     expect(ids.size).toBe(1);
   });
 
+  it("stores the values of Promise.all and Promise.allSettled, as results and progress do", async () => {
+    const declined = Object.assign(new Error("declined"), { code: "E_CARD", token: "secret" });
+    const settle = () => Promise.allSettled([pause(1), Promise.reject(declined)]);
+    const { jobId, queue, result } = await start(async (job, step) => {
+      job.progress([undefined, declined]);
+      const voids = await step("all", () => Promise.all([pause(1), pause(1)]));
+      return [voids, await step("settled", settle), await settle()];
+    });
+    const reason = { name: "Error", message: "declined", code: "E_CARD" };
+    const settled = [{ status: "fulfilled" }, { status: "rejected", reason }];
+    expect(await result()).toEqual([[null, null], settled, settled]);
+    await expect(queue.notify(jobId, "late", declined)).rejects.toMatchObject({
+      code: "INVALID_RECORD",
+    });
+  });
+
   it("stays stored when a delayed job is retried twice", async () => {
     let failures = 2;
     const { calls, jobId, queue, result } = await start(

@@ -1,9 +1,9 @@
 // The stored forms of a step's value and error. The first delivery gets them in the same form as later ones.
 
-import { readArgument, rule } from "@millrace/client-core";
+import { errorFields, readArgument, rule } from "@millrace/client-core";
 import { reasonOf } from "@millrace/protocol";
 import { createTextEncoder } from "@millrace/runtime";
-import { json } from "../../typed/serde.js";
+import { json, type Serde, toOutcomeSerde } from "../../typed/serde.js";
 import { failure, VALUE_BYTES_MAX } from "./run-log.js";
 import type { StepError } from "./step-types.js";
 
@@ -12,7 +12,8 @@ const NAME_BYTES_MAX = 150;
 const MESSAGE_LENGTH_MAX = 4_096;
 const NAME_LENGTH_MAX = 256;
 
-const serde = json<unknown>();
+const sent = json<unknown>();
+const outcomes = toOutcomeSerde(sent);
 const encoder = createTextEncoder();
 
 export const stepName = rule<string>(
@@ -28,7 +29,7 @@ export const bytesOf = (value: string | Uint8Array | null): Uint8Array | null =>
   typeof value === "string" ? encoder.encode(value) : value;
 
 /** @throws MillraceError `INVALID_RECORD` */
-export function encodeValue(value: unknown, subject: string): Uint8Array | null {
+export function encodeValue(value: unknown, subject: string, serde: Serde<unknown> = outcomes): Uint8Array | null {
   let bytes: Uint8Array | null;
   try {
     bytes = value === undefined ? null : bytesOf(serde.serialize(value));
@@ -52,19 +53,18 @@ export const noteOf = (
   value: unknown,
 ): { name: string; value: Uint8Array | null } => ({
   name: readArgument(name, "name", stepName),
-  value: encodeValue(value, "the notification's value"),
+  value: encodeValue(value, "the notification's value", sent),
 });
 
 export const decodeValue = (bytes: Uint8Array | null): unknown =>
-  bytes === null ? undefined : serde.deserialize(bytes);
+  bytes === null ? undefined : sent.deserialize(bytes);
 
 export function storedError(error: unknown): StepError {
-  const { code, message, name } = Object(error);
+  const { code, message, name } = errorFields(error);
   return {
-    name: typeof name === "string" ? name.slice(0, NAME_LENGTH_MAX) : "Error",
-    message: (typeof message === "string" ? message : reasonOf(error)).slice(0, MESSAGE_LENGTH_MAX),
-    ...(typeof code === "string" && { code: code.slice(0, NAME_LENGTH_MAX) }),
-    ...(Number.isFinite(code) && { code }),
+    name: name.slice(0, NAME_LENGTH_MAX),
+    message: message.slice(0, MESSAGE_LENGTH_MAX),
+    ...(code !== undefined && { code: typeof code === "string" ? code.slice(0, NAME_LENGTH_MAX) : code }),
   };
 }
 
