@@ -72,7 +72,9 @@ export {
 export {
   type AbortControllerLike,
   type AbortSignalLike,
+  type ContextVariable,
   createAbortController,
+  createContextVariable,
   createTextDecoder,
   createTextEncoder,
   isWindows,

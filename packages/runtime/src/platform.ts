@@ -36,10 +36,24 @@ interface TextCodecs {
   ) => TextDecoderLike;
 }
 
+/** A value that follows a chain of awaits. */
+export interface ContextVariable<Value> {
+  run<T>(value: Value, work: () => T): T;
+  getStore(): Value | undefined;
+}
+
+interface BuiltinModules {
+  util: TextCodecs;
+  async_hooks: { AsyncLocalStorage: new <Value>() => ContextVariable<Value> };
+}
+
 interface PlatformGlobals extends Partial<TextCodecs> {
   AbortController: new () => AbortControllerLike;
   navigator?: { readonly platform?: string };
-  process?: { readonly platform?: string; getBuiltinModule?(name: "util"): TextCodecs };
+  process?: {
+    readonly platform?: string;
+    getBuiltinModule?<Name extends keyof BuiltinModules>(name: Name): BuiltinModules[Name];
+  };
 }
 
 const platform = globalThis as unknown as PlatformGlobals;
@@ -50,6 +64,14 @@ export const isWindows: boolean =
 
 /** The platform's own, whose signal `fetch` and others take. */
 export const createAbortController = (): AbortControllerLike => new platform.AbortController();
+
+/** Returns an `AsyncLocalStorage`. Browsers have none, so the variable never has a value there. */
+export function createContextVariable<Value>(): ContextVariable<Value> {
+  const hooks = platform.process?.getBuiltinModule?.("async_hooks");
+  return hooks
+    ? new hooks.AsyncLocalStorage<Value>()
+    : { run: (_, work) => work(), getStore: () => undefined };
+}
 
 /** Jest's environment jsdom hides these globals, but runs in Node, which has them. */
 function textCodec<Name extends keyof TextCodecs>(name: Name): TextCodecs[Name] {

@@ -1,6 +1,12 @@
 // A handler may return nothing, which JSON cannot express. Such a result is stored as an empty value.
 
-import { innerOfNullable, type Serde, type SerdeLike, toOutcomeSerde, validate } from "../typed/serde.js";
+import {
+  innerOfNullable,
+  type Serde,
+  type SerdeLike,
+  toOutcomeSerde,
+  validate,
+} from "../typed/serde.js";
 
 /** Only a validator can allow a missing result. With `json<T>()`, a forgotten `return` must fail. */
 export function resultSerde<In, Out>(like: SerdeLike<In, Out>): Serde<In, Out> {

@@ -298,6 +298,7 @@ export class QueueRun implements JobSink {
     } catch (error) {
       await this.#failed(job, error);
     }
+    job.sendDeferred();
     if (job.burial !== undefined) {
       // The handler need not have awaited it, and the run must not end before it.
       await job.burial;

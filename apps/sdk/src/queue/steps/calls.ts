@@ -1,9 +1,9 @@
 // The four kinds of calls. Each tells its delivery what to do next, by the history alone, until an outcome is stored.
 
-import type { HeldJob } from "@millrace/client-consumer";
+import type { HeldJob, Section } from "@millrace/client-consumer";
 import { type AbortControllerLike, createAbortController } from "@millrace/runtime";
 import type { Outcome } from "./history.js";
-import type { RunLog } from "./run-log.js";
+import type { Decision, RunLog } from "./run-log.js";
 import type { StepContext, StepKind } from "./step-types.js";
 import { decodeValue, encodeValue, storedError } from "./values.js";
 
@@ -19,6 +19,8 @@ export interface CallHost {
   nowMs(): number;
   /** Aborts the controller when the handler's signal aborts, or the handler returns. */
   watch(controller: AbortControllerLike): void;
+  /** Logs a warning that names the job and the step. */
+  warnOfStep(step: string, message: string): void;
   trace<T>(name: string, attempt: number, work: () => T | PromiseLike<T>): T | PromiseLike<T>;
 }
 
@@ -27,6 +29,8 @@ export interface Call {
   readonly kind: StepKind;
   /** The error of a step's last try, in the delivery in which it was thrown. */
   readonly thrown?: unknown;
+  /** When the note was stored that ends this wait. It decides a race, however late the worker is. */
+  readonly answeredAtMs?: number | undefined;
   /** Returns when `act` is due: in the past if it is now, and Infinity if only a note can end the wait. */
   dueAtMs(): number;
   /** Stores the call's outcome, or a record that changes its due time. */
@@ -34,8 +38,11 @@ export interface Call {
   valueOf(done: Outcome): unknown;
 }
 
-/** A note ends a wait before any deadline does, and notes take effect in their order. */
-export const answeredAtMs = (atMs: number): number => atMs - Number.MAX_SAFE_INTEGER;
+/** Stores the end of a wait, unless notes come first. The delivery then orders its waits again. */
+export function endWait(log: RunLog, decision: Decision): Promise<void> {
+  const { noteCount } = log.history;
+  return log.append(() => (log.history.noteCount === noteCount ? decision() : undefined));
+}
 
 export class Step implements Call {
   readonly name: string;
@@ -58,7 +65,15 @@ export class Step implements Call {
       : (log.history.triesOf(this.name, place).at(-1)?.untilMs ?? 0);
   }
 
-  async act(): Promise<void> {
+  act(): Promise<void> {
+    const { name } = this;
+    const step = { name, warn: (message: string) => this.#host.warnOfStep(name, message) };
+    return this.#host.job.sections.open({ kind: "step", parent: undefined, step }, (section) =>
+      this.#try(section),
+    );
+  }
+
+  async #try(section: Section): Promise<void> {
     const host = this.#host;
     const { job, log, place, runId } = host;
     const { kind, name } = this;
@@ -75,17 +90,16 @@ export class Step implements Call {
         return controller.signal as StepContext["signal"];
       },
     };
+    // A function whose signal has aborted may have done half of its work. Neither that nor the job's
+    // postponement is a fault of the step.
+    const hasEnded = (): boolean =>
+      !section.isGivenUp && controller?.signal.aborted !== true && job.attempt?.isCutShort !== true;
     this.#hasTried = true;
     let result: unknown;
     try {
-      result = await host.trace(name, attempt, () => this.#work(context));
+      result = await section.run(() => host.trace(name, attempt, () => this.#work(context)));
     } catch (error) {
-      // The job has been taken away, which is no fault of the step.
-      if (
-        controller?.signal.aborted !== true &&
-        job.attempt?.isCutShort !== true &&
-        !job.hasFailedFinally
-      ) {
+      if (hasEnded() && !job.hasFailedFinally) {
         const delayMs = job.run?.retryDelayMs(job, error, attempt);
         const retry = delayMs !== undefined && { untilMs: host.nowMs() + Math.ceil(delayMs) };
         this.thrown = error;
@@ -100,8 +114,7 @@ export class Step implements Call {
       }
       return;
     }
-    // A function whose signal has aborted may have done half of its work.
-    if (controller?.signal.aborted !== true && job.attempt?.isCutShort !== true) {
+    if (hasEnded()) {
       const value = encodeValue(result, `the value of step ${JSON.stringify(name)}`);
       await log.append(() => ({ type: "done", name, kind, startedAt, value }));
     }
@@ -127,24 +140,29 @@ export class Wait implements Call {
     this.#untilMs = begun ? (begun.untilMs ?? Number.POSITIVE_INFINITY) : host.nowMs() + durationMs;
   }
 
+  /** A notification that was stored before this wait wins, whatever the clocks say. */
+  get answeredAtMs(): number | undefined {
+    const note = this.kind === "waitFor" ? this.#host.log.history.noteFor(this.name) : undefined;
+    return note && Math.min(note.atMs, this.#untilMs);
+  }
+
   dueAtMs(): number {
-    const note = this.kind === "waitFor" ? this.#host.log.history.notes.get(this.name) : undefined;
-    return note === undefined ? this.#untilMs : answeredAtMs(note.atMs);
+    return this.answeredAtMs === undefined ? this.#untilMs : 0;
   }
 
   act(): Promise<void> {
-    const { log } = this.#host;
     const { kind, name } = this;
-    return log.append(() => {
-      const isTimeout = kind === "waitFor" && !log.history.notes.has(name);
-      return { type: "done", name, kind, ...(isTimeout && { isTimeout }) };
-    });
+    const isTimeout = kind === "waitFor" && this.answeredAtMs === undefined;
+    return endWait(this.#host.log, () => ({
+      type: "done",
+      name,
+      kind,
+      ...(isTimeout && { isTimeout }),
+    }));
   }
 
-  valueOf(done: Outcome): unknown {
-    const isAnswered = this.kind === "waitFor" && !("isTimeout" in done);
-    return isAnswered
-      ? decodeValue(this.#host.log.history.notes.get(this.name)?.value ?? null)
-      : undefined;
+  valueOf(): unknown {
+    const note = this.kind === "waitFor" ? this.#host.log.history.noteFor(this.name) : undefined;
+    return decodeValue(note?.value ?? null);
   }
 }

@@ -4,7 +4,7 @@
 import { mapBounded } from "@millrace/client-admin";
 import type { Transaction } from "@millrace/client-producer";
 import type { KeyLog } from "../../keys/key-log.js";
-import { answeredAtMs, type Call, type CallHost } from "./calls.js";
+import { type Call, type CallHost, endWait } from "./calls.js";
 import type { NoteRecord, Children as StoredChildren } from "./history.js";
 import type { StepRecord, WithValue } from "./run-log.js";
 
@@ -74,14 +74,18 @@ export class Children implements Call {
     return this.#host.log.history.calls.get(this.name)?.children;
   }
 
-  dueAtMs(): number {
+  get answeredAtMs(): number | undefined {
     const { log, place } = this.#host;
+    const stored = this.#stored;
+    return stored?.added.place === place && log.history.isAnswered(this)
+      ? stored.endedAtMs
+      : undefined;
+  }
+
+  dueAtMs(): number {
     const { added } = this.#stored ?? {};
-    if (added?.place !== place) {
-      return 0;
-    }
-    return log.history.isAnswered(this)
-      ? answeredAtMs(this.#host.nowMs())
+    return added?.place !== this.#host.place || this.answeredAtMs !== undefined
+      ? 0
       : (this.#lookAtMs ?? added.atMs + FIRST_LOOK_MS);
   }
 
@@ -93,7 +97,7 @@ export class Children implements Call {
     } else if (stored.added.place !== place) {
       await this.#restart(stored);
     } else if (log.history.isAnswered(this)) {
-      await log.append(() => this.#outcome(stored));
+      await endWait(log, () => this.#outcome(stored));
     } else {
       await this.#look(stored);
       const waitedMs = nowMs() - stored.added.atMs;

@@ -6,7 +6,7 @@
 
 import { isMillraceError, type MillraceError, queueActions } from "@millrace/protocol";
 import { type Clock, jobClock, type Timer } from "@millrace/runtime";
-import type { Call, CallHost } from "./calls.js";
+import { type Call, type CallHost, Wait } from "./calls.js";
 import type { Outcome } from "./history.js";
 import { failure, Superseded } from "./run-log.js";
 import type { JobWait } from "./step-types.js";
@@ -49,6 +49,29 @@ const outages: readonly MillraceError["code"][] = [
 const isHopeless = (error: unknown): boolean =>
   isMillraceError(error) &&
   ["HISTORY_TOO_LARGE", "INVALID_ARGUMENT", "INVALID_RECORD", "STEPS_LOST"].includes(error.code);
+
+/**
+ * Orders the due calls by their stored times, as a worker that was never late would have met them. It cuts
+ * off the waits from the first deadline behind an answer on. The handler must get that answer first, because
+ * its next wait may have been answered before that deadline too.
+ */
+function firstCalls(due: readonly { readonly pending: Pending; readonly atMs: number }[]): {
+  readonly first: readonly Pending[];
+  readonly isCut: boolean;
+} {
+  const isAnswered = ({ call }: Pending): boolean => call.answeredAtMs !== undefined;
+  const calls = due
+    // An answer at the very time of a deadline is in time.
+    .map(({ atMs, pending }) => ({ pending, atMs: pending.call.answeredAtMs ?? atMs + 0.5 }))
+    .sort((one, other) => one.atMs - other.atMs)
+    .map(({ pending }) => pending);
+  const answerAt = calls.findIndex(isAnswered);
+  const cutAt = calls.findIndex(
+    (it, at) => answerAt >= 0 && at > answerAt && it.call instanceof Wait && !isAnswered(it),
+  );
+  const first = calls.filter(({ call }, at) => cutAt < 0 || at < cutAt || call.kind === "step");
+  return { first, isCut: cutAt >= 0 };
+}
 
 export class Delivery {
   readonly #host: DeliveryHost;
@@ -284,12 +307,18 @@ export class Delivery {
       return;
     }
     const all = Array.from(this.#idle, (pending) => ({ pending, atMs: pending.call.dueAtMs() }));
-    const due = all
-      .filter(({ atMs }) => atMs <= nowMs())
-      .sort((one, other) => one.atMs - other.atMs);
-    for (const { pending } of due) {
+    const { first, isCut } = firstCalls(all.filter(({ atMs }) => atMs <= nowMs()));
+    const start = (pending: Pending): Promise<void> => {
       this.#idle.delete(pending);
-      this.#do(() => pending.call.act().then(() => this.#place(pending)));
+      return pending.call.act().then(() => this.#place(pending));
+    };
+    const leading = isCut ? first.filter(({ call }) => call.kind !== "step") : [];
+    for (const pending of first.filter(({ call }) => !isCut || call.kind === "step")) {
+      this.#do(() => start(pending));
+    }
+    if (isCut) {
+      this.#hold(() => Promise.all(leading.map(start)));
+      return;
     }
     if (this.#idle.size === 0) {
       return;

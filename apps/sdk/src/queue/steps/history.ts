@@ -60,6 +60,8 @@ export interface Children {
   readonly results: Map<number, Uint8Array | null>;
   /** The errors since `added`, without the children that have a result. */
   readonly errors: Map<number, string>;
+  /** When the last of them has ended so far. */
+  endedAtMs: number;
 }
 
 export interface NamedCall {
@@ -75,8 +77,10 @@ export interface NamedCall {
 export class RunHistory {
   /** In the order of their first records. */
   readonly calls = new Map<string, NamedCall>();
-  /** The first notification of each name. */
-  readonly notes = new Map<string, Of<"note">>();
+  /** The first notification of each name. An early one was stored before its wait. */
+  readonly notes = new Map<string, Of<"note"> & { readonly isEarly: boolean }>();
+  /** The records of notifiers and children. */
+  noteCount = 0;
   /** The last record of a worker. */
   last: Stored<Numbered> | undefined;
   /** A record of a worker is missing. */
@@ -107,8 +111,11 @@ export class RunHistory {
     this.recordCount += 1;
     this.bytes += record.value?.length ?? 0;
     if (record.type === "note") {
-      this.notes.set(record.name, this.notes.get(record.name) ?? record);
+      const isEarly = !this.calls.has(record.name);
+      this.noteCount += 1;
+      this.notes.set(record.name, this.notes.get(record.name) ?? { ...record, isEarly });
     } else if (record.type === "child") {
+      this.noteCount += 1;
       this.#addChild(record);
     } else {
       this.hasGap ||= record.number !== this.nextNumber;
@@ -130,11 +137,20 @@ export class RunHistory {
     return this.calls.get(name)?.tries.filter((it) => it.place === place) ?? [];
   }
 
+  /** Returns the notification of a wait, unless that has timed out or the notification is late. */
+  noteFor(name: string): Of<"note"> | undefined {
+    const { begun, done } = this.calls.get(name) ?? {};
+    const note = this.notes.get(name);
+    const isInTime =
+      note?.isEarly || (note?.atMs ?? 0) <= (begun?.untilMs ?? Number.POSITIVE_INFINITY);
+    return (done ? !done.isTimeout : isInTime) ? note : undefined;
+  }
+
   /** Whether notes have ended the wait. */
   isAnswered({ kind, name }: Pick<JobWait, "kind" | "name">): boolean {
     const { added, errors, results } = this.calls.get(name)?.children ?? {};
     return kind === "waitFor"
-      ? this.notes.has(name)
+      ? this.noteFor(name) !== undefined
       : kind === "children" &&
           added !== undefined &&
           (results?.size ?? 0) + (errors?.size ?? 0) >= added.count;
@@ -168,6 +184,7 @@ export class RunHistory {
           added: record,
           results: call.children?.results ?? new Map(),
           errors: new Map(),
+          endedAtMs: record.atMs,
         };
         break;
       }
@@ -178,7 +195,7 @@ export class RunHistory {
   }
 
   /** A success replaces a failure. Nothing changes once the call's outcome is fixed. */
-  #addChild({ error, index, name, value }: Of<"child">): void {
+  #addChild({ atMs, error, index, name, value }: Of<"child">): void {
     const { children, done, isCaught } = this.calls.get(name) ?? {};
     if (
       !children ||
@@ -188,6 +205,9 @@ export class RunHistory {
       !(index < children.added.count)
     ) {
       return;
+    }
+    if (!children.errors.has(index)) {
+      children.endedAtMs = atMs;
     }
     if (error === undefined) {
       children.results.set(index, value);

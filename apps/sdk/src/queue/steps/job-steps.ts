@@ -175,18 +175,25 @@ export function runWithSteps(
         : undefined,
     wake: () => runs.wake(runId),
     warn: (message, error) => runs.warn(message, error),
+    warnOfStep: (step, message) => runs.logger.warn({ queue: topic, jobId, step }, message),
   };
   const delivery = new Delivery(host);
   Object.assign(job, stepsOf(host, delivery, childJobs));
   return delivery.run(() => {
     host.isHurried = isHurried(log.history, nowMs());
-    return handler();
+    return held.sections.runHandler(handler);
   });
 }
 
 function stepsOf(host: Host, delivery: Delivery, childJobs: StepOptions["childJobs"]): JobSteps {
   /** A call that is wrong fails the job at once, and its promise stays pending. */
   const call = <T>(kind: StepKind, name: string, check: () => () => Call): Promise<T> => {
+    // A wait would hold that transaction for ever, and a rollback would undo the writes of a step that counts as done.
+    if (host.job.sections.isInTransaction) {
+      throw refusal(
+        `${kind}: it cannot be part of a transaction of once; call the handler of once within a step instead`,
+      );
+    }
     try {
       if (host.isInStep) {
         throw refusal(`${kind} cannot be called within a step; call it from the handler`);

@@ -12,7 +12,7 @@ import {
 import { brokersNowMs, type ClusterClient } from "@millrace/client-core";
 import type { KeyedTransaction, Transaction } from "@millrace/client-producer";
 import { type JobRecord, reasonOf, stepsTopicOf } from "@millrace/protocol";
-import type { AbortSignalLike, Clock } from "@millrace/runtime";
+import type { AbortSignalLike, Clock, Logger } from "@millrace/runtime";
 import type { KeyLog } from "../../keys/key-log.js";
 import type { TracedStep, Tracing } from "../../tracing.js";
 import type { NoteRecord } from "./history.js";
@@ -43,6 +43,7 @@ export interface WakeJob {
 export class QueueRuns {
   readonly queue: string;
   readonly clock: Clock;
+  readonly logger: Logger;
   readonly #client: StepsClient;
   readonly #warnedAtMs = new Map<string, number>();
 
@@ -50,6 +51,7 @@ export class QueueRuns {
     this.#client = client;
     this.queue = queue;
     this.clock = client.cluster.runtime.clock;
+    this.logger = client.cluster.runtime.logger;
   }
 
   /** Deadlines follow the brokers' clock, as postponements do. */
@@ -114,7 +116,7 @@ export class QueueRuns {
 
   /** Logs each message once in a minute. */
   warn(message: string, error?: unknown): void {
-    const { clock, logger } = this.#client.cluster.runtime;
+    const { clock, logger } = this;
     if (
       clock.monotonicMs() >=
       (this.#warnedAtMs.get(message) ?? Number.NEGATIVE_INFINITY) + WARNING_INTERVAL_MS

@@ -38,7 +38,7 @@ export async function stepsOfJob(
   };
 }
 
-/** The note comes first, so it beats a deadline that passes before a worker takes the wake job. */
+/** The note comes first, and its stored time counts, however late a worker takes the wake job. */
 export async function notify(
   runs: QueueRuns,
   status: JobStatus,

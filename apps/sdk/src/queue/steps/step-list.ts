@@ -16,13 +16,13 @@ function stateOf({ done, kind, tries }: NamedCall, isRetried: boolean): JobStep[
   return kind === "step" ? "retrying" : "waiting";
 }
 
-function stepOf(runId: string, { notes }: RunHistory, name: string, call: NamedCall): JobStep {
+function stepOf(runId: string, history: RunHistory, name: string, call: NamedCall): JobStep {
   const { begun, children, done, kind, tries } = call;
   const failed = tries.at(-1);
   const state = stateOf(call, (children?.added.number ?? -1) > (failed?.number ?? -1));
   const startedAt = tries[0]?.startedAt ?? done?.startedAt ?? children?.added.atMs ?? begun?.atMs;
   const finishedAt = (done ?? (state === "failed" ? failed : undefined))?.atMs;
-  const value = (kind === "waitFor" && state !== "timed out" ? notes.get(name) : done)?.value;
+  const value = (kind === "waitFor" ? history.noteFor(name) : done)?.value;
   return {
     name,
     kind,

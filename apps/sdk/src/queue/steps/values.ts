@@ -29,7 +29,11 @@ export const bytesOf = (value: string | Uint8Array | null): Uint8Array | null =>
   typeof value === "string" ? encoder.encode(value) : value;
 
 /** @throws MillraceError `INVALID_RECORD` */
-export function encodeValue(value: unknown, subject: string, serde: Serde<unknown> = outcomes): Uint8Array | null {
+export function encodeValue(
+  value: unknown,
+  subject: string,
+  serde: Serde<unknown> = outcomes,
+): Uint8Array | null {
   let bytes: Uint8Array | null;
   try {
     bytes = value === undefined ? null : bytesOf(serde.serialize(value));
@@ -64,7 +68,9 @@ export function storedError(error: unknown): StepError {
   return {
     name: name.slice(0, NAME_LENGTH_MAX),
     message: message.slice(0, MESSAGE_LENGTH_MAX),
-    ...(code !== undefined && { code: typeof code === "string" ? code.slice(0, NAME_LENGTH_MAX) : code }),
+    ...(code !== undefined && {
+      code: typeof code === "string" ? code.slice(0, NAME_LENGTH_MAX) : code,
+    }),
   };
 }
 
