@@ -1,6 +1,6 @@
 import { sendIdText } from "@millrace/protocol";
 import { expect, it } from "vitest";
-import { chosenIdentityOf, identityOf } from "./identity.js";
+import { chosenIdentityOf, identityOf, stepIdentityOf } from "./identity.js";
 
 const record = {
   topic: "orders",
@@ -21,9 +21,11 @@ it("keeps the stored form of identities", () => {
     identityOf(record),
     identityOf({ ...record, headers }),
     chosenIdentityOf("orders", "17"),
+    stepIdentityOf(identityOf(record), "save"),
   ]).toEqual([
     "be6547650db30f2866b28d274499575c",
     "789ead1e94b56e678f2c64238f2ca74f",
     "7f6cfe245127360a79d11ff4958bccf2",
+    "be6547650db30f2866b28d274499575ce6603b3b91138aeb80af2d7f95e406bc",
   ]);
 });

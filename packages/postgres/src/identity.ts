@@ -7,7 +7,7 @@ import { createHash } from "node:crypto";
 import { firstRecordIn, sendIdIn } from "@millrace/protocol";
 import type { ConsumerRecord } from "millrace";
 
-const HASH_BYTES = 16;
+export const HASH_BYTES = 16;
 
 function hashOf(parts: readonly (string | Uint8Array | null)[]): string {
   const hash = createHash("sha256");
@@ -30,3 +30,6 @@ export function identityOf(record: ConsumerRecord): string {
 }
 
 export const chosenIdentityOf = (topic: string, id: string): string => hashOf([topic, id]);
+
+/** The identity of a step's call begins with its job's, so a statement can tell which rows belong together. */
+export const stepIdentityOf = (ofJob: string, step: string): string => ofJob + hashOf([step]);

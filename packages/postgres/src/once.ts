@@ -1,21 +1,28 @@
 import { optional, readArgument, readOptions, refusal, rule } from "@millrace/client-core";
 import { reasonOf } from "@millrace/protocol";
 import type { ConsumerRecord, Duration, RecordContext } from "millrace";
-import { decodeValue, EncodedResult, encodeValue, resultSerdeOf } from "millrace/internal";
+import {
+  decodeValue,
+  EncodedResult,
+  encodeValue,
+  noSteps,
+  QueueRecord,
+  resultSerdeOf,
+  type Section,
+} from "millrace/internal";
 import {
   aPool,
   base64Of,
   bytesOf,
   keepTime,
   refuseUnknown,
-  resultsOf,
   SWEEP_INTERVAL_MS,
   SWEPT_ROWS_MAX,
   withConnection,
 } from "./database.js";
 import { chosenIdentityOf, identityOf } from "./identity.js";
+import { claimRows } from "./once-rows.js";
 import type { PgClient, PgPool } from "./pg-types.js";
-import { hasSteps, withoutSteps } from "./without-steps.js";
 
 /** A record, a typed record or a job. */
 export type Handled = Pick<ConsumerRecord, "headers" | "offset" | "partition" | "topic">;
@@ -59,6 +66,12 @@ const COMMIT_FAILURES: Readonly<Record<string, string>> = {
     "PostgreSQL has rolled the transaction back, because a statement in it failed; let that error reach the handler's caller, or use a savepoint",
 };
 
+const WHOLE_JOB =
+  "once has skipped a step's write, because the job has a row from a worker of an earlier release or from a call outside a step; if the job calls once in several steps, check that each has written";
+
+const recordOf = (item: Handled): ConsumerRecord =>
+  ("untyped" in item ? item.untyped : item) as ConsumerRecord;
+
 function hashOf(item: Handled, id: ((record: Handled) => unknown) | undefined): string {
   if (typeof item?.offset !== "number") {
     throw refusal(
@@ -66,7 +79,7 @@ function hashOf(item: Handled, id: ((record: Handled) => unknown) | undefined): 
     );
   }
   if (id === undefined) {
-    return identityOf(("untyped" in item ? item.untyped : item) as ConsumerRecord);
+    return identityOf(recordOf(item));
   }
   const chosen = id(item);
   if (typeof chosen !== "string" || chosen === "") {
@@ -86,7 +99,7 @@ interface ResultCodec {
 
 /** In a queue with steps, the handler's value is that of a step. */
 function codecOf(item: Handled): ResultCodec | undefined {
-  if (hasSteps(item)) {
+  if ("step" in item && item.step !== noSteps.step) {
     return {
       encode: (value) => encodeValue(value, "the handler's value"),
       decode: decodeValue,
@@ -103,34 +116,21 @@ function codecOf(item: Handled): ResultCodec | undefined {
   );
 }
 
-/** Calls `work`, and tells whether it has given the job back or rejected it. Such a job is not done. */
-async function watchingJob<T>(
+/** Calls `use` with a section of the job's handler, or without one for a record that is no job. */
+async function inSection<T>(
   item: Handled,
-  work: () => T,
-): Promise<{ value: Awaited<T>; isDone: boolean }> {
-  if (!("postpone" in item)) {
-    return { value: await work(), isDone: true };
+  identity: string,
+  use: (section: Section | undefined) => Promise<T>,
+): Promise<T> {
+  const record = recordOf(item);
+  if (!(record instanceof QueueRecord)) {
+    return await use(undefined);
   }
-  const job = item as unknown as Record<string, (...args: unknown[]) => unknown>;
-  const { accept, postpone, reject, release } = job;
-  let isDone = true;
-  for (const [name, settle] of Object.entries({ postpone, reject, release })) {
-    job[name] = (...args) => {
-      isDone = false;
-      return settle?.apply(item, args);
-    };
-  }
-  job["accept"] = () => {
-    throw refusal(
-      "accept: it would finish the job before its transaction commits; return from the handler instead",
-    );
-  };
-  try {
-    const value = await work();
-    return { value, isDone };
-  } finally {
-    Object.assign(job, { accept, postpone, reject, release });
-  }
+  const { sections } = QueueRecord.jobOf(record);
+  const parent = sections.callerOf(identity);
+  const result = await sections.open({ kind: "transaction", parent, step: parent?.step }, use);
+  parent?.identities.add(identity);
+  return result;
 }
 
 /** Calls `work`. An abort meanwhile closes the connection and cancels its statement, which may wait for ever. */
@@ -186,7 +186,7 @@ function sweeper(pool: PgPool, name: string, keepMs: number): () => Promise<void
 /**
  * Returns a handler for `consumer.run` or `queue.work` whose writes through `tx` happen once for each record,
  * also after a crash, a replay or a restore. It commits when `handler` returns, and rolls back when that throws.
- * A repeated record is skipped, and a repeated job gets its first result.
+ * A repeated record is skipped, and a repeated job gets its first result. In a job with steps, each step that calls it writes once.
  * @param name separates handlers that get the same records; the group's name serves
  * @example
  * ```ts
@@ -204,11 +204,14 @@ export function once<Item extends Handled, Result, Tx extends PgClient>(
   readArgument(handler, "handler", aFunction);
   const { id, keepMs } = readOptions(options, onceOptions, {}, refuseUnknown);
   const sweep = sweeper(pool, name, keepMs);
-  return async (item, context) => {
-    const hash = `decode('${hashOf(item, id)}', 'hex')`;
-    const isOwn = `name = '${name}' and hash = ${hash}`;
-    const codec = codecOf(item);
-    const result = await withConnection(pool, async (tx, commit, end): Promise<unknown> => {
+  const transact = (
+    item: Item,
+    context: RecordContext,
+    identity: string,
+    section: Section | undefined,
+  ): Promise<unknown> =>
+    withConnection(pool, async (tx, commit, end): Promise<unknown> => {
+      const codec = codecOf(item);
       let transactionId: string | undefined;
       const inTime = <T>(work: () => Promise<T>): Promise<T> =>
         untilAborted(
@@ -216,34 +219,33 @@ export function once<Item extends Handled, Result, Tx extends PgClient>(
           () => end().then(() => pool.query(CANCEL, [transactionId])),
           work,
         );
-      // A delivery that runs at the same time waits here for the other's end.
-      const [, inserted] = await inTime(() =>
-        resultsOf(tx, [
-          "begin",
-          `insert into millrace_once (name, hash) values ('${name}', ${hash}) on conflict do nothing returning xmin::text`,
-          GUARD,
-        ]),
+      const step = section?.step;
+      const rows = await inTime(() =>
+        claimRows(tx, { name, identity, keepMs, step: step?.name }, GUARD),
       );
-      transactionId = inserted?.rows[0]?.xmin;
-      if (transactionId === undefined) {
-        const stored =
-          codec &&
-          (await tx.query(`select encode(result, 'base64') from millrace_once where ${isOwn}`));
-        return stored && codec.decode(bytesOf(stored.rows[0]?.encode ?? null));
+      if ("isOfWholeJob" in rows) {
+        if (rows.isOfWholeJob) {
+          step?.warn(WHOLE_JOB);
+        }
+        return codec?.decode(await rows.result());
       }
-      const { isDone, value } = await inTime(() =>
-        watchingJob(item, () => withoutSteps(item, () => handler(item, tx, context))),
-      ).catch(throwOfHandler);
-      if (!isDone) {
+      transactionId = rows.transactionId;
+      const work = async (): Promise<Result> => await handler(item, tx, context);
+      const value = await inTime(() => section?.run(work) ?? work()).catch(throwOfHandler);
+      if (section?.isGivenUp === true) {
         return value;
       }
       const encoded = codec ? base64Of(codec.encode(value)) : null;
-      const store = `update millrace_once set result = decode('${encoded}', 'base64') where ${isOwn}`;
-      await commit("close millrace_once", ...(encoded === null ? [] : [store])).catch(
+      await commit("close millrace_once", ...(encoded === null ? [] : [rows.store(encoded)])).catch(
         throwAtCommit,
       );
       return codec ? codec.first(value, encoded) : value;
     });
+  return async (item, context) => {
+    const identity = hashOf(item, id);
+    const result = await inSection(item, `${name} ${identity}`, (section) =>
+      transact(item, context, identity, section),
+    );
     await sweep();
     return result as Result;
   };

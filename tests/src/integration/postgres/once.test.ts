@@ -1,8 +1,9 @@
 // `once` on a real PostgreSQL. The records of disasters come from simulated clusters, and are handled afterwards.
 
 import { once } from "@millrace/postgres";
+import { silentLogger } from "@millrace/runtime";
 import { createTestBroker } from "@millrace/testing";
-import { defineQueue, originalOf } from "millrace";
+import { defineQueue, json, originalOf } from "millrace";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { lacksPostgres } from "../../harnesses/outbox/postgres.js";
@@ -293,14 +294,122 @@ describe.skipIf(lacksPostgres())("once", () => {
         return await handler(job, context);
       }
       const beside = job.step("first", () => 1).then(() => job.step("second", () => 2));
-      await Promise.all([job.step("write", () => handler(job, context)), beside]);
-      return (await job.step("repeat", () => handler(job, context))).saved;
+      return (await Promise.all([job.step("write", () => handler(job, context)), beside]))[0].saved;
     });
     const resultOf = async (data) =>
       queue.result((await queue.add(data)).jobId, { timeoutMs: 10_000 });
     expect(await resultOf("within")).toBe("within");
     await expect(resultOf("around")).rejects.toThrow("within a step");
     expect([await appliedIn(pool), pool.idleCount]).toEqual([["within"], pool.totalCount]);
+  });
+
+  describe("in the steps of one job", () => {
+    /** Runs a job, whose handler gets a function that saves a text through `once`. */
+    async function run(handler, { route, id, write } = {}) {
+      const pool = await connect(route);
+      await using broker = await createTestBroker();
+      const warnings = [];
+      const logger = { ...silentLogger, warn: (fields) => warnings.push(fields) };
+      const retry = { attempts: 4, backoffMs: 1 };
+      const queue = broker
+        .client({ logger })
+        .queue(defineQueue("orders", { steps: true, result: json(), retry }));
+      void queue.work((job, context) => {
+        const save = (text) => {
+          const work = (_, tx) => apply(tx, text).then(() => write?.(job, text) ?? text);
+          return once(pool, "lines", work, { id })(job, context);
+        };
+        return handler(job, save, pool);
+      });
+      const result = await queue.result((await queue.add({})).jobId, { timeoutMs: 20_000 });
+      return { result, applied: await appliedIn(pool), warnings };
+    }
+    const lines = ["milk", "rice", "tea"];
+    const each = (job, work) => Promise.all(lines.map((it) => job.step(it, () => work(it))));
+
+    it.each([{ route: "PostgreSQL" }, { route: "PgBouncer" }, { id: () => "order-1" }])(
+      "writes once for each, also if the step fails after its commit: %o",
+      async (options) => {
+        const saved = new Set();
+        const failFirst = (it) =>
+          saved.has(it) ? it : Promise.reject(new Error("late", saved.add(it)));
+        expect(
+          await run((job, save) => each(job, (it) => save(it).then(failFirst)), options),
+        ).toMatchObject({ result: lines, applied: lines });
+      },
+    );
+
+    // A call outside a step stores and reads the same row as every call of the previous release.
+    it("also stores the row of the whole job, with the first value", async () => {
+      const handler = async (job, save) => [
+        await job.step("first", () => save("milk")),
+        await job.step("second", () => save("rice")),
+        await save("tea"),
+      ];
+      expect(await run(handler)).toEqual({
+        result: ["milk", "rice", "milk"],
+        applied: ["milk", "rice"],
+        warnings: [],
+      });
+    });
+
+    it("takes a row of the whole job for every step, and logs that", async () => {
+      const { applied, result, warnings } = await run((job, save) =>
+        save("earlier").then(() => each(job, save)),
+      );
+      expect([result, applied]).toEqual([Array(3).fill("earlier"), ["earlier"]]);
+      expect(warnings.map(({ step }) => step).sort()).toEqual(lines);
+    });
+
+    it("writes after a sweep that has deleted only the first step's row", async () => {
+      const { applied } = await run(async (job, save, pool) => {
+        await job.step("first", () => save("milk"));
+        await pool.query(
+          "delete from millrace_once where length(hash) > 16; update millrace_once set done_at = now() - interval '31 days'",
+        );
+        return await job.step("second", () => save("rice"));
+      });
+      expect(applied).toEqual(["milk", "rice"]);
+    });
+
+    it("rolls back only the step that postpones", async () => {
+      let postponed: Promise<void> | undefined;
+      const writes = [];
+      const write = async (job, text) => {
+        writes.push(text);
+        if (text === "rice" && postponed === undefined) {
+          await expect.poll(() => writes).toContain("tea");
+          postponed = job.postpone({ delayMs: 1 });
+          return await postponed;
+        }
+        await expect.poll(() => postponed !== undefined || text === "milk").toBe(true);
+        return text;
+      };
+      const handler = (job, save) =>
+        job
+          .step("first", () => save("milk"))
+          .then(() => each(job, (it) => it !== "milk" && save(it)));
+      expect(await run(handler, { write })).toMatchObject({
+        result: [false, "rice", "tea"],
+        applied: lines,
+      });
+      expect(writes.sort()).toEqual(["milk", "rice", "rice", "tea"]);
+    });
+
+    it("loses no write behind a limiter that starts a task in the context of the last one", async () => {
+      const tasks = [];
+      const next = () => tasks[0]?.().then(() => void (tasks.shift() && next()));
+      const limited = (work) =>
+        new Promise((resolve, reject) => {
+          if (tasks.push(() => work().then(resolve, reject)) === 1) {
+            next();
+          }
+        });
+      expect(await run((job, save) => each(job, (it) => limited(() => save(it))))).toMatchObject({
+        result: lines,
+        applied: lines,
+      });
+    });
   });
 
   it("commits no job that is given back, and gives a repeated job its first result", async () => {
