@@ -38,7 +38,7 @@ interface TextCodecs {
 
 /** A value that follows a chain of awaits. */
 export interface ContextVariable<Value> {
-  run<T>(value: Value, work: () => T): T;
+  run<T, Args extends unknown[]>(value: Value, work: (...args: Args) => T, ...args: Args): T;
   getStore(): Value | undefined;
 }
 
@@ -70,7 +70,7 @@ export function createContextVariable<Value>(): ContextVariable<Value> {
   const hooks = platform.process?.getBuiltinModule?.("async_hooks");
   return hooks
     ? new hooks.AsyncLocalStorage<Value>()
-    : { run: (_, work) => work(), getStore: () => undefined };
+    : { run: (_, work, ...args) => work(...args), getStore: () => undefined };
 }
 
 /** Jest's environment jsdom hides these globals, but runs in Node, which has them. */

@@ -17,6 +17,7 @@ import type { ProducerRecord } from "@millrace/client-producer";
 import { argumentError, JOB, UNIQUE } from "@millrace/client-producer";
 import {
   DELAY_MS_MAX,
+  JOB_FOLLOWS_HEADER,
   JOB_TOKEN_HEADER,
   MAX_DELAY_HEADER,
   parseJobRecord,
@@ -176,6 +177,7 @@ export function jobRecordOf<Data>(
 }
 
 const idHeaders = new Set([
+  JOB_FOLLOWS_HEADER,
   JOB_TOKEN_HEADER,
   RECORD_COPY_HEADER,
   RECORD_ID_HEADER,

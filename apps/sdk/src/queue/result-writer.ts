@@ -8,6 +8,7 @@ import type { ProducerRecord } from "@millrace/client-producer";
 import { withCopiedBytes } from "@millrace/client-producer";
 import {
   JOB_ERROR_HEADER,
+  JOB_FOLLOWS_HEADER,
   JOB_KEY_HEADER,
   JOB_RECORD_HEADER,
   JOB_RUN_HEADER,
@@ -239,6 +240,7 @@ export class ResultWriter<Result> implements ResultKeeper {
         { key: JOB_RUN_HEADER, value: jobRunText(run) },
         { key: JOB_KEY_HEADER, value: record.key },
         ...ageHeadersOf(record),
+        ...record.headers.filter(({ key }) => key === JOB_FOLLOWS_HEADER),
       ],
     };
   }

@@ -5,6 +5,7 @@
 import {
   AbortSource,
   describeError,
+  handledJob,
   onAbort,
   refusal,
   underSignal,
@@ -82,6 +83,18 @@ const REST_MAX_MS = 600_000;
 const restMs = (earlierEnds: number): number =>
   Math.min(REST_MS * 2 ** Math.max(0, earlierEnds), REST_MAX_MS);
 
+/** Lets a producer tell the successor of a job. Only a job with an id can have one. */
+function inJobContext<Handler extends (record: QueueRecord, context: never) => unknown>(
+  handler: Handler,
+): Handler {
+  // Do not rename: `stackOf` cuts stack traces at this function.
+  return function callHandler(record: QueueRecord, context: never): unknown {
+    return record.recordId === undefined
+      ? handler(record, context)
+      : handledJob.run({ record }, handler, record, context);
+  } as Handler;
+}
+
 /** Logs a job's failure, and emits `failed`. */
 export function reportJob(
   { events, failures, results }: QueueContext,
@@ -124,7 +137,7 @@ export class QueueRun implements JobSink {
     const { aroundAttempt } = config;
     this.#calls = new HandlerCalls(context.supervisor, {
       ...this.#config,
-      handler: handlerOption(handler, "handler"),
+      handler: inJobContext(handlerOption(handler, "handler")),
       group: config.groupId,
       around:
         aroundAttempt &&

@@ -3,6 +3,7 @@
 import {
   firstRecordIn,
   isIssuedFirstRecord,
+  JOB_FOLLOWS_HEADER,
   REPLAY_FIRST_HEADER,
   type RecordHeader,
   type RecordInput,
@@ -14,7 +15,9 @@ type Header = NonNullable<RecordInput["headers"]>[number];
 
 /** The headers of a record that was read are bytes. */
 const isReadIdentity = (header: Header): header is RecordHeader =>
-  (header.key === SEND_ID_HEADER || header.key === REPLAY_FIRST_HEADER) &&
+  (header.key === SEND_ID_HEADER ||
+    header.key === REPLAY_FIRST_HEADER ||
+    header.key === JOB_FOLLOWS_HEADER) &&
   typeof header.value !== "string";
 
 /** Drops the headers that would give the new record the old one's identity. A replay keeps them. */

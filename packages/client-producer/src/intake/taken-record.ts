@@ -1,10 +1,19 @@
 // A record as `send` takes it: checked, also when plain JavaScript calls, and out of the caller's
 // reach. Everything behind this file relies on the types.
 
-import { type Guarantees, isBytes, kindOf, type Warn, warnerOf } from "@millrace/client-core";
+import {
+  type Guarantees,
+  handledJob,
+  isBytes,
+  kindOf,
+  type Warn,
+  warnerOf,
+} from "@millrace/client-core";
 import {
   EXPIRY_HEADER,
   type IdMark,
+  JOB_FOLLOWS_HEADER,
+  jobIdAt,
   type MillraceError,
   NO_TIMESTAMP,
   type RecordInput,
@@ -190,12 +199,20 @@ function withReplace(record: TakenRecord, replace: unknown): TakenRecord {
   return replace ? asReplacement(record, "replace") : record;
 }
 
-/** @param record a delayed record with an id */
+/**
+ * Within the handler of a job with the same id, the replacement is that job's successor.
+ * @param record a delayed record with an id
+ */
 export function asReplacement(
   record: TakenRecord,
   effect: "replace" | "follow cancel" | "unique",
 ): TakenRecord {
-  const headers = withRecordId(record.headers ?? [], record.recordId as string, {
+  const given = (record.headers ?? []).filter(({ key }) => key !== JOB_FOLLOWS_HEADER);
+  const job = effect === "unique" ? undefined : handledJob.getStore()?.record;
+  if (job?.topic === record.topic && job.recordId === record.recordId) {
+    given.push({ key: JOB_FOLLOWS_HEADER, value: jobIdAt(job) });
+  }
+  const headers = withRecordId(given, record.recordId as string, {
     rule: "replace",
   });
   return { ...record, headers, schedule: { ...(record.schedule as Schedule), effect } };

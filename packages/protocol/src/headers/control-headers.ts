@@ -39,6 +39,8 @@ export const JOB_RUN_HEADER = "__job.run";
 export const JOB_KEY_HEADER = "__job.key";
 /** Marks a record in a topic of results as the note of a failure, and holds the error's text. */
 export const JOB_ERROR_HEADER = "__job.error";
+/** Marks a successor, and names the job whose handler has added it, in the form of `jobIdAt`. */
+export const JOB_FOLLOWS_HEADER = "__job.follows";
 /** Holds a job's priority, in decimal. Only a prioritized queue obeys it. */
 export const JOB_PRIORITY_HEADER = "__job.priority";
 
@@ -117,6 +119,7 @@ export const headersOfOneSend = (): readonly string[] => [
   RESENT_HEADER,
   SEND_ID_HEADER,
   JOB_TOKEN_HEADER,
+  JOB_FOLLOWS_HEADER,
   EXPIRY_HEADER,
   SCHEDULE_ID_HEADER,
   SCHEDULE_TIME_HEADER,

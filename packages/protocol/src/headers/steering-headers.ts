@@ -8,6 +8,7 @@ const steering: ReadonlySet<string> = new Set([
   names.APPEND_MARK_HEADER,
   names.EXPIRY_HEADER,
   names.JOB_ERROR_HEADER,
+  names.JOB_FOLLOWS_HEADER,
   names.JOB_KEY_HEADER,
   names.JOB_RUN_HEADER,
   names.JOB_RECORD_HEADER,

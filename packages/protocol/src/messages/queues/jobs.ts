@@ -316,6 +316,8 @@ export const leaderJob = withOptional<"replayOf" | "content">()(
     isDelivery: boolean,
     /** The record is a replay that addresses this group. */
     isReplay: boolean,
+    /** The handler of an earlier job of its id has added it. */
+    isSuccessor: sparse<boolean | undefined>(boolean, undefined),
     /** With `isThorough`: the checksum of the key and the value. */
     checksum: integer(0),
     /** The place of the failed record that this one says it replays, as `PARTITION@OFFSET`. */

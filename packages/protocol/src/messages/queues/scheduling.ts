@@ -85,7 +85,7 @@ export const findScheduledRequest = withOptional<"id" | "withValue">()(
   }),
 );
 
-export const findScheduledResponse = withOptional<"topicEnds" | "value">()(
+export const findScheduledResponse = withOptional<"follows" | "topicEnds" | "value">()(
   map({
     /** null: no record waits under this id. */
     record: nullable(scheduledRecord),
@@ -95,6 +95,8 @@ export const findScheduledResponse = withOptional<"topicEnds" | "value">()(
     jobToken: sparse(text(16), ""),
     /** The end of each partition of the topic at that removal, or -1 where it is unknown. Empty if none is known. */
     topicEnds: sparse(array(integer(-1)), []),
+    /** For a successor: the generated id of the job that it follows. */
+    follows: sparse<string | undefined>(text(64), undefined),
     /** The record's whole value. */
     value: sparse<Uint8Array | null | undefined>(nullable(bytes(0x7fffffff)), undefined),
   }),

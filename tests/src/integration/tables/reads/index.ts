@@ -37,6 +37,7 @@ export const neutralHeaders = [
   "__dlq.replay.request",
   "__expires.after",
   "__job.error",
+  "__job.follows",
   "__job.key",
   "__job.parent",
   "__job.priority",

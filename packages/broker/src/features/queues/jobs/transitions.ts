@@ -37,7 +37,7 @@ const transitions = {
   retryNow: { from: ["released"], to: "released" },
   /** The job goes into a page, until its key is below the limit or its priority has its turn. */
   holdBack: { from: ["undelivered", "released"], to: "released" },
-  /** The job replaces one that is running. */
+  /** The job replaces one that is running, or follows one that is unfinished. */
   awaitReplaced: { from: ["undelivered", "released"], to: "released" },
   accept: { from: ["locked", "released"], to: "finished" },
   reject: { from: ["locked", "released"], to: "finished" },

@@ -1,13 +1,12 @@
 // Collects what a queue still knows about the other jobs of some failed jobs' ids.
 
-import { textBytes } from "@millrace/client-core";
 import {
   type DecodedRecord,
+  followedJobIn,
   JOB_TOKEN_HEADER,
   type JobRecord,
   type Offset,
   parseFirstRecord,
-  partitionForKey,
   RECORD_COPY_HEADER,
   RECORD_ID_HEADER,
   REPLAY_FIRST_HEADER,
@@ -18,7 +17,7 @@ import {
 import { inParallel } from "../../../partitions/in-parallel.js";
 import { headerText } from "../../../util/header-text.js";
 import type { QueueReader } from "../answers/job/queue-reader.js";
-import { askNode, delayLogTopic, leaderOf } from "../answers/peers/peer-requests.js";
+import { delayedJobOf, delayLogTopic } from "../answers/peers/peer-requests.js";
 import { countDelayed } from "../requests/jobs/sweep-jobs.js";
 import { PeerLog } from "./peer-log.js";
 
@@ -38,6 +37,7 @@ export interface NamedRecord extends AgedJob {
   readonly replayOf: string | undefined;
   /** Its id is copied from another record. */
   readonly isCopy: boolean;
+  readonly isSuccessor: boolean;
 }
 
 interface FailedJob extends AgedJob {
@@ -52,21 +52,18 @@ const COUNTED_IDS_MIN = 4;
 
 export const placeName = ({ offset, partition }: JobPlace): string => `${partition}@${offset}`;
 
+/** Resolves to the ids that have a delayed job, each with whether that is a successor. */
 async function findDelayed(
   { broker, topic }: QueueReader,
   jobIds: readonly string[],
-): Promise<Set<string>> {
-  const delayed = new Set<string>();
+): Promise<Map<string, boolean>> {
+  const delayed = new Map<string, boolean>();
   const schedule = delayLogTopic(broker);
   if (schedule && (jobIds.length < COUNTED_IDS_MIN || (await countDelayed(broker, topic)) > 0)) {
     await inParallel(jobIds, async (recordId) => {
-      const partition = partitionForKey(textBytes(recordId), schedule.partitions.length);
-      const request = { topicId: topic.topicId, recordId };
-      if (
-        (await askNode(broker, leaderOf(broker, schedule, partition), "findScheduled", request))
-          .record
-      ) {
-        delayed.add(recordId);
+      const found = await delayedJobOf(broker, topic.topicId, recordId);
+      if (found !== undefined) {
+        delayed.set(recordId, found.follows !== undefined);
       }
     });
   }
@@ -75,14 +72,19 @@ async function findDelayed(
 
 export class JobHistory {
   readonly reader: QueueReader;
-  readonly delayed: ReadonlySet<string>;
+  /** By id: whether its delayed job is a successor. */
+  readonly delayed: ReadonlyMap<string, boolean>;
   readonly #logs: readonly PeerLog[];
   /** By id, in the order of each partition. An id whose failed jobs are its only records has no entry. */
   readonly #records = new Map<string, Map<string, NamedRecord>>();
   /** By partition, the time of its first record. */
   readonly #startTimes = new Map<number, Promise<number>>();
 
-  private constructor(reader: QueueReader, delayed: ReadonlySet<string>, logs: readonly PeerLog[]) {
+  private constructor(
+    reader: QueueReader,
+    delayed: ReadonlyMap<string, boolean>,
+    logs: readonly PeerLog[],
+  ) {
     this.reader = reader;
     this.delayed = delayed;
     this.#logs = logs;
@@ -200,6 +202,8 @@ export class JobHistory {
         (partition === place.partition && offset < place.offset ? { ...place, offset } : place);
       first = known.get(placeName(named))?.first ?? named;
     }
-    this.#records.set(jobId, known.set(placeName(place), { place, first, replayOf, isCopy }));
+    const isSuccessor = followedJobIn(headers, topicName) !== undefined;
+    const named = { place, first, replayOf, isCopy, isSuccessor };
+    this.#records.set(jobId, known.set(placeName(place), named));
   }
 }

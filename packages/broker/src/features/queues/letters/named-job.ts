@@ -11,8 +11,15 @@ import {
 import type { Access } from "../../../security/access.js";
 import { headerText } from "../../../util/header-text.js";
 import { answerForId } from "../answers/job/job-answer.js";
-import { FAILED, placeOf, type RecordPlace } from "../answers/job/job-rules.js";
+import {
+  FAILED,
+  failedBeforeSuccessors,
+  placeOf,
+  type RecordPlace,
+} from "../answers/job/job-rules.js";
+import { jobsOfId } from "../answers/job/jobs-of-id.js";
 import { QueueReader } from "../answers/job/queue-reader.js";
+import { delayedJobOf } from "../answers/peers/peer-requests.js";
 import type { QueueBroker } from "../services.js";
 import { PeerLog } from "./peer-log.js";
 
@@ -71,7 +78,17 @@ export async function namedJobOf(
   const { job, record } = await answerForId(reader, query);
   const retried =
     record && repeatAgeMs !== undefined ? await retriedBy(reader, record, request) : undefined;
-  return (
-    retried ?? { failed: job?.state === FAILED && !job.isRemoved ? record : null, isRetried: false }
-  );
+  if (retried !== undefined) {
+    return retried;
+  }
+  if (job?.state === FAILED && !job.isRemoved) {
+    return { failed: record, isRetried: false };
+  }
+  // The id's present job may be a successor, which supersedes no failure.
+  const { delayed, jobs } = await jobsOfId(reader, { jobId, isThorough: true });
+  const isFollowed = delayed
+    ? (await delayedJobOf(broker, reader.topic.topicId, jobId))?.follows !== undefined
+    : jobs.some(({ isSuccessor }) => isSuccessor);
+  const failed = isFollowed ? failedBeforeSuccessors(jobs) : undefined;
+  return { failed: failed ? placeOf(failed) : null, isRetried: false };
 }

@@ -3,11 +3,12 @@
 // - A job is superseded if a newer job of its id is done or unfinished. One whose outcome is no longer
 //   known counts as done, and so does one that has a result.
 // - Of an id's unique and debounced jobs, only the newest failure runs, and never beside another job of the id.
+// - A successor is the id's next job, and no newer version. It supersedes no job, and holds up no retry.
 // - If the log has lost a job's record, timestamps tell which jobs are newer, and the history has a gap.
 // - A letter can outlive the records of newer jobs. Its job may then be superseded, so it stays failed too.
 // - A stored judgement counts once the history has a gap. Until then the newer job may still fail or be removed.
 
-import { isMillraceError, parseDelayedJobId } from "@millrace/protocol";
+import { followedJobIn, isMillraceError, parseDelayedJobId } from "@millrace/protocol";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import { answerForId, answerForPlace, type FindJobResponse } from "../answers/job/job-answer.js";
 import { DONE, FAILED } from "../answers/job/job-rules.js";
@@ -99,9 +100,9 @@ function othersAmong(history: JobHistory, jobId: string, failures: readonly Fail
   for (const record of history.recordsOf(jobId)) {
     const own = failed.get(placeName(record.place));
     const retried = record.replayOf === undefined ? undefined : failed.get(record.replayOf);
-    if (own === undefined) {
+    if (own === undefined && !record.isSuccessor) {
       others.push(record);
-    } else if (byAge(record.first, own.first) < 0) {
+    } else if (own !== undefined && byAge(record.first, own.first) < 0) {
       own.first = record.first;
     }
     if (retried !== undefined) {
@@ -158,23 +159,39 @@ async function weighGaps(
 
 async function weighReplacements(history: JobHistory, failures: readonly Failure[]): Promise<void> {
   const replacements = failures.filter(({ letter }) => letter.isReplacement);
-  const newest = replacements.pop();
-  for (const failure of replacements.filter(
-    (it) => it.standing === "due" || it.standing === "outlived",
-  )) {
+  const newestAt = replacements.findLastIndex(
+    ({ letter }) => followedJobIn(letter.headers, history.reader.topicName) === undefined,
+  );
+  for (const failure of replacements
+    .splice(0, newestAt)
+    .filter((it) => it.standing === "due" || it.standing === "outlived")) {
     failure.standing = "failed";
   }
-  if (newest?.standing === "due") {
-    const query = { jobId: newest.jobId, wantsNewest: false, withResult: false };
-    const { delayed, job, record } = await answerForId(history.reader, query).catch(unknownIfGone);
-    // A worker writes the letter before it gives its job up.
-    const isOwn = failures.some(
-      ({ place }) => !place.isLost && record && placeName(place) === placeName(record),
-    );
-    if (delayed !== null || (job !== null && job.state < DONE && !isOwn)) {
-      newest.standing = "busy";
+  const due = replacements.filter(({ standing }) => standing === "due");
+  if (due[0] !== undefined && (await isBusy(history, due[0].jobId, failures))) {
+    for (const failure of due) {
+      failure.standing = "busy";
     }
   }
+}
+
+/** Resolves to whether the id has an unfinished job, other than a successor. */
+async function isBusy(
+  history: JobHistory,
+  jobId: string,
+  failures: readonly Failure[],
+): Promise<boolean> {
+  const query = { jobId, wantsNewest: false, withResult: false };
+  const { delayed, job, record } = await answerForId(history.reader, query).catch(unknownIfGone);
+  // A worker writes the letter before it gives its job up.
+  const harmless = [...failures, ...history.recordsOf(jobId).filter((it) => it.isSuccessor)];
+  const isHarmless = harmless.some(
+    ({ place }) => !place.isLost && record && placeName(place) === placeName(record),
+  );
+  return (
+    (delayed !== null && history.delayed.get(jobId) !== true) ||
+    (job !== null && job.state < DONE && !isHarmless)
+  );
 }
 
 /** Gives each failure of one queue its standing. Resolves to the ends of the partitions, as far as it has seen them. */
@@ -194,7 +211,7 @@ export async function judgeFailures(
     history.recordsOf(jobId).length === 0;
   const judge = async ([jobId, jobs]: [string, Failure[]]): Promise<void> => {
     const failures = await rightfulAmong(history, jobId, jobs);
-    for (const failure of delayed.has(jobId) ? failures : []) {
+    for (const failure of delayed.get(jobId) === false ? failures : []) {
       failure.standing = "unfinished";
     }
     await weighRecords(history, jobId, failures);

@@ -5,6 +5,10 @@
 // It then removes the older jobs that wait or retry. While an older one runs, the replacement waits in
 // the window, and that job is removed in place of a retry.
 //
+// A *successor* is a replacement that the handler of a job has added under that job's id. It spares that
+// job, and the retries of the id's failed jobs: they keep their attempts, and it waits until they have ended.
+// If a later attempt has added a successor too, only that one runs.
+//
 // Invariants:
 //   1. A replacement is locked only when every older job of its id is finished.
 //   2. Its worker gets it only when that is durable, so no later leader can start such a job.
@@ -14,40 +18,49 @@
 import {
   type DecodedRecord,
   EXPIRY_HEADER,
-  isSealed,
+  followedJobIn,
+  jobIdAt,
   nameKinds,
   type Offset,
-  RECORD_COPY_HEADER,
-  RECORD_ID_HEADER,
   RecordWalker,
   readIdMark,
   readRecordId,
-  replayOriginIn,
 } from "@millrace/protocol";
-import { Budget, jobClock } from "@millrace/runtime";
-import { BatchCursor, type OpenBatch } from "../../../partitions/batch-cursor.js";
+import { Budget, decodeUtf8, jobClock } from "@millrace/runtime";
+import type { OpenBatch } from "../../../partitions/batch-cursor.js";
 import { headerText } from "../../../util/header-text.js";
-import { sameBytes } from "../../../util/same-bytes.js";
 import { within } from "../../../util/within.js";
 import { AFTER_ANOTHER_JOB, one, type Span } from "../jobs/queue-window.js";
 import { changeJobs, changeReleased } from "../jobs/transitions.js";
 import type { OpenQueue } from "../open-queue.js";
+import { findHashes, isCopy, KINDS, unfinishedJobs } from "./jobs-by-id.js";
+
+interface Succession {
+  readonly id: Uint8Array;
+  /** The generated id of the job whose handler has added it. */
+  readonly follows: string;
+  /** The older jobs that it only waits for. */
+  readonly spared: readonly Offset[];
+  /** Whether that job has added another successor. It is undefined until the job has ended. */
+  isOutdated?: boolean;
+}
 
 interface Replacement {
   readonly offset: Offset;
-  /** The older jobs of its id that were unfinished at the look-up. No others can appear. */
+  /** The older jobs of its id that were unfinished at the look-up, and that it removes. No others can appear. */
   readonly older: Offset[];
+  readonly succession: Succession | undefined;
   /** The end of an older job may not be durable yet. */
   readonly needsWrite: boolean;
   /** NaN without a `ttlMs`. */
   readonly expiresAtMs: number;
 }
 
-/** A replayed job has its id as an alias. */
-const KINDS = [nameKinds.id, nameKinds.alias];
-const PAGE_OFFSETS = new Budget("queue.replaced.offsets", 64);
-/** A fetch waits this long for an index that is being built. Its worker then asks again. */
-const INDEX_WAIT_MS = 2_000;
+/** Further successors wait by a delay, so that they can be parked, and do not fill the window. */
+const WAITING_MAX = new Budget("queue.waiting.successors", 256);
+const REST_MS = { min: 1_000, max: 60_000 };
+/** If the delay log does not respond within this time, an outdated successor runs too. */
+const DELAYED_WAIT_MS = 1_000;
 /** The look-ups that are kept. A forgotten one is repeated. */
 const KNOWN_MAX = 8_192;
 /** A look-up searches at most about this many finished offsets. */
@@ -74,22 +87,13 @@ function replacementsIn(batch: OpenBatch): ReadonlyMap<Offset, Uint8Array> {
   return ids;
 }
 
-/** Any sender can copy an id into its headers. Such a record is a job of that id only as an unchanged replay. */
-function isJobOf(record: DecodedRecord, id: Uint8Array, topic: string): boolean {
-  const { headers } = record;
-  const own = headers.findLast(({ key }) => key === RECORD_ID_HEADER)?.value;
-  const isCopy = headers.some(({ key }) => key === RECORD_COPY_HEADER);
-  const isOwn = !isCopy || (replayOriginIn(headers, topic) !== undefined && isSealed(record));
-  return isOwn && own !== null && own !== undefined && sameBytes(own, id);
-}
-
 export class Replacements {
   readonly #queue: OpenQueue;
   readonly #known = new Map<Offset, Replacement>();
-  /** The replacements that wait for a running job. */
+  /** The replacements that wait for an older job. */
   readonly #waiting = new Set<Replacement>();
   /** By the offset of the job that they have waited for. */
-  readonly #successors = new Map<Offset, Replacement>();
+  readonly #replacers = new Map<Offset, Replacement>();
   /** The end of every job before this offset is durable. */
   #storedStart: Offset;
   /** The window's revision at the last `resume`. */
@@ -111,37 +115,51 @@ export class Replacements {
     if (isReplacement && known === undefined) {
       return this.#lookUp(batch, offset);
     }
-    const mayRemove = (known?.older.length ?? 0) > 0 || this.#successors.has(offset);
+    const succession = known?.succession;
+    if (known && succession && succession.isOutdated === undefined && !this.#mustWait(known)) {
+      return this.#hasLaterSuccessor(offset, succession).then((isOutdated) => {
+        succession.isOutdated = isOutdated;
+      });
+    }
+    const mayRemove =
+      (known?.older.length ?? 0) > 0 ||
+      this.#replacers.has(offset) ||
+      succession?.isOutdated === true;
     return mayRemove && this.#needsRoom ? this.store() : undefined;
   }
 
   /** Whether the job can be locked together with the one before it. */
   isPlain(batch: OpenBatch, offset: Offset): boolean {
     const known = this.#known.get(offset);
-    const isClear = !replacementsIn(batch).has(offset) || known?.older.length === 0;
-    return isClear && !this.#successors.has(offset);
+    const isClear =
+      !replacementsIn(batch).has(offset) || (known?.older.length === 0 && !known.succession);
+    return isClear && !this.#replacers.has(offset);
   }
 
   /** Removes a job whose replacement has waited for it, or lets a replacement wait. Returns whether it did. */
   passOver(offset: Offset): boolean {
     const { window } = this.#queue;
-    const successor = this.#successors.get(offset);
-    this.#successors.delete(offset);
-    if (successor !== undefined && this.#willRun(successor)) {
+    const replacer = this.#replacers.get(offset);
+    this.#replacers.delete(offset);
+    if (replacer !== undefined && this.#willRun(replacer)) {
       this.#remove(offset);
       return true;
     }
     const own = this.#known.get(offset);
-    const running = own?.older.filter((older) => this.#isRunning(older)) ?? [];
-    if (own === undefined || running.length === 0 || !this.#willRun(own)) {
+    if (own?.succession?.isOutdated === true) {
+      // Only a job in the window can be removed.
+      changeJobs(window, one(offset), { event: "awaitReplaced", untilMs: AFTER_ANOTHER_JOB });
+      this.#remove(offset);
+      return true;
+    }
+    if (own === undefined || !this.#mustWait(own) || !this.#willRun(own)) {
       return false;
     }
-    // So at most one replacement waits for a running job, however long that takes.
+    // So at most one replacement waits for a job, however long that takes.
     if (this.#removeOlder(own)) {
-      changeJobs(window, one(offset), { event: "awaitReplaced", untilMs: AFTER_ANOTHER_JOB });
-      this.#waiting.add(own);
-      for (const older of running) {
-        this.#successors.set(older, own);
+      this.#wait(own);
+      for (const running of own.older) {
+        this.#replacers.set(running, own);
       }
     }
     return true;
@@ -173,7 +191,7 @@ export class Replacements {
   }
 
   /**
-   * Makes the replacements due whose older jobs have stopped running.
+   * Makes the replacements due whose older jobs have stopped running, or have ended if they are spared.
    * @param nowMs the caller's reading. By a later one they would not be due yet, and no timer wakes them.
    */
   resume(nowMs: number): void {
@@ -182,15 +200,37 @@ export class Replacements {
       return;
     }
     for (const replacement of this.#waiting) {
-      const { offset, older } = replacement;
+      const { offset } = replacement;
       if (window.find(offset)?.untilMs !== AFTER_ANOTHER_JOB) {
         this.#waiting.delete(replacement);
-      } else if (!older.some((each) => this.#isRunning(each))) {
+      } else if (!this.#mustWait(replacement)) {
         changeJobs(window, one(offset), { event: "retryNow", untilMs: nowMs });
         this.#waiting.delete(replacement);
       }
     }
     this.#revision = window.revision;
+  }
+
+  #mustWait({ older, succession }: Replacement): boolean {
+    return (
+      older.some((each) => this.#isRunning(each)) ||
+      succession?.spared.some((each) => this.#queue.window.isUnfinished(each)) === true
+    );
+  }
+
+  #wait(own: Replacement): void {
+    const { window } = this.#queue;
+    let untilMs = AFTER_ANOTHER_JOB;
+    if (own.succession === undefined || this.#waiting.size < WAITING_MAX.limit) {
+      this.#waiting.add(own);
+    } else {
+      const nowMs = this.#queue.nowMs();
+      const spared = own.succession.spared.map((each) => window.findAnywhere(each));
+      const dueMs = Math.max(nowMs, ...spared.map((job) => (job && !job.holder ? job.untilMs : 0)));
+      untilMs = Math.min(dueMs + REST_MS.min, nowMs + REST_MS.max);
+      this.#queue.wakeAt(untilMs);
+    }
+    changeJobs(window, one(own.offset), { event: "awaitReplaced", untilMs });
   }
 
   #isRunning(offset: Offset): boolean {
@@ -227,7 +267,7 @@ export class Replacements {
     const { counts, notes, window } = this.#queue;
     const { outcomes, removed } = window;
     const spans = changeReleased(window, one(offset), () => true, { event: "remove", untilMs: 0 });
-    this.#successors.delete(offset);
+    this.#replacers.delete(offset);
     if (spans.length > 0) {
       // A pending removal has been counted before.
       counts.removed += removed.pending.has(offset) ? 0 : 1;
@@ -252,21 +292,26 @@ export class Replacements {
     const hashes = wanted.flatMap(([, id]) =>
       KINDS.map((kind) => partition.names.hashOf(id, kind)),
     );
-    const pages = await this.#find(hashes, this.#storedStart);
+    const pages = await findHashes(this.#queue, hashes, this.#storedStart);
     const found: Replacement[] = [];
     for (const [at, [offset, id]] of wanted.entries()) {
-      const older = new Set<Offset>();
+      const jobs = new Map<Offset, DecodedRecord>();
       let needsWrite = false;
       for (let place = at * KINDS.length; place < (at + 1) * KINDS.length; place++) {
         const page = pages.get(place) ?? [];
         if ((page[0] ?? offset) < offset) {
           needsWrite = true;
-          await this.#addOlder(older, { hash: hashes[place] as number, id, offset }, page);
+          const name = { hash: hashes[place] as number, id, end: offset };
+          for await (const job of unfinishedJobs(this.#queue, name, page)) {
+            jobs.set(job.offset, job);
+          }
         }
       }
-      const { headers } = batch.record(offset) as DecodedRecord;
-      const expiresAtMs = Number(headerText(headers, EXPIRY_HEADER));
-      found.push({ offset, older: [...older], needsWrite, expiresAtMs });
+      const record = batch.record(offset) as DecodedRecord;
+      const expiresAtMs = Number(headerText(record.headers, EXPIRY_HEADER));
+      const succession = this.#successionOf(record, id, [...jobs.values()]);
+      const older = [...jobs.keys()].filter((each) => !succession?.spared.includes(each));
+      found.push({ offset, older, succession, needsWrite, expiresAtMs });
     }
     this.#forgetSome();
     for (const replacement of found.filter(({ offset }) => !this.#known.has(offset))) {
@@ -274,31 +319,47 @@ export class Replacements {
     }
   }
 
-  /** Reads each unfinished candidate, because hashes collide. It skips the finished ones page by page. */
-  async #addOlder(
-    older: Set<Offset>,
-    { hash, id, offset: end }: { hash: number; id: Uint8Array; offset: Offset },
-    firstPage: readonly Offset[],
-  ): Promise<void> {
-    const { partition, runtime, window } = this.#queue;
-    const cursor = new BatchCursor(partition, runtime.compute, "one batch");
-    for (let page = firstPage; page.length > 0;) {
-      for (const offset of page.filter((each) => each < end && window.isUnfinished(each))) {
-        const record = (await cursor.getIfStored(offset, this.#queue.isolation()))?.record(offset);
-        if (record !== undefined && isJobOf(record, id, partition.topic)) {
-          older.add(offset);
-        }
-      }
-      const from = window.firstUnfinished((page[PAGE_OFFSETS.limit - 1] ?? end) + 1);
-      page = from < end ? ((await this.#find([hash], from)).get(0) ?? []) : [];
-    }
+  #followedBy({ headers }: DecodedRecord): string | undefined {
+    const followed = followedJobIn(headers, this.#queue.partition.topic);
+    return followed && jobIdAt(followed);
   }
 
-  #find(hashes: readonly number[], from: Offset): Promise<ReadonlyMap<number, readonly Offset[]>> {
-    const { logStartOffset, names } = this.#queue.partition;
-    const query = { from: Math.max(from, logStartOffset), sinceMs: 0, limit: PAGE_OFFSETS.limit };
-    names.expectLookUps();
-    return within(this.#queue.runtime.clock, INDEX_WAIT_MS, names.index.find(hashes, query));
+  #successionOf(
+    record: DecodedRecord,
+    id: Uint8Array,
+    older: readonly DecodedRecord[],
+  ): Succession | undefined {
+    const follows = this.#followedBy(record);
+    if (follows === undefined) {
+      return undefined;
+    }
+    const { partition, topic } = this.#queue.partition;
+    const spared = older.filter(
+      (job) =>
+        isCopy(job) ||
+        jobIdAt({ topic, partition, offset: job.offset, timestamp: job.timestamp }) === follows,
+    );
+    return { id, follows, spared: spared.map(({ offset }) => offset) };
+  }
+
+  /** A job moves from the delay log to its topic, so this order cannot miss it. */
+  async #hasLaterSuccessor(offset: Offset, { follows, id }: Succession): Promise<boolean> {
+    const queue = this.#queue;
+    const { partition, runtime } = queue;
+    const search = queue.findDelayed(partition.topicId, decodeUtf8(id, 0, id.length));
+    const delayed = await within(runtime.clock, DELAYED_WAIT_MS, search).catch(() => undefined);
+    if (delayed?.follows === follows) {
+      return true;
+    }
+    const hash = partition.names.hashOf(id, nameKinds.id);
+    const page = (await findHashes(queue, [hash], offset + 1)).get(0) ?? [];
+    const end = partition.readableEnd(queue.isolation());
+    for await (const job of unfinishedJobs(queue, { hash, id, end }, page)) {
+      if (!isCopy(job) && this.#followedBy(job) === follows) {
+        return true;
+      }
+    }
+    return false;
   }
 
   #forgetSome(): void {
@@ -311,9 +372,9 @@ export class Replacements {
         this.#known.delete(offset);
       }
     }
-    for (const offset of this.#successors.keys()) {
+    for (const offset of this.#replacers.keys()) {
       if (!this.#queue.window.isUnfinished(offset)) {
-        this.#successors.delete(offset);
+        this.#replacers.delete(offset);
       }
     }
   }

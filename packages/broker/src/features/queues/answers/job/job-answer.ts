@@ -19,6 +19,7 @@ import {
   FAILED,
   type FoundJob,
   hasFailed,
+  inTurnOrder,
   isUnfinished,
   lastOfEachPartition,
   lastToEnd,
@@ -72,7 +73,7 @@ export async function answerForId(
   let ofId = await jobsOfId(reader, { ...query, takesAnyUnfinished: !query.wantsNewest });
   if (!query.wantsNewest) {
     const jobs = [...ofId.jobs];
-    for (const [index, found] of jobs.entries()) {
+    for (const [index, found] of inTurnOrder(jobs)) {
       const current = await adoptResult(reader, found);
       if (isUnfinished(current)) {
         return {

@@ -78,6 +78,31 @@ function corrections(found: readonly FoundJob[]): FoundJob[] {
   return accepted;
 }
 
+/**
+ * Returns the jobs with their indexes, and last the successors that may still wait for an older job.
+ * @param jobs newest first within each partition
+ */
+export function inTurnOrder(jobs: readonly FoundJob[]): [index: number, job: FoundJob][] {
+  const waits = ({ isSuccessor, job }: FoundJob): boolean =>
+    isSuccessor === true && job.attempts === 0;
+  const all = [...jobs.entries()];
+  return [...all.filter(([, it]) => !waits(it)), ...all.filter(([, it]) => waits(it)).reverse()];
+}
+
+/**
+ * Returns the newest failed job that has not been retried, if only successors and retries have come after it.
+ * @param jobs newest first within each partition
+ */
+export function failedBeforeSuccessors(jobs: readonly FoundJob[]): FoundJob | undefined {
+  const retried = new Set(jobs.map(({ replayOf }) => replayOf));
+  const found = jobs.find((it) =>
+    hasFailed(it)
+      ? !retried.has(`${it.partition}@${it.job.offset}`)
+      : !(it.isSuccessor || it.isCopy),
+  );
+  return found && hasFailed(found) ? found : undefined;
+}
+
 /** Returns the job with the highest offset of each partition. */
 export const lastOfEachPartition = (jobs: readonly FoundJob[]): FoundJob[] => [
   ...new Map(jobs.toReversed().map((it) => [it.partition, it])).values(),

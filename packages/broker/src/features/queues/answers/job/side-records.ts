@@ -8,6 +8,7 @@ import {
   deadLetterHeaders,
   deadLetterTopicOf,
   JOB_ERROR_HEADER,
+  JOB_FOLLOWS_HEADER,
   JOB_NOTE_BYTES_MAX,
   JOB_PREVIEW_BYTES,
   JOB_RECORD_HEADER,
@@ -128,7 +129,8 @@ export async function jobsWithResult(reader: QueueReader, name: string): Promise
   const jobs: RecordPlace[] = [];
   for await (const found of topic ? search(reader, topic, wanted) : []) {
     const job = parseJobRecord(reader.topicName, headerOf(found, JOB_RECORD_HEADER) ?? "");
-    if (job !== undefined && headerOf(found, JOB_ERROR_HEADER) === undefined) {
+    const isSuccessor = headerOf(found, JOB_FOLLOWS_HEADER) !== undefined;
+    if (job !== undefined && !isSuccessor && headerOf(found, JOB_ERROR_HEADER) === undefined) {
       jobs.push(parseFirstRecord(reader.topicName, headerOf(found, REPLAY_FIRST_HEADER)) ?? job);
     }
   }

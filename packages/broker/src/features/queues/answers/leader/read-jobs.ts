@@ -4,6 +4,7 @@ import type { DecodedRecord, Offset, RequestOf, ResponseOf } from "@millrace/pro
 import {
   contentChecksum,
   countsFor,
+  followedJobIn,
   LISTED_JOBS_MAX,
   MillraceError,
   RECORD_COPY_HEADER,
@@ -295,6 +296,7 @@ export class Reading {
       isCopy: record.headers.some(({ key }) => key === RECORD_COPY_HEADER),
       isDelivery: header.producerEpoch === LASTING_PRODUCER_EPOCH,
       isReplay: replayGroupIn(record.headers, partition.topic) === groupId,
+      isSuccessor: followedJobIn(record.headers, partition.topic) && true,
       replayOf: replayOriginIn(record.headers, partition.topic),
       checksum: withChecksum ? contentChecksum(record.key, record.value) : 0,
     };

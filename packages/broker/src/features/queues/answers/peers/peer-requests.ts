@@ -1,7 +1,7 @@
 // The requests that a broker sends to the others for a client. They have a node's rights, so the
 // code that sends one checks the client's rights first.
 
-import { type Answer, errorFromItem } from "@millrace/client-core";
+import { type Answer, errorFromItem, textBytes } from "@millrace/client-core";
 import type { TopicImage } from "@millrace/controller";
 import { visibleTopic } from "@millrace/controller";
 import {
@@ -9,19 +9,23 @@ import {
   isMillraceError,
   MillraceError,
   type NodeId,
+  partitionForKey,
   type RequestOf,
   type ResponseOf,
   reasonOf,
   SCHEDULED_TOPIC,
+  type TopicId,
   wireErrors,
 } from "@millrace/protocol";
 import type { QueueBroker } from "../../services.js";
+
+type PeerServices = Pick<QueueBroker, "controller" | "nodes">;
 
 const options = { channel: "clients", timeoutMs: 8_000 } as const;
 
 /** @throws MillraceError the node's error, or one that makes the client try again */
 export async function exchangeWith<Name extends ApiName>(
-  { nodes }: QueueBroker,
+  { nodes }: PeerServices,
   nodeId: NodeId,
   api: Name,
   request: RequestOf<Name>,
@@ -50,7 +54,7 @@ export async function askNode<Name extends ApiName>(
 
 /** @throws MillraceError `LEADER_NOT_AVAILABLE` */
 export function leaderOf(
-  { controller }: QueueBroker,
+  { controller }: PeerServices,
   { name, topicId }: TopicImage,
   partition: number,
 ): NodeId {
@@ -71,9 +75,25 @@ export function demandTopic({ controller }: QueueBroker, name: string): TopicIma
 }
 
 /** Returns undefined before the first delayed record. */
-export function delayLogTopic({ controller }: QueueBroker): TopicImage | undefined {
+export function delayLogTopic({ controller }: PeerServices): TopicImage | undefined {
   const topic = controller.image.topicsByName.get(SCHEDULED_TOPIC);
   return topic?.isInternal === true ? topic : undefined;
+}
+
+/** Resolves to undefined unless a delayed record of the topic has this id. */
+export async function delayedJobOf(
+  broker: PeerServices,
+  topicId: TopicId,
+  recordId: string,
+): Promise<Pick<ResponseOf<"findScheduled">, "follows"> | undefined> {
+  const schedule = delayLogTopic(broker);
+  if (schedule === undefined) {
+    return undefined;
+  }
+  const partition = partitionForKey(textBytes(recordId), schedule.partitions.length);
+  const leader = leaderOf(broker, schedule, partition);
+  const found = await askNode(broker, leader, "findScheduled", { topicId, recordId });
+  return found.record ? found : undefined;
 }
 
 /** Resolves when this node knows every partition to which the client may have added a job. */
