@@ -45,8 +45,8 @@ export interface StreamsOptions {
    */
   readonly idleMs?: Duration | undefined;
   /**
-   * Warns about keys outside their murmur2 partition, and ends the run if two tasks of a process
-   * turn out to share a key. Default true.
+   * Ends the run if the keys of a store fit neither murmur2 alone nor CRC-32 alone. Turn it off if all
+   * senders share a custom partitioner. Default true.
    */
   readonly checkPartitioning?: boolean | undefined;
   /** The time between commits, which delays the output at each `keyBy` and `to`. Default 100. */

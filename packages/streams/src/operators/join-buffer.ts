@@ -61,11 +61,6 @@ export class JoinBuffer {
     });
   }
 
-  /** Returns whether a side has a record near a time. */
-  has(side: string, id: string, timestamp: number): boolean {
-    return this.#near(side, id, timestamp).length > 0;
-  }
-
   #near(side: string, id: string, timestamp: number): { key: string; stored: string }[] {
     const partners: { key: string; stored: string }[] = [];
     const last = this.#bucketOf(timestamp + this.#withinMs);

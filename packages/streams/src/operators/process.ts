@@ -6,16 +6,7 @@ import { takeRecord } from "@millrace/client-producer";
 import type { ProducerRecord, SerdeLike } from "millrace";
 import { isSerialized } from "millrace/internal";
 import type { Codec } from "../state/codec.js";
-import type { OperatorState } from "../state/operator-state.js";
-import type {
-  Node,
-  Output,
-  Push,
-  StateProbe,
-  StreamRecord,
-  TaskContext,
-  Untyped,
-} from "../topology/graph.js";
+import type { Node, Output, Push, StreamRecord, TaskContext, Untyped } from "../topology/graph.js";
 import { type TopicSerde, topicSerde } from "../topology/topic-serde.js";
 import { withValue } from "./stateless.js";
 import { assertTime, defaultValue, requireKey, sendStamped } from "./topics.js";
@@ -117,19 +108,19 @@ export function processNode(parent: Output, processing: Processing): Node {
         }
         return running;
       };
-      const keyOf = (prefix: string): string => prefix + requireKey(current().id, name);
-      // In a merged stream a record can be ahead of the event time, which expires entries.
-      const liveValueIn = (store: OperatorState): string | undefined =>
-        (store.dueAt(keyOf("v")) ?? Infinity) <= current().timestamp
-          ? undefined
-          : store.get(keyOf("v"));
+      const keyOf = (prefix: string): string => {
+        const id = requireKey(current().id, name);
+        task.checkKey();
+        return prefix + id;
+      };
 
       const context: ProcessContext<unknown> = {
         state: {
           get() {
-            const stored = liveValueIn(state);
-            const probe: StateProbe = (other) => liveValueIn(other) !== undefined;
-            task.checkKey(name, keyOf(""), stored === undefined ? probe : undefined);
+            const key = keyOf("v");
+            // In a merged stream a record can be ahead of the event time, which expires entries.
+            const isExpired = (state.dueAt(key) ?? Infinity) <= current().timestamp;
+            const stored = isExpired ? undefined : state.get(key);
             return stored === undefined ? undefined : codec.read(stored);
           },
           set(value, options = {}) {
@@ -152,7 +143,6 @@ export function processNode(parent: Output, processing: Processing): Node {
                 `process "${name}": onTimer must set a later timer than its own`,
               );
             }
-            task.checkKey(name, keyOf(""));
             state.set(keyOf("t"), "", timestamp);
           },
           delete: () => state.delete(keyOf("t")),

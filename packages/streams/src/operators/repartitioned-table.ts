@@ -104,6 +104,5 @@ export function repartitionedTable(
       const packed = packedIn(state.get(id));
       return packed === null ? undefined : readRow(table, id, unpackBytes(packed), hasSchemaIds);
     },
-    isMissed: (_, other, id) => packedIn(other.get(id)) !== null,
   };
 }

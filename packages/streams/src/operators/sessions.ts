@@ -1,13 +1,6 @@
 // Aggregates over sessions. A record is late if the session that it would form has closed.
 
-import {
-  type Node,
-  type Output,
-  outputOf,
-  type Push,
-  type StateProbe,
-  type Untyped,
-} from "../topology/graph.js";
+import { type Node, type Output, outputOf, type Push, type Untyped } from "../topology/graph.js";
 import { OpenSessions, type Span } from "./open-sessions.js";
 import { withResult } from "./stateless.js";
 import { requireKey } from "./topics.js";
@@ -28,8 +21,8 @@ export function sessionOutput(
     create(task, emit, emitFinal) {
       const state = task.state(name);
       const writeLate = lateWriterOf(task, name, aggregation.late);
-      const sessionsOf = (id: string, store = state): OpenSessions =>
-        new OpenSessions(store, id, gapMs + graceMs + 1);
+      const sessionsOf = (id: string): OpenSessions =>
+        new OpenSessions(state, id, gapMs + graceMs + 1);
 
       const push: Push = (record, optionalId) => {
         const id = requireKey(optionalId, name);
@@ -43,8 +36,7 @@ export function sessionOutput(
           writeLate(record, id);
           return;
         }
-        const probe: StateProbe = (other) => sessionsOf(id, other).within(reach).length > 0;
-        task.checkKey(name, id, touched.length === 0 ? probe : undefined);
+        task.checkKey();
         const results = touched.map(([, , stored]) => codec.read(stored));
         const result =
           results.length === 0

@@ -6,7 +6,6 @@ import {
   type Output,
   outputOf,
   type Push,
-  type StateProbe,
   type StreamRecord,
   type Untyped,
 } from "../topology/graph.js";
@@ -56,9 +55,7 @@ export function streamJoinOutput(join: StreamJoin): Output {
           }
           const entry = { timestamp: record.timestamp, text: own.codec.write(record.value) };
           const partners = buffer.match(otherSide, id, record.timestamp);
-          const probe: StateProbe = (foreign) =>
-            new JoinBuffer(foreign, join).has(otherSide, id, record.timestamp);
-          task.checkKey(name, id, partners.length === 0 ? probe : undefined);
+          task.checkKey();
           buffer.add(side, id, entry, isLeftJoin && side === "L" && partners.length === 0);
           for (const { timestamp, text } of partners) {
             const partner = { ...record, value: other.codec.read(text), timestamp, headers: [] };

@@ -2,15 +2,7 @@
 
 import type { Codec } from "../state/codec.js";
 import type { OperatorState } from "../state/operator-state.js";
-import {
-  holds,
-  type Node,
-  type Output,
-  type Push,
-  type StateProbe,
-  type StreamRecord,
-  type Untyped,
-} from "../topology/graph.js";
+import type { Node, Output, Push, StreamRecord, Untyped } from "../topology/graph.js";
 import { withResult, withValue } from "./stateless.js";
 import { requireKey } from "./topics.js";
 
@@ -20,8 +12,6 @@ export interface TableSource {
   readonly name: string;
   /** Returns a key's row, or undefined. @throws MillraceError `INVALID_RECORD`; SchemaNeeded */
   read(state: OperatorState, id: string, hasSchemaIds: boolean): unknown;
-  /** Returns whether another task holds the current row of a key that this task lacks. */
-  isMissed(own: OperatorState, other: OperatorState, id: string): boolean;
 }
 
 /** An aggregation over the records of a key or a window. */
@@ -53,7 +43,7 @@ export function aggregatedTable(parent: Output, aggregation: Aggregation): Table
       const push: Push = (record, id) => {
         const key = requireKey(id, name);
         const stored = state.get(key);
-        task.checkKey(name, key, stored === undefined ? holds(key) : undefined);
+        task.checkKey();
         const result = fold(aggregation, stored, record);
         state.set(key, codec.write(result));
         emit(withResult(record, result), id);
@@ -68,7 +58,6 @@ export function aggregatedTable(parent: Output, aggregation: Aggregation): Table
       const stored = state.get(id);
       return stored === undefined ? undefined : codec.read(stored);
     },
-    isMissed: (_, other, id) => other.get(id) !== undefined,
   };
 }
 
@@ -85,8 +74,7 @@ export function tableJoinNode(
       const push: Push = (record, id) => {
         const row = id === null ? undefined : table.read(state, id, task.hasSchemaIds);
         if (id !== null) {
-          const probe: StateProbe = (other) => table.isMissed(state, other, id);
-          task.checkKey(table.name, id, row === undefined ? probe : undefined);
+          task.checkKey();
         }
         emit(withValue(record, joiner(record, row)), id);
       };

@@ -2,7 +2,6 @@
 // `START|KEY`, which is due when the window closes.
 
 import {
-  holds,
   type Node,
   type Output,
   outputOf,
@@ -40,7 +39,7 @@ export function timeWindowOutput(
       ): void => {
         const key = `${start}|${id}`;
         const stored = state.get(key);
-        task.checkKey(name, id, stored === undefined ? holds(key) : undefined);
+        task.checkKey();
         const result = fold(aggregation, stored, record);
         if (stored === undefined) {
           state.set(key, codec.write(result), end + graceMs);

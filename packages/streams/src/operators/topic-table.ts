@@ -2,18 +2,15 @@
 // it writes.
 
 import { withPrefix } from "@millrace/client-schemas";
-import { MillraceError, partitionForKey, reasonOf } from "@millrace/protocol";
+import { MillraceError, reasonOf } from "@millrace/protocol";
 import { SchemaNeeded } from "millrace/internal";
-import { describeKey, pack, reservedKey, unpackBytes } from "../state/packed.js";
+import { describeKey, pack, unpackBytes } from "../state/packed.js";
 import type { Input, Node, Push, TaskContext } from "../topology/graph.js";
 import { NO_HEADERS } from "../topology/topic-serde.js";
 import { MissedTombstone } from "./missed-tombstone.js";
 import { withValue } from "./stateless.js";
 import type { TableSource } from "./tables.js";
 import { inputOf, requireKey, undecodable } from "./topics.js";
-
-/** A task remembers its deleted keys only by a hash, which has this many values. */
-const DELETION_HASHES = 251;
 
 export interface TableTopic extends Pick<Input, "key" | "topic" | "value"> {
   /**
@@ -136,9 +133,6 @@ export function tableInput(table: TableTopic): Input {
   return { ...input, decode };
 }
 
-const deletionKeyOf = (id: string): string =>
-  reservedKey(`deleted ${partitionForKey(unpackBytes(id), DELETION_HASHES)}`);
-
 export function topicTable(table: TableTopic): TableSource {
   const { topic: name } = table;
   const node: Node = {
@@ -151,10 +145,9 @@ export function topicTable(table: TableTopic): TableSource {
         const id = requireKey(optionalId, name);
         const { packed, value }: TableChange = record.value;
         noteRow(task, name, id, record.value);
-        task.checkKey(name, id);
+        task.checkKey();
         if (packed === null) {
           state.delete(id);
-          state.set(deletionKeyOf(id), "");
         } else {
           state.set(id, packed);
         }
@@ -172,8 +165,5 @@ export function topicTable(table: TableTopic): TableSource {
         ? undefined
         : readRow(table, id, unpackBytes(packed), hasSchemaIds);
     },
-    // After partitions were added, a deleted key can still have an outdated row in its old one.
-    isMissed: (own, other, id) =>
-      other.get(id) !== undefined && own.get(deletionKeyOf(id)) === undefined,
   };
 }

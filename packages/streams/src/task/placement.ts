@@ -1,77 +1,71 @@
 // Checks that all records of a key reach the same task.
 //
-// A key outside its murmur2 partition proves nothing, because all inputs may share another
-// partitioner. Such a key causes a warning. From then on, a task that lacks the state of a key
-// looks for it in the other tasks of its process. State that is found there proves a wrong result.
+// A task sees only its own partition, so it cannot compare its keys with those of another. Instead it
+// demands that one partitioner explains all keys of a store: murmur2, or librdkafka's CRC-32.
 
 import { partitionForKey } from "@millrace/protocol";
-import type { ConsumerRecord } from "millrace";
 import { FatalError } from "../state/fatal-error.js";
-import type { OperatorState } from "../state/operator-state.js";
-import { describeKey } from "../state/packed.js";
-import type { StreamsConfig } from "../streams-options.js";
-import type { StateProbe, TaskContext } from "../topology/graph.js";
-import type { Warnings } from "./warnings.js";
+import { type Graph, topicsOf } from "../topology/graph.js";
 
-/** Later searches are sampled, so that a search costs one lookup on average. */
-const FULL_SEARCHES = 10_000;
-const REMEDY =
-  "Read a table with { repartition: true } and put keyBy() behind a stream, which needs `millrace streams reset`";
+/** The partitioners that the keys of an input have ruled out. */
+export interface Misfits {
+  /** A key outside its murmur2 partition has reached a store. */
+  isMisplaced?: true | undefined;
+  /** A key outside its CRC-32 partition has reached a store. */
+  isOutsideCrc32?: true | undefined;
+}
 
-/** One object serves all tasks of a process. */
-export class Placement {
-  readonly #config: StreamsConfig;
-  readonly #warnings: Warnings;
-  readonly #tasks = new Map<number, TaskContext["state"]>();
-  /** The topics that have had a key outside its murmur2 partition. */
-  readonly #misplaced = new Set<string>();
-  #searches = 0;
+export interface Place {
+  readonly partition: number;
+  /** The topic's number of partitions. */
+  readonly partitions: number;
+}
 
-  constructor(config: StreamsConfig, warnings: Warnings) {
-    this.#config = config;
-    this.#warnings = warnings;
+/** zlib's CRC-32, which is not the CRC-32C of batches. */
+function crc32(bytes: Uint8Array): number {
+  let crc = -1;
+  for (const byte of bytes) {
+    crc ^= byte;
+    for (let bit = 0; bit < 8; bit++) {
+      crc = (crc >>> 1) ^ (crc & 1 ? 0xedb88320 : 0);
+    }
   }
+  return ~crc >>> 0;
+}
 
-  addTask(partition: number, stateOf: (name: string) => OperatorState): void {
-    this.#tasks.set(partition, stateOf);
+/** Notes the partitioners that would have put the key elsewhere. Returns whether one of them is new. */
+export function ruleOut(misfits: Misfits, key: Uint8Array, place: Place): boolean {
+  const { partition, partitions } = place;
+  const missesMurmur = !misfits.isMisplaced && partitionForKey(key, partitions) !== partition;
+  const missesCrc = !misfits.isOutsideCrc32 && crc32(key) % partitions !== partition;
+  if (missesMurmur) {
+    misfits.isMisplaced = true;
   }
-
-  removeTask(partition: number): void {
-    this.#tasks.delete(partition);
+  if (missesCrc) {
+    misfits.isOutsideCrc32 = true;
   }
+  return missesMurmur || missesCrc;
+}
 
-  isMisplaced({ key, partition }: ConsumerRecord, partitions: number): boolean {
-    const isChecked = this.#config.checkPartitioning && partitions > 1 && key !== null;
-    return isChecked && partitionForKey(key, partitions) !== partition;
-  }
-
-  report(topic: string): void {
-    if (this.#config.checkPartitioning) {
-      this.#misplaced.add(topic);
-      this.#warnings.add(
-        `placement of ${topic}`,
-        `${topic} has keys outside their murmur2 partition, as another partitioner or added partitions cause. Results are right only if each key has one partition number in all inputs. ${REMEDY}; or set checkPartitioning: false`,
+/** @throws FatalError if the inputs whose keys address one store have ruled out both partitioners */
+export function assertOnePartitioner(
+  graph: Graph,
+  partition: number,
+  misfits: ReadonlyMap<string, Misfits>,
+): void {
+  for (const owner of graph.nodes) {
+    const store = owner.store?.name;
+    const users = graph.nodes.filter((node) => node === owner || node.table === owner);
+    const topics = store === undefined ? [] : [...new Set(users.flatMap(topicsOf))];
+    const outsideMurmur = topics.find((topic) => misfits.get(topic)?.isMisplaced);
+    const outsideCrc = topics.find((topic) => misfits.get(topic)?.isOutsideCrc32);
+    if (outsideMurmur !== undefined && outsideCrc !== undefined) {
+      const names = [...new Set([outsideMurmur, outsideCrc])].join(" and ");
+      throw new FatalError(
+        "INVALID_CONFIG_VALUE",
+        `${graph.name} would give a wrong result in "${store}": the keys in partition ${partition} of ${names} fit neither murmur2 alone nor CRC-32 alone, so a key can be in several partitions. Senders with different partitioners cause that, and so do added partitions. Read a table with { repartition: true } and put keyBy() behind a stream, which needs \`millrace streams reset\`. If all senders share a custom partitioner, set checkPartitioning: false`,
+        { details: { store, partitions: [partition] } },
       );
-    }
-  }
-
-  /** @throws FatalError if the probe finds the key's state in another task */
-  assertAlone(partition: number, store: string, id: string, probe: StateProbe): void {
-    if (this.#misplaced.size === 0) {
-      return;
-    }
-    if (++this.#searches > FULL_SEARCHES && this.#searches % this.#tasks.size !== 0) {
-      return;
-    }
-    for (const [other, stateOf] of this.#tasks) {
-      if (other !== partition && probe(stateOf(store))) {
-        const topics = [...this.#misplaced].join(" and ");
-        throw new FatalError(
-          "INVALID_CONFIG_VALUE",
-          `${this.#config.name} would give a wrong result: the key ${describeKey(id)} is in partition ${partition}, but "${store}" holds it in partition ${other}. Another partitioner or added partitions have moved the keys of ${topics}. ${REMEDY}`,
-          { details: { store, partitions: [partition, other] } },
-        );
-      }
     }
   }
 }

@@ -5,17 +5,16 @@ import type { ConsumerRecord } from "millrace";
 import { NO_TIME } from "../state/operator-state.js";
 import type { Input } from "../topology/graph.js";
 import { firstWatermarks, type Progress, type Watermark } from "./event-time.js";
+import type { Misfits } from "./placement.js";
 
 /** The durable part of an input. */
-export interface InputCheckpoint {
+export interface InputCheckpoint extends Readonly<Misfits> {
   readonly offset: number;
   /** These two tie the offset to the history of its log. An earlier release keeps neither. */
   readonly leaderEpoch?: number;
   readonly stamp?: string | undefined;
   readonly time: number;
   readonly watermarks: readonly Watermark[];
-  /** Present once a key outside its murmur2 partition has reached a store. */
-  readonly isMisplaced?: true | undefined;
   /** A table has read every tombstone that was written before this time. */
   readonly upToDateAtMs?: number | undefined;
   /** Present while a table may hold rows whose tombstones it has missed. */
@@ -34,7 +33,7 @@ export class TaskInput implements Progress {
   stamp: string | undefined;
   time: number;
   isIdle = false;
-  isMisplaced: true | undefined;
+  readonly misfits: Misfits;
   /** The newest watermark of each writer of a `keyBy` topic. */
   readonly watermarks: Watermark[];
   /** The failed attempts of the first queued record. */
@@ -61,7 +60,9 @@ export class TaskInput implements Progress {
     this.position = start.offset ?? 0;
     this.leaderEpoch = start.leaderEpoch ?? -1;
     this.stamp = start.stamp;
-    this.isMisplaced = start.isMisplaced;
+    // The application itself places the keys of a `keyBy` topic, by murmur2.
+    const isOutsideCrc32 = definition.role === "keyBy" || start.isOutsideCrc32;
+    this.misfits = { isMisplaced: start.isMisplaced, isOutsideCrc32 };
     this.earlyTime = start.earlyTime;
     this.late = start.late;
     this.upToDateAtMs = start.upToDateAtMs;
@@ -72,7 +73,7 @@ export class TaskInput implements Progress {
   }
 
   get checkpoint(): InputCheckpoint {
-    const { isMisplaced, leaderEpoch, position: offset, stamp, time, watermarks } = this;
+    const { leaderEpoch, misfits, position: offset, stamp, time, watermarks } = this;
     const { earlyTime, late } = this;
     const ofTable = { upToDateAtMs: this.upToDateAtMs, isStale: this.isStale || undefined };
     return {
@@ -81,7 +82,7 @@ export class TaskInput implements Progress {
       stamp,
       time,
       watermarks,
-      isMisplaced,
+      ...misfits,
       earlyTime,
       late,
       ...ofTable,

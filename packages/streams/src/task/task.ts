@@ -10,13 +10,7 @@ import { undecodable } from "../operators/topics.js";
 import { NO_TIME, type OperatorState } from "../state/operator-state.js";
 import type { StateChanges, StorePosition } from "../state/store.js";
 import type { StreamsConfig } from "../streams-options.js";
-import {
-  type Graph,
-  type Lateness,
-  type Push,
-  type StateProbe,
-  topicsOf,
-} from "../topology/graph.js";
+import { type Graph, type Lateness, type Push, topicsOf } from "../topology/graph.js";
 import type { Layout } from "../topology/layout.js";
 import type { TaskRegistry } from "../topology/topic-serde.js";
 import { CHECKPOINT_KEY, CHECKPOINT_STORE, type Checkpoint, readCheckpoint } from "./checkpoint.js";
@@ -31,7 +25,7 @@ import {
 import { type FailureListener, Failures, type TaskRuntime } from "./failures.js";
 import { PendingWork, type PendingWorkOptions } from "./pending-work.js";
 import { createPipeline, type Stage } from "./pipeline.js";
-import type { Placement } from "./placement.js";
+import { assertOnePartitioner, type Misfits, ruleOut } from "./placement.js";
 import { TaskInput } from "./task-input.js";
 import { tornState } from "./torn-state.js";
 import type { Warnings } from "./warnings.js";
@@ -65,7 +59,6 @@ export interface TaskOptions extends PendingWorkOptions {
   readonly isEarly?: (timestamp: number) => boolean;
   readonly runtime: TaskRuntime;
   readonly counters: Counters;
-  readonly placement: Placement;
   readonly warnings: Warnings;
   readonly partition: number;
   /** Returns whether the event loop needs a turn. The worker then calls `process` again. */
@@ -76,8 +69,8 @@ export interface TaskOptions extends PendingWorkOptions {
   readonly registry?: TaskRegistry;
   /** The offsets at which a task without a checkpoint starts. */
   readonly firstOffsets?: ReadonlyMap<string, number>;
-  /** The inputs with misplaced keys in the store, beside those that the checkpoint names. */
-  readonly misplacedTopics?: ReadonlySet<string>;
+  /** What the keys in the store rule out, by input. The checkpoint may lack that. */
+  readonly storedMisfits?: ReadonlyMap<string, Misfits> | undefined;
 }
 
 /** The content of one commit. */
@@ -110,6 +103,8 @@ export class Task {
   readonly #timedByWatermarks: readonly OperatorState[];
   /** The record in the operators, until its partition has been checked. */
   #current: { readonly input: TaskInput; readonly source: ConsumerRecord } | undefined;
+  /** False until the inputs' misfits have been compared, and after each new one. */
+  #isPlacementChecked = false;
   /** The late records of the current step. They count once the step is kept. */
   #late: Lateness[] = [];
   #sequence: number;
@@ -137,7 +132,7 @@ export class Task {
       },
       partitionsOf,
       noteLate: (lateness) => this.#late.push(lateness),
-      checkKey: (store, id, probe) => this.#checkKey(store, id, probe),
+      checkKey: () => this.#checkKey(),
       warnings: options.warnings,
     });
     for (const [name, time] of checkpoint?.times ?? []) {
@@ -176,16 +171,9 @@ export class Task {
       },
     });
     this.inputs = [...this.#entrances.keys()].sort((a, b) => Number(b.isTable) - Number(a.isTable));
-    for (const input of this.inputs) {
-      if (input.isMisplaced || options.misplacedTopics?.has(input.definition.topic)) {
-        this.#noteMisplaced(input);
-      }
+    for (const { definition, misfits } of this.inputs) {
+      Object.assign(misfits, options.storedMisfits?.get(definition.topic));
     }
-  }
-
-  /** Returns the state of one of the task's operators. */
-  state(name: string): OperatorState {
-    return this.#work.state(name);
   }
 
   /** The monotonic time at which a failed operator is tried again; infinite until `wake`. */
@@ -362,7 +350,7 @@ export class Task {
     }
     if (decoded !== undefined) {
       try {
-        const isChecked = !(isKeyBy || input.isMisplaced || source instanceof MissedTombstone);
+        const isChecked = !(isKeyBy || source instanceof MissedTombstone);
         this.#current = isChecked ? { input, source } : undefined;
         (this.#entrances.get(input) as Push)(decoded.record, decoded.id);
       } catch (error) {
@@ -398,7 +386,7 @@ export class Task {
     for (const lateness of this.#late.splice(0)) {
       counters.late += lateness.isLeftOut ? 1 : 0;
       input.late = { count: (input.late?.count ?? 0) + 1, lastAtMs };
-      const eventTime = this.state(lateness.store).time;
+      const eventTime = this.#work.state(lateness.store).time;
       onLate?.({ ...lateness, topic, partition, offset, eventTime });
     }
   }
@@ -408,23 +396,28 @@ export class Task {
     this.#work.rollBack();
   }
 
-  #checkKey(store: string, id: string, probe: StateProbe | undefined): void {
-    const { layout, partition, placement } = this.#options;
+  #checkKey(): void {
+    const { config, graph, layout, partition } = this.#options;
+    if (!config.checkPartitioning) {
+      return;
+    }
     if (this.#current !== undefined) {
       const { input, source } = this.#current;
+      const partitions = layout.partitions.get(source.topic) as number;
       this.#current = undefined;
-      if (placement.isMisplaced(source, layout.partitions.get(source.topic) as number)) {
-        this.#noteMisplaced(input);
+      if (
+        partitions > 1 &&
+        source.key &&
+        ruleOut(input.misfits, source.key, { partition, partitions })
+      ) {
+        this.#isPlacementChecked = false;
       }
     }
-    if (probe !== undefined) {
-      placement.assertAlone(partition, store, id, probe);
+    if (!this.#isPlacementChecked) {
+      const misfits = new Map(this.inputs.map((it) => [it.definition.topic, it.misfits]));
+      assertOnePartitioner(graph, partition, misfits);
+      this.#isPlacementChecked = true;
     }
-  }
-
-  #noteMisplaced(input: TaskInput): void {
-    input.isMisplaced = true;
-    this.#options.placement.report(input.definition.topic);
   }
 
   #takeWatermark(input: TaskInput, watermark: Watermark | Link): void {

@@ -24,14 +24,6 @@ export type Untyped = any;
 /** Passes a record on. `id` is the packed key, which addresses state and is written to topics. */
 export type Push = (record: StreamRecord<Untyped, Untyped>, id: string | null) => void;
 
-/** Returns whether another task's state has something that belongs to the current record. */
-export type StateProbe = (other: OperatorState) => boolean;
-
-export const holds =
-  (key: string): StateProbe =>
-  (other) =>
-    other.get(key) !== undefined;
-
 /** A record that came too late for a window or a join. */
 export interface Lateness {
   readonly store: string;
@@ -53,11 +45,10 @@ export interface TaskContext {
   partitionsOf(topic: string): number;
   noteLate(lateness: Lateness): void;
   /**
-   * Checks the partition of a record whose key addresses a store. The operator passes a probe if
-   * it has found no state for the record.
-   * @throws FatalError if another task holds that state
+   * Checks the partition of the current record, whose key addresses a store.
+   * @throws FatalError if the key's records may be in several partitions
    */
-  checkKey(store: string, id: string, probe?: StateProbe): void;
+  checkKey(): void;
   readonly warnings: {
     readonly isEmpty: boolean;
     add(subject: string, text: string): void;

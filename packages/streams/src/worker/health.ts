@@ -28,7 +28,7 @@ export interface StreamsHealth extends Readonly<Counters> {
   readonly stalledMs: number;
   /** The error that has ended the last run, such as a deleted input; null without one. */
   readonly error: string | null;
-  /** The problems of this or the last run that did not end it: late records, misplaced keys, invalid rows, and tables that hold a join back. */
+  /** The problems of this or the last run that did not end it: late records, invalid rows, and tables that hold a join back. */
   readonly warnings: readonly string[];
   /** The tasks of this process. */
   readonly tasks: readonly TaskHealth[];

@@ -47,8 +47,6 @@ import { withoutWakeTime, withWakeTime } from "./wake-times.js";
 
 /** A deposed leader can report an old end of the changelog for a few seconds. */
 const MISSING_COMMIT_MS = 60_000;
-/** A new task waits this long for the others of its process, in which `Placement` looks for keys. */
-const NEIGHBOURS_MS = 10_000;
 
 export interface WorkerParts
   extends Pick<
@@ -63,7 +61,6 @@ export interface WorkerParts
     | "mustYield"
     | "onFailed"
     | "onLate"
-    | "placement"
     | "registry"
     | "warnings"
   > {
@@ -78,8 +75,6 @@ export interface WorkerParts
   onError(error: unknown): void;
   /** Whether idle tasks write watermarks; see wake-times.ts. */
   readonly idleTime: { isWanted: boolean };
-  /** Returns whether a task of the process is still restoring, or loading its tables. */
-  isStarting(): boolean;
   /** Returns whether the user has paused the process. */
   isPaused(): boolean;
 }
@@ -120,8 +115,6 @@ export class OwnedTask {
   #isSkipDue = false;
   #task: Task | undefined;
   #restored: Restored = { stamp: undefined, isInherited: false };
-  /** The monotonic time up to which the task waits for the others; 0 once it has stopped waiting. */
-  #waitsUntilMs: number;
   #isWindingDown = false;
   #isDraining = false;
   #restoredRecords = 0;
@@ -144,8 +137,6 @@ export class OwnedTask {
       this.#paused.add(topic);
     }
     this.#restoredKeys = new RestoredKeys(parts.graph, deployment.layout, partition);
-    const hasStores = parts.graph.nodes.some(({ store }) => store !== undefined);
-    this.#waitsUntilMs = hasStores ? parts.client.runtime.clock.monotonicMs() + NEIGHBOURS_MS : 0;
     this.#waits = new EndWaits({
       ...parts,
       layout: deployment.layout,
@@ -162,10 +153,6 @@ export class OwnedTask {
 
   get isRunning(): boolean {
     return this.#task !== undefined;
-  }
-
-  get isLoaded(): boolean {
-    return this.isRunning && !this.#isLoading;
   }
 
   get health(): TaskHealth {
@@ -206,7 +193,7 @@ export class OwnedTask {
       partition,
       store,
       firstOffsets,
-      misplacedTopics: this.#restoredKeys.misplacedTopics,
+      storedMisfits: config.checkPartitioning ? this.#restoredKeys.misfits : undefined,
     });
     const { isInherited } = this.#restored;
     const check = { application: config.name, partition, isInherited, signal };
@@ -232,7 +219,6 @@ export class OwnedTask {
     }
     this.#task = task;
     this.#awaitTables(task);
-    this.#parts.placement.addTask(partition, (name) => task.state(name));
     this.process();
   }
 
@@ -264,16 +250,11 @@ export class OwnedTask {
     if (task === undefined || this.#isDraining) {
       return;
     }
-    const { client, consumer, graph, isPaused, isStarting } = this.#parts;
+    const { consumer, graph, isPaused } = this.#parts;
     const { partition } = this;
     task.process();
     this.#waits.check();
     this.skipSoon();
-    if (this.#waitsUntilMs > 0) {
-      const isWaiting = isStarting() && client.runtime.clock.monotonicMs() < this.#waitsUntilMs;
-      this.#waitsUntilMs = isWaiting ? this.#waitsUntilMs : 0;
-    }
-    const holdsStreams = this.#isLoading || this.#waitsUntilMs > 0;
     for (const input of task.inputs) {
       const { role, topic } = input.definition;
       this.#startWaits(task, input);
@@ -284,7 +265,7 @@ export class OwnedTask {
         (this.#isWindingDown && !isNeeded) ||
         isPaused() ||
         task.retryAtMs !== undefined ||
-        (holdsStreams && !input.isTable) ||
+        (this.#isLoading && !input.isTable) ||
         input.isHeld ||
         input.tombstones === "comparing";
       if (mustWait && !this.#paused.has(topic)) {
@@ -438,7 +419,6 @@ export class OwnedTask {
       this.#closing.abort("the task is closed");
       this.#waits.check();
       this.#task = undefined;
-      this.#parts.placement.removeTask(this.partition);
       this.#store.close();
     }
   }

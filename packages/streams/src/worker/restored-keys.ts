@@ -1,8 +1,9 @@
-// Looks for misplaced keys in a changelog, because the checkpoint of an earlier release names none.
+// Checks the partitions of the keys in a changelog. A checkpoint lacks the result if an earlier release
+// wrote it, or a run without `checkPartitioning`.
 
-import { partitionForKey } from "@millrace/protocol";
 import { isReserved, unpackBytes } from "../state/packed.js";
 import type { StateChanges } from "../state/store.js";
+import { type Misfits, ruleOut } from "../task/placement.js";
 import { type Graph, topicsOf } from "../topology/graph.js";
 import type { Layout } from "../topology/layout.js";
 
@@ -11,8 +12,8 @@ const SAMPLE_KEYS = 1_000;
 const KINDS = ["table", "count", "reduce", "aggregate"];
 
 export class RestoredKeys {
-  /** The inputs whose keys the store holds outside their murmur2 partition. */
-  readonly misplacedTopics = new Set<string>();
+  /** What the restored keys rule out, by input. */
+  readonly misfits = new Map<string, Misfits>();
   readonly #partition: number;
   readonly #stores = new Map<string, { topics: string[]; partitions: number; keysLeft: number }>();
 
@@ -35,13 +36,11 @@ export class RestoredKeys {
         if (store.keysLeft-- <= 0) {
           break;
         }
-        if (
-          !isReserved(key) &&
-          partitionForKey(unpackBytes(key), store.partitions) !== this.#partition
-        ) {
-          for (const topic of store.topics) {
-            this.misplacedTopics.add(topic);
-          }
+        const place = { partition: this.#partition, partitions: store.partitions };
+        for (const topic of isReserved(key) ? [] : store.topics) {
+          const misfits = this.misfits.get(topic) ?? {};
+          this.misfits.set(topic, misfits);
+          ruleOut(misfits, unpackBytes(key), place);
         }
       }
     }

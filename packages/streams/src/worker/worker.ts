@@ -14,7 +14,6 @@ import type { AbortSignalLike } from "@millrace/runtime";
 import { Budget, contextsOf, Mutex } from "@millrace/runtime";
 import type { Millrace } from "millrace";
 import { changeRefusal } from "../application/manifest.js";
-import { Placement } from "../task/placement.js";
 import { tornState } from "../task/torn-state.js";
 import { Committer } from "./committer.js";
 import { earlyTest } from "./early-times.js";
@@ -48,11 +47,9 @@ export interface WorkerOptions
     | "idleTime"
     | "inContext"
     | "isEarly"
-    | "isStarting"
     | "mustYield"
     | "onError"
     | "onLate"
-    | "placement"
     | "registry"
     | "schemas"
   > {
@@ -146,9 +143,7 @@ export class Worker {
       isEarly: earlyTest(client),
       registry,
       schemas: sdk.schemas,
-      placement: new Placement(config, options.warnings),
       idleTime: { isWanted: false },
-      isStarting: () => [...this.#tasks.values()].some(({ isLoaded }) => !isLoaded),
       mustYield: () => this.#mustYield(),
       inContext: contextsOf(client.runtime).capture(),
       budget: { bytes: BUDGET_BYTES.limit },

@@ -16,7 +16,10 @@ const send = ({ client }, topic, place, value: unknown = 1, some = keys) =>
       return { topic, key, value: content, partition: place(key) };
     }),
   );
-const wrongResult = { code: "INVALID_CONFIG_VALUE", details: { partitions: expect.any(Array) } };
+const wrongResult = {
+  code: "INVALID_CONFIG_VALUE",
+  message: expect.stringContaining("checkPartitioning: false"),
+};
 const topics = { a: 4, b: 4 };
 
 const tableJoin =
@@ -56,17 +59,25 @@ describe.each([
     }),
   );
 
-  it("only warns if both sides share another partitioner, also after a restart", () =>
+  it("accepts CRC-32 on both sides, also after a restart", () =>
     SimulatedApps.run(topics, async (apps) => {
       await send(apps, "b", byCrc, 7, keys.slice(12));
-      await send(apps, "a", byCrc);
       for (let run = 0; run < 2; run++) {
+        await send(apps, "a", byCrc, 1, keys.slice(run * 18, 18 + run * 6));
         const { error, health } = await apps.runOnce(join);
-        expect([error, health.warnings.length]).toEqual([undefined, 2]);
+        expect([error, health.warnings]).toEqual([undefined, []]);
       }
       expect((await apps.output()).filter((value) => value === 7)).toHaveLength(12);
-      const { health } = await apps.runOnce(join, { checkPartitioning: false });
-      expect(health.warnings).toEqual([]);
+    }));
+
+  it("accepts a custom partitioner only without the check", () =>
+    SimulatedApps.run(topics, async (apps) => {
+      const byLength = (key: string) => key.length % 4;
+      await send(apps, "b", byLength, 7);
+      await send(apps, "a", byLength);
+      expect((await apps.runOnce(join)).error).toMatchObject(wrongResult);
+      expect((await apps.runOnce(join, { checkPartitioning: false })).error).toBeUndefined();
+      expect(await apps.output()).toEqual(keys.map(() => 7));
     }));
 });
 
@@ -76,6 +87,61 @@ it("notices the misplaced rows of a state that was built without the check", () 
     await apps.runOnce(tableJoin(), { checkPartitioning: false });
     await send(apps, "a", byMurmur);
     expect((await apps.runOnce(tableJoin())).error).toMatchObject(wrongResult);
+  }));
+
+const count = (app) => app.stream("a").count("n").updates().to("out");
+
+it("stops in processes that have one task each", () =>
+  SimulatedApps.run(topics, async (apps) => {
+    const runs = [0, 1, 2, 3].map(() => apps.start(count));
+    await apps.simulation.sleep(30_000);
+    expect(runs.map(({ app }) => app.health().tasks.length)).toEqual([1, 1, 1, 1]);
+    await send(apps, "a", byMurmur);
+    await send(apps, "a", byCrc);
+    await apps.simulation.sleep(2_000);
+    const errors = await Promise.all(runs.map(({ stop }) => stop()));
+    expect(errors).toMatchObject(runs.map(() => wrongResult));
+  }));
+
+// The keys of windows are not checked in a restore, so only the checkpoint knows them.
+it.each([
+  ["murmur2", byMurmur, byCrc],
+  ["CRC-32", byCrc, byMurmur],
+])("remembers that an earlier run had keys by %s", (_, first, second) =>
+  SimulatedApps.run(topics, async (apps) => {
+    const window = tumbling({ sizeMs: 1e10, graceMs: 0 });
+    const build = (app) => app.stream("a").window(window).count("n").updates().to("out");
+    await send(apps, "a", first);
+    expect((await apps.runOnce(build)).error).toBeUndefined();
+    await send(apps, "a", second);
+    expect((await apps.runOnce(build)).error).toMatchObject(wrongResult);
+  }),
+);
+
+it("stops a join of rekeyed records with a table by CRC-32", () =>
+  SimulatedApps.run(topics, async (apps) => {
+    await send(apps, "b", byCrc);
+    await send(apps, "a", byCrc);
+    const { error } = await apps.runOnce((app) =>
+      app
+        .stream("a")
+        .keyBy("key", ({ key }) => key)
+        .join(app.table("b"), (_, row) => row ?? "none")
+        .to("out"),
+    );
+    expect(error).toMatchObject(wrongResult);
+    expect(await apps.output()).not.toContain("none");
+  }));
+
+it("accepts different partitioners in inputs that share no store", () =>
+  SimulatedApps.run(topics, async (apps) => {
+    await send(apps, "a", byMurmur);
+    await send(apps, "b", byCrc);
+    const { error } = await apps.runOnce((app) => {
+      count(app);
+      app.stream("b").count("m").updates().to("out");
+    });
+    expect([error, (await apps.output()).length]).toEqual([undefined, 2 * keys.length]);
   }));
 
 const remember = (_, { state }) => [state.set(state.get() ?? 1)].map(() => 1);
@@ -99,6 +165,10 @@ it.each([
         .updates(),
   ],
   ["process", (stream) => stream.process("n", remember)],
+  [
+    "a process that only writes",
+    (stream) => stream.process("n", (_, { state }) => [state.set(1)].map(() => 1)),
+  ],
 ])("stops %s over keys that have moved, and continues behind keyBy", (_, aggregate) =>
   SimulatedApps.run({ a: 2 }, async (apps) => {
     await send(apps, "a", byMurmur);
@@ -127,14 +197,19 @@ it("is silent about keys that address no state", () =>
     expect(health).toMatchObject({ error: null, warnings: [], processed: keys.length });
   }));
 
-it("accepts a table that was written again, with deletions, after its keys had moved", () =>
+it("needs repartition for a table that was written again after its keys had moved", () =>
   SimulatedApps.run(topics, async (apps) => {
     await send(apps, "b", byCrc, "old");
+    await apps.simulation.sleep(10);
     await send(apps, "b", byMurmur, "new", keys.slice(12));
     await send(apps, "b", byMurmur, null, keys.slice(0, 12));
     await send(apps, "a", byMurmur);
-    expect((await apps.runOnce(tableJoin())).error).toBeUndefined();
-    expect((await apps.output()).sort()).toEqual(keys.map((_, at) => (at < 12 ? "new" : "none")));
+    expect((await apps.runOnce(tableJoin())).error).toMatchObject(wrongResult);
+    await resetApplication(apps.site.client, "app");
+    expect((await apps.runOnce(tableJoin({ repartition: true }))).error).toBeUndefined();
+    expect((await apps.output()).slice(-keys.length).sort()).toEqual(
+      keys.map((_, at) => (at < 12 ? "new" : "none")),
+    );
   }));
 
 it.each([2, 4, 6])(
