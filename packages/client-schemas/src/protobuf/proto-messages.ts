@@ -4,6 +4,7 @@ import { asMap, type Definition, type LinkedField, type Option } from "@millrace
 import { DataError } from "../encoding/data-error.js";
 import type { Fields, Origin } from "../encoding/scalars.js";
 import type { ValueKind } from "../value-shape.js";
+import { defaultOf } from "./proto-defaults.js";
 import { enumScalar, type Scalar, scalarTypes } from "./proto-scalars.js";
 import type { ProtoTypes } from "./proto-types.js";
 
@@ -20,6 +21,8 @@ export interface ProtoField {
   /** False: the zero value is not written, and an absent field is read as that value. */
   readonly hasPresence: boolean;
   readonly oneof: string | undefined;
+  /** The declared default, which a program reads while the field is unset. */
+  readonly defaultValue?: unknown;
 }
 
 export interface ProtoMessage {
@@ -65,6 +68,21 @@ function isImplicit({ label, options }: LinkedField, { declaration, file }: Defi
     return file.syntax === "proto3" && label !== "optional";
   }
   return presenceIn([...options, ...declaration.options, ...file.options]) === "IMPLICIT";
+}
+
+function declaredDefault(
+  { keyType, label, name, options }: LinkedField,
+  type: ProtoField["type"],
+): unknown {
+  const source = options.find((option) => option.name === "default")?.value;
+  if (source === undefined || "fields" in type || label === "repeated" || keyType !== undefined) {
+    return undefined;
+  }
+  try {
+    return defaultOf(source, type);
+  } catch (error) {
+    throw new DataError(`the default of the field ${name} is invalid: ${(error as Error).message}`);
+  }
 }
 
 const camelCase = (name: string): string =>
@@ -168,6 +186,7 @@ export class ProtoMessages {
     const type = scalar
       ? this.#scalar(scalar, field.type)
       : this.#named(target ?? this.#types.find(field.type, owner));
+    const hasPresence = "fields" in type || oneof !== undefined || !isImplicit(field, owner);
     return {
       name,
       number,
@@ -175,8 +194,10 @@ export class ProtoMessages {
       keyType: keyType === undefined ? undefined : scalarTypes.get(keyType),
       isRepeated: label === "repeated",
       isRequired: label === "required",
-      hasPresence: "fields" in type || oneof !== undefined || !isImplicit(field, owner),
+      hasPresence,
       oneof,
+      // ProtoJSON leaves an unset field out, so that an export and its import set none.
+      defaultValue: hasPresence && !this.#json ? declaredDefault(field, type) : undefined,
     };
   }
 

@@ -128,6 +128,18 @@ function fieldReader(field: ProtoField): FieldReader {
   return isRepeated ? scalarsReader(type) : scalarReader(field, type);
 }
 
+/** Returns the prototype of a message with declared defaults. An inherited value does not count as set. */
+function defaultsOf(fields: readonly ProtoField[]): Fields | undefined {
+  const declared = fields.filter(({ defaultValue }) => defaultValue !== undefined);
+  const properties = declared.map(({ defaultValue: value, name }) => [
+    name,
+    { value, writable: true },
+  ]);
+  return declared.length === 0
+    ? undefined
+    : Object.defineProperties({}, Object.fromEntries(properties));
+}
+
 function fieldsReader(
   fields: readonly ProtoField[],
 ): (parts: readonly ByteReader[], depth: number) => Fields {
@@ -164,6 +176,7 @@ function fieldsReader(
       }
     }
   };
+  const defaults = defaultsOf(fields);
   const hasOneof = slots.some(({ oneof }) => oneof !== undefined);
   return (parts, depth) => {
     const found: unknown[] = new Array(slots.length);
@@ -171,7 +184,7 @@ function fieldsReader(
     for (const input of parts) {
       readPart(input, found, chosen, depth);
     }
-    const values: Fields = {};
+    const values: Fields = defaults ? Object.create(defaults) : {};
     for (const { finish, index, name } of slots) {
       try {
         const value = finish(found[index], depth);

@@ -136,6 +136,18 @@ const takesNull = ({ isRepeated, keyType, type }: ProtoField): boolean =>
   keyType === undefined &&
   ("fields" in type ? type.wellKnown : type)?.takesNull === true;
 
+/** Whether the field's value is a prototype's, where protobufjs and our reader keep defaults. A getter is none. */
+function isDefault(fields: Fields, name: string): boolean {
+  let holder = Object.hasOwn(fields, name) ? null : Object.getPrototypeOf(fields);
+  for (; holder !== null; holder = Object.getPrototypeOf(holder)) {
+    const property = Object.getOwnPropertyDescriptor(holder, name);
+    if (property !== undefined) {
+      return property.get === undefined;
+    }
+  }
+  return false;
+}
+
 function withChosen(chosen: Set<string> | undefined, oneof: string, name: string): Set<string> {
   if (chosen?.has(oneof)) {
     throw at(name, new DataError(`another field of the oneof ${oneof} is set`));
@@ -161,7 +173,7 @@ function compile(message: ProtoMessage): Write {
     for (const member of members) {
       const { name, oneof } = member;
       const given = fieldOf(fields, member);
-      if (given === undefined || (given === null && !member.takesNull)) {
+      if (given === undefined || (given === null && !member.takesNull) || isDefault(fields, name)) {
         if (member.isRequired) {
           throw at(name, new DataError("the field is required"));
         }
