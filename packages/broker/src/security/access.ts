@@ -69,6 +69,8 @@ export interface Subject {
   /** The permissions of the token's owner; undefined if the owner may do everything. */
   readonly ownerPermissions?: Subject["permissions"];
   readonly linkKeys?: User["linkKeys"] | undefined;
+  /** The cluster is undecided, and a denial names this principal, who must not get around it. */
+  readonly isRestrained?: boolean | undefined;
 }
 
 export class Access {
@@ -117,7 +119,9 @@ export class Access {
       changesTopics.has(operation) || (operation === "read" && holdsOthers.has(name));
     if (type === "topic" && isGuarded && this.#isInternal(name)) {
       // Internal topics are not covered by an ACL for all topic names.
-      const problem = this.problemOf("alter", "cluster", "");
+      const problem =
+        this.problemOf("alter", "cluster", "") ??
+        (operation === "read" ? this.#restraint(`read ${name}`) : undefined);
       if (problem !== undefined) {
         return problem;
       }
@@ -141,6 +145,27 @@ export class Access {
       errors[type],
       lackOf({ lacking, principal, operation, type, name, denial }),
     );
+  }
+
+  /**
+   * For requests that change who may do what. In an undecided cluster, every user has `alter cluster`.
+   * @throws MillraceError `CLUSTER_AUTHORIZATION_FAILED` if the caller could lift their own denial so
+   */
+  demandUnrestrained(): void {
+    const problem = this.#restraint("change ACLs, users or the tokens of others");
+    if (problem !== undefined) {
+      throw problem;
+    }
+  }
+
+  #restraint(action: string): MillraceError | undefined {
+    const { isRestrained, principal } = this.#caller;
+    return isRestrained
+      ? new MillraceError(
+          errors.cluster,
+          `${printable(principal)} has an ACL that denies, and so may not ${action} while ACLs are undecided. Log in as a superuser, or as a user without such an ACL. If there is none, start one broker once with --new-admin-password`,
+        )
+      : undefined;
   }
 
   #readsOnlyKeys(topic: string): boolean {
@@ -437,7 +462,14 @@ export class Callers {
     }
     // Also while the cluster enforces no rules.
     const permissions = narrowed(owner.permissions, rights);
-    return { principal, permissions, rights, ownerPermissions: owner.permissions, linkKeys };
+    return {
+      principal,
+      permissions,
+      rights,
+      ownerPermissions: owner.permissions,
+      linkKeys,
+      isRestrained: owner.isRestrained,
+    };
   }
 
   #principalOf(image: MetadataImage, principal: string): Subject {
@@ -461,7 +493,9 @@ export class Callers {
     const permissions = new Permissions(isLenient ? [...rules, ...allowingAll(principal)] : rules);
     const isUnbound =
       permissions.isUnbound || (isLenient && rules.every(({ effect }) => effect === "allow"));
-    const known = { principal, permissions, isUnbound, own, forAll, counted };
+    const isRestrained =
+      isLenient && rules.some((rule) => rule.effect === "deny" && rule.principal === principal);
+    const known = { principal, permissions, isUnbound, isRestrained, own, forAll, counted };
     if (this.#known.size >= KNOWN_MAX) {
       this.#known.clear();
     }

@@ -46,6 +46,32 @@ it("an existing cluster without users is given none", async () => {
   expect((await start({ requireLogin: true })).firstUser).toBeUndefined();
 });
 
+it("in an undecided cluster, a user cannot get around their own denial", async () => {
+  const server = await startWithAlice();
+  const admin = clientOf(server, { auth: alice }).admin();
+  await admin.users.create("bob", PASSWORD);
+  await admin.acls.add([{ ...denial, principal: "*" }]);
+  const bob = bobAt(server);
+  await bob.users.create("carol", PASSWORD);
+  await admin.acls.add([denial, { ...denial, effect: "allow", resourceType: "cluster", name: "" }]);
+  for (const change of [
+    () => bob.acls.remove([denial]),
+    () => bob.acls.add([{ ...superuser, principal: "bob" }]),
+    () => bob.acls.enforce(false),
+    () => bob.users.create("dave", PASSWORD),
+    () => bob.users.setPassword("alice", "another long password"),
+    () => bob.tokens.create({ owner: "alice" }),
+  ]) {
+    await expect(change()).rejects.toMatchObject({
+      code: "CLUSTER_AUTHORIZATION_FAILED",
+      message: expect.stringContaining("--new-admin-password"),
+    });
+  }
+  expect(await outcome(bob.tokens.create({}))).toBe("served");
+  await admin.acls.add([{ ...superuser, principal: "bob" }]);
+  expect(await outcome(bob.acls.remove([denial]))).toBe("served");
+});
+
 it("an undecided cluster applies denials, and is unhealthy until the operator decides", async () => {
   const server = await startWithAlice();
   const admin = clientOf(server, { auth: alice }).admin();

@@ -31,8 +31,9 @@ export const alterAcls: NativeOperation<"alterAcls", Services> = {
     ...(isEnforced === null ? [] : [isEnforced ? "enforce" : "stop enforcing"]),
   ],
   quota: "time",
-  async handle(broker, request, { caller }) {
+  async handle(broker, request, { access, caller }) {
     assertNoToken(caller);
+    access.demandUnrestrained();
     await broker.controller.submit("alterAcls", request);
     return { body: {} };
   },

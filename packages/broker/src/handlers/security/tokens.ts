@@ -21,8 +21,11 @@ export const createToken: NativeOperation<"createToken", Services> = {
     ...(rights ?? []).map(rightText),
   ],
   quota: "time",
-  async handle(broker, request, { caller }) {
+  async handle(broker, request, { access, caller }) {
     assertNoToken(caller);
+    if ((request.owner ?? access.principal) !== access.principal) {
+      access.demandUnrestrained();
+    }
     const { user } = caller.credentials;
     if (user?.stored === "") {
       throw new MillraceError(
@@ -64,6 +67,7 @@ export const revokeToken: NativeOperation<"revokeToken", Services> = {
     }
     if (findToken(broker.controller.image, request.tokenId)?.owner !== access.principal) {
       access.demand([{ type: "cluster", name: "" }]);
+      access.demandUnrestrained();
     }
     await broker.controller.submit("revokeToken", request);
     return { body: {} };

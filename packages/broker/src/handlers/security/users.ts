@@ -37,8 +37,9 @@ export const alterUsers: NativeOperation<"alterUsers", Services> = {
   authorize: onCluster("alter"),
   audit: ({ users }) => users.map(({ change, name }) => `${change} user:${name}`),
   quota: "time",
-  async handle(broker, request, { caller }) {
+  async handle(broker, request, { access, caller }) {
     assertNoToken(caller);
+    access.demandUnrestrained();
     const users = request.users.map(({ change, name, sha512, verifier }) => ({
       name,
       change,

@@ -84,8 +84,9 @@ export const createAcls: KafkaOperation<"createAcls", Services> = {
   authorize: onCluster("alter"),
   audit: ({ creations }) => creations.map((creation) => auditText("add", creation)),
   quota: "time",
-  async handle(broker, { creations }, { caller }) {
+  async handle(broker, { creations }, { access, caller }) {
     assertNoToken(caller);
+    access.demandUnrestrained();
     const work = (part: readonly Creation[]) => create(broker, part);
     return { results: await inParts(creations, caller, work) };
   },
@@ -122,8 +123,9 @@ export const deleteAcls: KafkaOperation<"deleteAcls", Services> = {
       ),
     ),
   quota: "time",
-  async handle(broker, { filters }, { caller }) {
+  async handle(broker, { filters }, { access, caller }) {
     assertNoToken(caller);
+    access.demandUnrestrained();
     const steps = caller.steps();
     const index = new RuleIndex(await kafkaRules(broker.controller.image, steps));
     // A rule that several filters match is reported for the first one.

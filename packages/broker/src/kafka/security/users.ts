@@ -168,8 +168,9 @@ export const alterUserScramCredentials: KafkaOperation<"alterUserScramCredential
     ...upsertions.map(({ name }) => `setPassword user:${name}`),
   ],
   quota: "time",
-  async handle(broker, request, { caller }) {
+  async handle(broker, request, { access, caller }) {
     assertNoToken(caller);
+    access.demandUnrestrained();
     const results = [];
     const steps = caller.steps();
     for (const [user, alterations] of byUser(request)) {
