@@ -173,7 +173,7 @@ export class Admin implements AsyncDisposable {
    * Adds partitions until there are `totalCount` in all. Keyed records may go elsewhere from then
    * on, and so overtake their key's earlier ones. `allowReordering` accepts that.
    * @throws MillraceError `INVALID_PARTITIONS` when there are as many or more; `POLICY_VIOLATION`
-   *   if a group reads the topic, and records with keys are unread or arrived in the last minute; ...
+   *   if the topic is compacted and has records, or if a group reads it, and records with keys are unread or arrived in the last minute; ...
    */
   async createPartitions(
     name: string,

@@ -42,6 +42,27 @@ it("refuses while keys are unread or fresh, unless the caller accepts that", () 
     { nodes: 3 },
   ));
 
+it.each(["compact", "compact,delete"])(
+  "refuses a topic with the policy %s once it has a record",
+  (policy) =>
+    simulated(
+      async ({ client, sleep }) => {
+        const admin = client.admin();
+        await admin.createTopic("orders", { partitions: 3, config: { "cleanup.policy": policy } });
+        expect(await outcomeOf(admin)).toBe("allowed");
+        await client.producer().send({ topic: "orders", key: "a", value: "v" });
+        await sleep(61_000);
+        expect(await outcomeOf(admin, { validateOnly: false })).toMatch(
+          /^POLICY_VIOLATION.*compacted.*allowReordering/,
+        );
+        expect(await outcomeOf(admin, { validateOnly: false, allowReordering: true })).toBe(
+          "allowed",
+        );
+      },
+      { nodes: 3 },
+    ),
+);
+
 it("lets a queue grow, whose jobs have no order", () =>
   simulated(async ({ client }) => {
     const queue = client.queue(defineQueue("orders"));

@@ -1,5 +1,6 @@
 // Added partitions move keys, so a key's next record can overtake one that a group has yet to
-// process. Queues promise no order, and records without a key have none.
+// process. Queues promise no order, and records without a key have none. A compacted topic also keeps
+// a moved key's old value, which returns once compaction has removed the key's tombstone.
 
 import type { TopicImage } from "@millrace/controller";
 import {
@@ -11,6 +12,8 @@ import {
   reasonOf,
 } from "@millrace/protocol";
 import { printable } from "@millrace/runtime";
+import { isCompacted } from "@millrace/storage";
+import type { Needs } from "../../broker-services.js";
 import { inParallel } from "../../partitions/in-parallel.js";
 import { type ClusterBroker, ClusterRequests } from "../cluster-requests.js";
 
@@ -23,20 +26,28 @@ const DECOMPRESSED_BYTES_MAX = 256 * 2 ** 20;
 const REMEDY =
   "Stop the producers for a minute and let the groups catch up, or accept that with allowReordering (--allow-reordering)";
 
+const COMPACTED_REMEDY =
+  "Copy the records to a new topic with more partitions, or accept that with allowReordering (--allow-reordering)";
+
 interface Reader {
   readonly groupId: string;
   /** The next offset to process, by partition. */
   readonly offsets: ReadonlyMap<number, Offset>;
 }
 
-/** Resolves to the refusal of more partitions, if they could reorder a key for a group. Never rejects. */
+/** Resolves to the refusal of more partitions, if they could reorder a key for a group or a table. Never rejects. */
 export async function reorderObstacle(
-  broker: ClusterBroker,
+  broker: ClusterBroker & Needs<"partitions">,
   topic: TopicImage,
   showsGroup: (groupId: string) => boolean,
 ): Promise<MillraceError | undefined> {
   try {
-    const found = await new KeyOrderCheck(broker, topic).findRisk();
+    const check = new KeyOrderCheck(broker, topic);
+    if (isCompacted(broker.partitions.config(topic.name)) && (await check.hasKeys())) {
+      const message = `the compacted topic ${topic.name} has records. With more partitions, a key that moves keeps its old value in its former partition, and returns after its deletion. ${COMPACTED_REMEDY}`;
+      return new MillraceError("POLICY_VIOLATION", message);
+    }
+    const found = await check.findRisk();
     if (found === undefined) {
       return undefined;
     }
@@ -56,6 +67,16 @@ class KeyOrderCheck extends ClusterRequests {
   constructor(broker: ClusterBroker, topic: TopicImage) {
     super(broker);
     this.#topic = topic;
+  }
+
+  async hasKeys(): Promise<boolean> {
+    let isFound = false;
+    await inParallel(this.#topic.partitions, async ({ partition }) => {
+      if (!isFound && (await this.#keysFrom(partition, 0)).reason !== undefined) {
+        isFound = true;
+      }
+    });
+    return isFound;
   }
 
   async findRisk(): Promise<{ readonly groupId: string; readonly reason: string } | undefined> {
@@ -89,19 +110,31 @@ class KeyOrderCheck extends ClusterRequests {
     return readers;
   }
 
-  async #reasonIn(partition: number, from: Offset, sinceMs: number): Promise<string | undefined> {
+  /** Searches the records from an offset on. Without a `reason`, none of them has a key. */
+  async #keysFrom(
+    partition: number,
+    from: Offset,
+  ): Promise<{ endOffset: Offset; reason?: string }> {
     const endOffset = await this.offsetAt(this.#topic, partition, LATEST_TIMESTAMP);
     let offset = Math.max(from, await this.startOffset(this.#topic, partition));
     while (offset < endOffset) {
       if (this.#readBytes > READ_BYTES_MAX) {
-        return "it has more unread records than can be searched for keys";
+        return { endOffset, reason: "it has more unread records than can be searched for keys" };
       }
       const { hasKey, nextOffset, sizeBytes } = await this.#look(partition, offset);
       if (hasKey) {
-        return "it has unread records with keys";
+        return { endOffset, reason: "it has unread records with keys" };
       }
       this.#readBytes += sizeBytes;
       offset = nextOffset;
+    }
+    return { endOffset };
+  }
+
+  async #reasonIn(partition: number, from: Offset, sinceMs: number): Promise<string | undefined> {
+    const { endOffset, reason } = await this.#keysFrom(partition, from);
+    if (reason !== undefined) {
+      return reason;
     }
     const recent = await this.offsetAt(this.#topic, partition, sinceMs);
     const isBusy =

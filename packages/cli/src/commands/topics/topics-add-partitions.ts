@@ -32,12 +32,6 @@ async function addPartitions(
         "Partitions can only be added: --to takes the number there shall be in all.",
       );
     }
-    const { config } = await admin.describeTopic(topic, { signal });
-    if (config.some(({ key, value }) => key === "cleanup.policy" && value?.includes("compact"))) {
-      terminal.note(
-        `Topic ${topic} is compacted. A key that moves keeps its old value in its former partition, so a deleted key returns unless its tombstone goes there too, as that of table.delete does.`,
-      );
-    }
     const warning = await partitionWarning(client, { name: topic, totalCount: options.to }, signal);
     if (warning !== undefined) {
       terminal.note(escapeControls(warning));
@@ -69,7 +63,7 @@ export const topicsAddPartitionsCommand: Definition = (command) =>
     .requiredOption("--to <n>", "the new total number of partitions", parsePositiveCount)
     .option(
       "--allow-reordering",
-      "add them even if a group may then get a key's records out of order",
+      "add them even if a group may then get a key's records out of order, or a compacted topic's deleted keys may return",
     )
     .option("-y, --yes", "do not ask")
     .option("--dry-run", "ask the broker whether it would accept this, and change nothing")

@@ -145,7 +145,8 @@ function AddPartitions({
             checked={allowReordering}
             onChange={(event) => setAllowed(event.currentTarget.checked)}
           />
-          Allow reordering: a group may get a key's new records before its older ones
+          Allow reordering: a group may get a key's new records before its older ones, and in a
+          compacted topic a deleted key may return
         </label>
       </Form>
     </Dialog>
