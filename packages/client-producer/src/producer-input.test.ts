@@ -46,6 +46,7 @@ const wrong: readonly (readonly [unknown, string])[] = [
   ],
   [{ topic: "t", value: "v", headers: new Array(1) }, "headers[0]: expected { key, value }"],
   [{ topic: "t", keys: "k", value: "v" }, "keys: unknown field; did you mean key?"],
+  [{ topic: "t", value: "v", id: "payment-17" }, "id: unknown field, which drops no repeats"],
   [{ topic: "t", value: "v", header: [] }, "header: unknown field; did you mean headers?"],
   [null, "record: expected { topic, value }, got null"],
   ["hello", "record: expected { topic, value }, got a string"],
@@ -84,8 +85,16 @@ describe("a record of the wrong type", () => {
 
 it("takes a record that has more than its fields", async () => {
   const { cluster, producer } = create();
-  const row = { id: 7, topic: "t", key: "k", value: "a row", keyType: "text" };
-  const read = { ...row, value: "read", partition: 0, offset: 3, timestamp: 5, headers: [] };
+  const row = { id: 7, recordId: "7", topic: "t", key: "k", value: "a row", keyType: "text" };
+  const read = {
+    ...row,
+    recordId: undefined,
+    value: "read",
+    partition: 0,
+    offset: 3,
+    timestamp: 5,
+    headers: [],
+  };
   await producer.send([row, read]);
   expect(cluster.log).toEqual(["a row", "read"]);
 });

@@ -4,6 +4,7 @@ import type { ConsumerRecord } from "@millrace/client-consumer";
 import type { Warn } from "@millrace/client-core";
 import { quoteInput } from "@millrace/client-core";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
+import { fieldOrdersOf } from "../typed/key-orders.js";
 import { type SerdeLike, toSerde } from "../typed/serde.js";
 import { readTyped } from "../typed/typed-consumer.js";
 import { serializedKey, type TypedParts } from "../typed/typed-key.js";
@@ -22,24 +23,25 @@ export function typedCodec<KeyIn, KeyOut, ValueIn, ValueOut>(
   const { ids, name: topic, serdes } = parts;
   const key = serializedKey(parts, given);
   const withKey = { ...serdes, key: { ...serdes.key, serialize: () => key } };
+  const orders = serdes.keyOrders ? fieldOrdersOf(given) : [];
   return {
     topic,
     key,
     ids,
-    encode: (record) =>
-      serialize(topic, withKey, record as unknown as TypedProducerRecord<unknown, ValueIn>),
+    encode(record) {
+      const typed = record as unknown as TypedProducerRecord<unknown, ValueIn>;
+      const encoded = serialize(topic, withKey, typed);
+      // A tombstone may delete a key that is stored with the wrong order.
+      if (encoded.value !== null) {
+        serdes.keyOrders?.demand(topic, orders);
+      }
+      return encoded;
+    },
     decode: (record, onInvalid) =>
       readTyped(record, { serdes, onInvalid }).catch((error: unknown) => {
         throw onInvalid === "fail" ? namingKey(error, record) : error;
       }),
   };
-}
-
-/** Whether the value has an object whose fields can come in more than one order. */
-function hasFieldOrder(value: unknown): boolean {
-  const parts =
-    typeof value === "object" && value !== null && !("toJSON" in value) ? Object.values(value) : [];
-  return (parts.length > 1 && !Array.isArray(value)) || parts.some(hasFieldOrder);
 }
 
 /** @param key one that its codec has accepted */
@@ -52,7 +54,7 @@ export function warnOfFieldOrder(
     typeof key === "object" &&
     codec &&
     toSerde(codec).encoding === "json" &&
-    hasFieldOrder(key)
+    fieldOrdersOf(key).length > 0
   ) {
     warn(
       "key: an object as a JSON key is another key if its fields come in another order; for a new topic, join the fields to a text() key, or use an array",

@@ -2,6 +2,7 @@
 
 import type { SchemaRegistry } from "@millrace/client-schemas";
 import { withoutPrefix } from "@millrace/client-schemas";
+import { keyOrdersFor } from "../typed/key-orders.js";
 import { type PartSchema, topicPart } from "../typed/registered-serde.js";
 import { type RegistryOptions, schemasOf } from "../typed/schema-ids.js";
 import {
@@ -41,6 +42,7 @@ export function tableTypes<KeyIn, KeyOut, ValueIn, ValueOut>(
     // Fetched bytes are views of a whole response, which a stored key or value must not keep alive.
     serdes: {
       registry,
+      keyOrders: keyOrdersFor(key, registry),
       key: {
         serialize(data) {
           const content = keys.serde.serialize(data);

@@ -167,9 +167,32 @@ describe("reading JSON", () => {
     const amounts = Array(500).fill(1e20);
     expect(read(z.array(amount), JSON.stringify(amounts))).toEqual(amounts);
     const ids = z.object({ id: z.coerce.bigint(), amount });
-    expect(read(ids, `{"id":${ID},"amount":${ID}}`)).toEqual({ id: ID, amount: Number(ID) });
+    expect(read(ids, `{"id":${ID},"amount":${2 ** 60}}`)).toEqual({ id: ID, amount: 2 ** 60 });
     const hex = z.union([z.number(), z.bigint().transform((id) => `#${id.toString(16)}`)]);
     expect(read(hex, `${ID}`)).toBe("#20000000000001");
+  });
+
+  it.each([
+    ["a number", z.number()],
+    ["a coercion", z.coerce.number()],
+    ["a fallback", z.number().catch(0)],
+    ["a union", z.union([z.string(), z.number()])],
+    ["a conversion that throws", z.preprocess((it) => +it, z.any())],
+  ])("refuses an integer that %s would round, and no other", (_, amount) => {
+    const schema = z.object({ id: z.coerce.bigint(), amounts: z.array(amount) });
+    const textOf = (last) => `{"id":${ID},"amounts":[1,${last}]}`;
+    expect(refusalOf(() => read(schema, textOf(ID + 2n))).issues).toEqual([
+      { path: ["amounts", 1], message: expect.stringContaining(`${ID + 2n}`) },
+    ]);
+    // The number 2^53 is also what the id would be rounded to.
+    for (const exact of [2 ** 53, 2 ** 60, 1e20]) {
+      expect(read(schema, textOf(exact))).toEqual({ id: ID, amounts: [1, exact] });
+    }
+  });
+
+  it("refuses to send an integer that its readers would round", () => {
+    const { issues } = refusalOf(() => toSerde(z.coerce.number()).serialize(ID));
+    expect(issues).toMatchObject([{ path: [] }]);
   });
 
   it("serves a union whose objects need both a bigint and a number", () => {
@@ -177,8 +200,8 @@ describe("reading JSON", () => {
       z.object({ id: z.bigint(), atNs: z.number() }),
       z.object({ atNs: z.number(), from: z.bigint(), to: z.bigint() }),
     ]);
-    const texts = [`{"id":${ID},"atNs":${ID}}`, `{"atNs":${ID},"from":${ID},"to":${ID}}`];
-    const atNs = Number(ID);
+    const texts = [`{"id":${ID},"atNs":${2 ** 60}}`, `{"atNs":${2 ** 60},"from":${ID},"to":${ID}}`];
+    const atNs = 2 ** 60;
     expect(read(event, texts[0])).toEqual({ id: ID, atNs });
     expect(read(z.array(event), `[${texts}]`)).toEqual([
       { id: ID, atNs },

@@ -1,5 +1,6 @@
 // Lets a validator decide the type of each integer beyond 2^53 in JSON. It is first offered the exact
 // `bigint`, and only the integers that its refusal names, or that it would drop, become numbers.
+// An integer whose digits that would change is refused.
 
 import { exactInteger, parseJson } from "@millrace/client-core";
 import type { Issue } from "./standard-schema.js";
@@ -13,11 +14,18 @@ type Outcome<Out> = { readonly value: Out } | { readonly error: unknown };
 /** @param spoilt the integers to offer as a symbol, which only a fallback accepts in their place */
 type Offer<Out> = (spoilt?: ReadonlySet<number>) => Outcome<Out>;
 
+const isLossy = (digits = ""): boolean => typeof exactInteger(digits) === "bigint";
+
 /**
  * Returns what `accept` makes of the JSON text.
  * @param accept throws an error, with `issues` if it can name the members that it refuses
+ * @param refuse returns the error for an integer that `accept` would round
  */
-export function acceptJson<Out>(text: string, accept: (value: unknown) => Out): Out {
+export function acceptJson<Out>(
+  text: string,
+  accept: (value: unknown) => Out,
+  refuse: (issue: Issue) => Error,
+): Out {
   const all: string[] = [];
   // In this tree each large integer is a `bigint` with its index.
   const indexes = parseJson(text, (digits) => BigInt(all.push(digits) - 1));
@@ -38,8 +46,6 @@ export function acceptJson<Out>(text: string, accept: (value: unknown) => Out): 
       return { error };
     }
   };
-  const isLossy = (index: number): boolean =>
-    typeof exactInteger(all[index] as string) === "bigint";
   const guessed: number[] = [];
   let outcome = offer();
   let refusal: unknown;
@@ -52,7 +58,10 @@ export function acceptJson<Out>(text: string, accept: (value: unknown) => Out): 
     // A union names only itself, and a conversion that throws names nothing.
     const below = named.length > 0 ? [] : exactIn(members);
     const isTooMany = guessed.length + below.length > GUESSES_MAX;
-    if (named.length + below.length === 0 || (isTooMany && below.some(isLossy))) {
+    if (
+      named.length + below.length === 0 ||
+      (isTooMany && below.some((index) => isLossy(all[index])))
+    ) {
       outcome = withMixedGuesses(outcome, guessed, numbers, offer, indexes);
       if ("error" in outcome) {
         throw refusal;
@@ -67,7 +76,46 @@ export function acceptJson<Out>(text: string, accept: (value: unknown) => Out): 
   }
   const value = withoutNeedless(guessed, numbers, offer) ?? outcome.value;
   const exact = [...all.keys()].filter((index) => !numbers.has(index));
-  return withDropped(value, exact, numbers, offer, indexes);
+  const output = withDropped(value, exact, numbers, offer, indexes);
+  assertExact(output, { text, all, numbers, indexes }, refuse);
+  return output;
+}
+
+/** A text's large integers, and those that were offered as numbers. */
+interface Offered {
+  readonly text: string;
+  readonly all: readonly string[];
+  readonly indexes: unknown;
+  readonly numbers: ReadonlySet<number>;
+}
+
+/** @throws the error of `refuse` if an integer has become a number with other digits */
+function assertExact(output: unknown, offered: Offered, refuse: (issue: Issue) => Error): void {
+  const { all, indexes, numbers, text } = offered;
+  const lossy = [...all.keys()].filter((index) => isLossy(all[index]));
+  if (lossy.length === 0) {
+    return;
+  }
+  // A coercion accepts the `bigint`, and makes the number itself.
+  const [made, sent] = [new Set(leavesOf(output)), new Set(leavesOf(parseJson(text)))];
+  const isMade = (number: number): boolean => made.has(number) && !sent.has(number);
+  const rounded = lossy.find((index) => numbers.has(index) || isMade(Number(all[index])));
+  if (rounded !== undefined) {
+    throw refuse({
+      message: `a number would round the integer ${all[rounded]}; let the schema take a bigint, as z.coerce.bigint() does`,
+      path: pathTo(BigInt(rounded), indexes) ?? [],
+    });
+  }
+}
+
+function pathTo(leaf: bigint, tree: unknown): PropertyKey[] | undefined {
+  for (const [name, member] of typeof tree === "object" ? Object.entries(tree ?? {}) : []) {
+    const path = pathTo(leaf, member);
+    if (path !== undefined) {
+      return [Array.isArray(tree) ? Number(name) : name, ...path];
+    }
+  }
+  return tree === leaf ? [] : undefined;
 }
 
 /**
@@ -113,15 +161,18 @@ function partsOf(group: readonly number[], refused: readonly unknown[]): (readon
   return parts.filter(({ length }) => length > 0 && length < group.length);
 }
 
-/** Counts the members that are beyond 2^53, as numbers, as `bigint` or as text. */
-function largeCount(value: unknown, seen = new Set<unknown>()): number {
+function leavesOf(value: unknown, seen = new Set<unknown>()): unknown[] {
   if (typeof value !== "object" || value === null) {
-    return Number(Math.abs(Number(String(value))) > Number.MAX_SAFE_INTEGER);
+    return [value];
   }
   const members = seen.has(value) ? [] : Object.values(value);
   seen.add(value);
-  return members.reduce<number>((sum, member) => sum + largeCount(member, seen), 0);
+  return members.flatMap((member) => leavesOf(member, seen));
 }
+
+/** Counts the members that are beyond 2^53, as numbers, as `bigint` or as text. */
+const largeCount = (value: unknown): number =>
+  leavesOf(value).filter((leaf) => Math.abs(Number(String(leaf))) > Number.MAX_SAFE_INTEGER).length;
 
 /** Tries the other mixes of number and `bigint` in each refused object, because a union may need both. */
 function withMixedGuesses<Out>(

@@ -212,7 +212,7 @@ export function checkedJson<In, Out>(
       validate(schema, data);
       const content = writeJson(data, errors);
       checkSent?.(JSON.parse(content));
-      acceptJson(content, (value) => validateAsRead(schema, value, JSON_ADVICE));
+      acceptJson(content, (value) => validateAsRead(schema, value, JSON_ADVICE), invalidFor);
       return content;
     },
     deserialize(content) {
@@ -222,19 +222,21 @@ export function checkedJson<In, Out>(
         isLarge = true;
       });
       return isLarge
-        ? acceptJson(decode(bytes), (exact) => validate(schema, exact))
+        ? acceptJson(decode(bytes), (exact) => validate(schema, exact), invalidFor)
         : validate(schema, value);
     },
   };
 }
 
+const invalidFor = (issue: Issue): InvalidDataError => new InvalidDataError([issue]);
+
 const JSON_ADVICE =
   "after the conversion to JSON; let the schema convert it back, as z.coerce.date() and z.coerce.bigint() do, or use cbor(schema)";
 
 /** Checks a value as consumers will get it. `advice` is added to each issue. */
-export function validateAsRead(schema: StandardSchema, value: unknown, advice: string): void {
+export function validateAsRead(schema: StandardSchema, value: unknown, advice: string): unknown {
   try {
-    validate(schema, value);
+    return validate(schema, value);
   } catch (cause) {
     if (!(cause instanceof InvalidDataError)) {
       throw cause;

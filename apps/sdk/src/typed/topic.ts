@@ -28,6 +28,7 @@ import type {
 import type { SchemaRegistry } from "@millrace/client-schemas";
 import type { ClientRuntime } from "@millrace/runtime";
 import type { PendingWork } from "../pending-work.js";
+import { keyOrdersFor } from "./key-orders.js";
 import { topicPart } from "./registered-serde.js";
 import { type RegistryOptions, registryOptions, SchemaIds, schemasOf } from "./schema-ids.js";
 import { bytes, type Serde, type SerdeLike, serdeLike } from "./serde.js";
@@ -153,7 +154,12 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
     });
     const values = topicPart(value, { part: "value", register });
     const schemas = schemasOf([keys, values], { register, idIn });
-    this.#serdes = { key: keys.serde, value: values.serde, registry };
+    this.#serdes = {
+      key: keys.serde,
+      value: values.serde,
+      registry,
+      keyOrders: keyOrdersFor(key, registry),
+    };
     this.#ids = new SchemaIds({
       topic: this.name,
       schemas,

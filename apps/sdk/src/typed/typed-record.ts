@@ -12,6 +12,7 @@ import {
   reasonOf,
   type TimestampMs,
 } from "@millrace/protocol";
+import { fieldOrdersOf, type KeyOrders } from "./key-orders.js";
 import { InvalidDataError, type Serde } from "./serde.js";
 import { shownBytes } from "./shown-bytes.js";
 import type { Issue } from "./standard-schema.js";
@@ -27,6 +28,8 @@ export interface TopicSerdes<KeyIn, KeyOut, ValueIn, ValueOut> {
   readonly value: PartSerde<ValueIn, ValueOut>;
   /** The registry that has the schemas of the records that are read. */
   readonly registry: SchemaRegistry;
+  /** Present if the order of a key's fields changes its bytes. */
+  readonly keyOrders?: KeyOrders | undefined;
 }
 
 type WithKey<Key> = null extends Key ? { readonly key?: Key | undefined } : { readonly key: Key };
@@ -146,11 +149,15 @@ export function serialize<KeyIn, ValueIn>(
 ): ProducerRecord {
   const { key, value, ...rest } = readArgument(record, "record", copyOptions);
   // A literal that begins with a spread would give each record a hidden class of its own in V8.
-  return Object.assign(rest, {
+  const serialized = Object.assign(rest, {
     topic,
     key: written(topic, "key", () => serdes.key.serialize((key ?? null) as KeyIn)),
     value: written(topic, "value", () => serdes.value.serialize(value)),
   });
+  if (serdes.keyOrders !== undefined && typeof key === "object" && serialized.value !== null) {
+    serdes.keyOrders.note(topic, fieldOrdersOf(key));
+  }
+  return serialized;
 }
 
 /** Nothing was sent: whatever a serde throws here means that the record does not fit. */

@@ -54,7 +54,7 @@ export const jobHints: Readonly<Record<string, string>> = {
   repeat: "a schedule repeats a record: admin.schedules.upsert({ id, topic, cron, value })",
 };
 
-/** @throws Misfit for a near miss of a field that is not given, for a name with a hint, and for a guarantee beyond `kept` */
+/** @throws Misfit for a near miss of a field that is not given, for a name with a hint, for `id` in place of `recordId`, and for a guarantee beyond `kept` */
 export function checkFields(input: ProducerRecord, warn: Warn, kept?: Guarantees): void {
   for (const name in input) {
     switch (name) {
@@ -83,6 +83,12 @@ export function checkFields(input: ProducerRecord, warn: Warn, kept?: Guarantees
     const isData = !["undefined", "function"].includes(typeof input[name as "key"]);
     if (!isData || fieldsOfReadRecords.has(name)) {
       continue;
+    }
+    if (name === "id" && input.recordId === undefined && !("offset" in input)) {
+      throw new Misfit(
+        name,
+        "unknown field, which drops no repeats; write recordId for that, or leave id out",
+      );
     }
     const hint = Object.hasOwn(jobHints, name) ? jobHints[name] : undefined;
     const mayBeOwn = mayBeUsersOwn(name) || commonColumns.has(name) || "offset" in input;

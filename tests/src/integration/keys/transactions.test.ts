@@ -1,6 +1,6 @@
 // Appends in transactions and in transactional runs: their ids, and who pays for a conflict.
 
-import { checkedText, json, text } from "millrace";
+import { checkedText, json, nullable, text } from "millrace";
 import { Client } from "millrace/internal";
 import { beforeAll, describe, expect, it } from "vitest";
 import { z } from "zod";
@@ -287,6 +287,38 @@ it("stores a text key in the form that its validator normalizes it to", () =>
     await open(z.string().transform(prefixed), "bob");
     await open(z.string().length(3).transform(prefixed), "eve");
     expect([await history("bob"), await history("eve")]).toEqual([["bob"], ["eve"]]);
+  }));
+
+it("refuses an append whose key has another order of fields than one that it has written", () =>
+  inBank(async ({ client, history }) => {
+    const topic = () => client.topic("accounts", { key: json(), value: nullable(json()) });
+    const append = (key, value = 1) =>
+      client.key(topic(), key).append({ value }, { expect: "any" });
+    const refused = {
+      code: "INVALID_CONFIG_VALUE",
+      message: expect.stringContaining("JSON.stringify"),
+    };
+    const [first, swapped] = [
+      { flight: "LH1", seat: "7A" },
+      { seat: "7A", flight: "LH1" },
+    ];
+    await append(swapped, null);
+    await client.key(topic(), swapped).read();
+    const outcomes = await Promise.allSettled([append(first), append(swapped)]);
+    expect(outcomes).toMatchObject([{ status: "fulfilled" }, { reason: refused }]);
+    await expect(
+      client.transaction((tx) =>
+        tx.append(client.key(topic(), swapped), { value: 1 }, { expect: "any" }),
+      ),
+    ).rejects.toMatchObject(refused);
+    await append(swapped, null);
+    await append({ flight: "LH2", seat: "1A" });
+    await append({ seat: "7A", deck: 2 });
+
+    await topic().send({ key: ["shop", { b: 1, a: 2 }], value: 1 });
+    await expect(append(["shop", { a: 2, b: 1 }])).rejects.toMatchObject(refused);
+    await client.key("accounts", JSON.stringify(swapped)).append({ value: "2" }, { expect: "any" });
+    expect((await history(JSON.stringify(swapped))).filter(Boolean)).toEqual(["2"]);
   }));
 
 it("validates a text key, and warns once of keys that are JSON", () =>

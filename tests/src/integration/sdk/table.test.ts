@@ -140,7 +140,7 @@ describe("a table", () => {
     const keys = [..."abcdefgh"];
     await using table = client.table(topic);
     await Promise.all(keys.map((key) => table.set(key, 1)));
-    await client.admin().createPartitions(topic, 3);
+    await client.admin().createPartitions(topic, 3, { allowReordering: true });
     await using other = broker.client();
     await using writer = other.table(topic);
     await Promise.all(keys.slice(0, 4).map((key) => writer.set(key, 2)));
