@@ -2,7 +2,14 @@
 // implementation when it starts. A member is undefined on a broker without that feature.
 
 import type { TopicImage } from "@millrace/controller";
-import type { MillraceError, Offset, PartitionHold, RequestOf, TopicId } from "@millrace/protocol";
+import type {
+  HeldPartition,
+  MillraceError,
+  Offset,
+  PartitionHold,
+  RequestOf,
+  TopicId,
+} from "@millrace/protocol";
 import type { CutScheduler } from "./cuts/unfinished-work.js";
 import type { Partition } from "./partitions/partition.js";
 import type { PartitionExtensions } from "./partitions/partition-set.js";
@@ -23,6 +30,8 @@ type QueuePosition = NonNullable<RequestOf<"queueState">["position"]>;
 /** The chunks that the object store keeps for a partition's holders. */
 export interface StoreHold {
   readonly heldBytes: number;
+  /** The end of the chunks that retention would delete without holders. */
+  readonly expiredOffset: Offset;
   /** The end of the chunks that are too old for a group to keep. */
   readonly overdueOffset: Offset;
 }
@@ -45,6 +54,8 @@ export interface Holds {
   noteInStore(partition: Partition, hold: StoreHold): void;
   /** Resolves to the position that has held retention back at its last pass. */
   holdOf(partition: Partition, showsJob: boolean): Promise<PartitionHold | undefined>;
+  /** Resolves to the present holders of the led partitions with expired records, and lists the group `beside` among them. */
+  heldPartitions(partitions: readonly Partition[], beside: string): Promise<HeldPartition[]>;
   /** Resolves to the oldest unfinished job of the led partitions in which queues keep theirs. */
   keptJobs(
     partitions: readonly Partition[],

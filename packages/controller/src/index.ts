@@ -67,6 +67,7 @@ export type {
   ExtendedTopic,
 } from "./commands/topics/create-partitions.js";
 export type { ChosenReplicas, CreatedTopic, NewTopic } from "./commands/topics/create-topics.js";
+export { hasDefinedRetention, hasOperatorsRetention } from "./commands/topics/defined-retention.js";
 export type { HoldEnd, RefusalChange } from "./commands/topics/holds.js";
 export { isIndexedTopic } from "./commands/topics/indexed-topics.js";
 export { KEY_INDEX_KEY, keyCheckProblems, keyChecks } from "./commands/topics/key-index.js";

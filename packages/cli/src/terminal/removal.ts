@@ -19,16 +19,16 @@ export async function showRemoval(
   return plan;
 }
 
-/** Shows the plan, and asks if records would go and a person sees the question. Scripts run such a command without `--yes`. */
+/** Shows the plan, and asks if records would go and a person sees the question. A script needs `--yes` only to release held records. */
 export async function isRemovalAccepted(
   context: CommandContext,
   client: ClusterClient,
   removal: Removal,
   options: { readonly yes?: boolean; readonly dryRun?: boolean; readonly json?: boolean },
 ): Promise<boolean> {
-  const { losesRecords } = await showRemoval(context, client, removal);
+  const { losesRecords, releasesHeld = false } = await showRemoval(context, client, removal);
   const { isInteractive, streams } = context.terminal;
   const isAttended = isInteractive && streams.stderr.isTTY === true && options.json !== true;
-  const asks = losesRecords && isAttended && options.dryRun !== true;
+  const asks = (releasesHeld || (losesRecords && isAttended)) && options.dryRun !== true;
   return !asks || (await isConfirmed(context, options, "Continue?", "changed"));
 }

@@ -1,6 +1,7 @@
 // The plans of the actions that remove something other than a topic's oldest records.
 
 import { counted } from "@millrace/runtime";
+import { planRelease } from "./removal-holds.js";
 import {
   NO_LOSS,
   type Planner,
@@ -16,17 +17,20 @@ const planWith = (lines: readonly string[]): RemovalPlan => ({
 });
 
 export async function planGroupDeletion(
-  { admin, options }: Planner,
+  planner: Planner,
   group: string,
   only: string | undefined,
 ): Promise<RemovalPlan> {
-  const all = await admin.groupLag(group, options);
+  const [all, release] = await Promise.all([
+    planner.admin.groupLag(group, planner.options),
+    planRelease(planner, group, { topic: only }),
+  ]);
   const lags = all.filter(({ topic }) => topic === (only ?? topic));
   const lines = [...new Set(lags.map(({ topic }) => topic))].map((name) => {
     const lag = sumOf(lags.filter(({ topic }) => topic === name).map((each) => each.lag ?? 0));
     return `The group loses its place in ${name}, where it is ${counted(lag, "record")} behind.`;
   });
-  return { ...planWith(lines), losesRecords: false };
+  return { ...release, lines: [...shortened(lines, "topic"), ...release.lines] };
 }
 
 export async function planClear(

@@ -12,6 +12,8 @@ import { userGroups } from "./cluster-figures.js";
 export interface RemovalPlan {
   /** Stored records would go, or that cannot be ruled out. A person should confirm the action. */
   readonly losesRecords: boolean;
+  /** Records would go that retention keeps for a holder. A script must confirm that too. */
+  readonly releasesHeld?: boolean;
   /** Whole sentences. Names in them are not escaped. */
   readonly lines: readonly string[];
 }
@@ -39,6 +41,7 @@ export interface TopicLoss {
   /** A sentence about the records that stay for unfinished jobs. */
   readonly kept?: string | undefined;
   readonly isDeleted?: boolean;
+  readonly releasesHeld?: boolean;
 }
 
 export const NO_LOSS: RemovalPlan = { losesRecords: false, lines: [] };
@@ -173,26 +176,23 @@ async function describeReaders(
   return isComplete ? lines : [...lines, "Some groups could not be checked."];
 }
 
+/** Returns a line for each of the largest losses, and their total. */
+export function lossLines(losses: readonly TopicLoss[]): string[] {
+  const largestFirst = losses.toSorted((one, other) => recordsIn(other) - recordsIn(one));
+  const total = `That is up to ${counted(sumOf(losses.map(recordsIn)), "record")} in all.`;
+  return [...shortened(largestFirst.map(lossText), "topic"), ...(losses.length > 1 ? [total] : [])];
+}
+
 export async function describeLosses(
   planner: Planner,
   losses: readonly TopicLoss[],
 ): Promise<RemovalPlan> {
-  const real = losses
-    .filter(({ ranges, unknownCount }) => ranges.length + unknownCount > 0)
-    .sort((one, other) => recordsIn(other) - recordsIn(one));
+  const real = losses.filter(({ ranges, unknownCount }) => ranges.length + unknownCount > 0);
   if (real.length === 0 && !losses.some(({ isDeleted }) => isDeleted)) {
     return NO_LOSS;
   }
-  const total =
-    real.length > 1
-      ? [`That is up to ${counted(sumOf(real.map(recordsIn)), "record")} in all.`]
-      : [];
   return {
     losesRecords: real.length > 0,
-    lines: [
-      ...shortened(real.map(lossText), "topic"),
-      ...total,
-      ...(await describeReaders(planner, losses)),
-    ],
+    lines: [...lossLines(real), ...(await describeReaders(planner, losses))],
   };
 }

@@ -21,6 +21,7 @@ import {
   planReplicas,
   REVERSAL_PLAN,
 } from "./removal-effects.js";
+import { type GroupPosition, planRelease } from "./removal-holds.js";
 import {
   describeLosses,
   lossOf,
@@ -39,6 +40,12 @@ export type Removal =
   | { readonly kind: "settings"; readonly resource: ConfigResource; readonly change: ConfigChange }
   /** With `topic`, only the group's offsets in it go. */
   | { readonly kind: "deleteGroup"; readonly group: string; readonly topic?: string }
+  /** A group or a queue stops holding records. With `offsets`, it moves there, and holds the rest. */
+  | {
+      readonly kind: "releaseHolds";
+      readonly group: string;
+      readonly offsets?: readonly GroupPosition[];
+    }
   | { readonly kind: "clearQueue"; readonly queue: string; readonly topic: string | undefined }
   | {
       readonly kind: "abortTransaction";
@@ -134,6 +141,8 @@ function planOf(planner: Planner, removal: Removal): Promise<RemovalPlan> {
       return planSettings(planner, removal.resource, removal.change);
     case "deleteGroup":
       return planGroupDeletion(planner, removal.group, removal.topic);
+    case "releaseHolds":
+      return planRelease(planner, removal.group, removal);
     case "clearQueue":
       return planClear(planner, removal.queue, removal.topic);
     case "abortTransaction":

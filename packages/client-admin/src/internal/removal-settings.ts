@@ -1,10 +1,12 @@
 // Plans a change of settings by which topics keep less.
 
 import { errorFromItem, plainSetting } from "@millrace/client-core";
+import type { HeldPartition } from "@millrace/protocol";
 import { counted } from "@millrace/runtime";
 import { mapBounded } from "../calls/map-bounded.js";
 import type { ConfigChange, ConfigResource } from "../topics/configs.js";
 import type { PartitionDescription, TopicDescription } from "../topics/topics.js";
+import { type Holder, heldIn, keptFrom, releasedRanges } from "./removal-holds.js";
 import {
   describeLosses,
   lossOf,
@@ -38,11 +40,32 @@ const otherLimits: Settings = new Map([
   ["remote.storage.backup.retention.ms", "Older backups are deleted."],
 ]);
 
+const isGroup = ({ kind }: Holder): boolean => kind !== "jobs" && kind !== "letters";
+
+/** The cluster's limits whose lower value can end holds: whose, and when. */
+const holdLimits = new Map([
+  [
+    "offsets.retention.minutes",
+    {
+      ends: ({ kind }: Holder) => kind === "idle-group",
+      which: "the expired ones that retention keeps for groups without members, when these expire",
+    },
+  ],
+  [
+    "balancer.disk.max.percent",
+    {
+      ends: isGroup,
+      which: "the expired ones that retention keeps for groups, if a disk is near that limit",
+    },
+  ],
+]);
+
 const decidingKeys = new Set([
   ...[...topicKeyOf].flat(),
   TIERING,
   ID_WINDOW,
   ...otherLimits.keys(),
+  ...holdLimits.keys(),
 ]);
 
 const units = [
@@ -131,22 +154,53 @@ async function offsetsByAge(
   return new Map(found.map(({ offset, partition }) => [partition, offset]));
 }
 
-/** Returns the limits that wait for readers until they are set, so that the topic has far older records. */
-const waitingLimits = ({ partitions }: TopicDescription): string[] =>
-  partitions.flatMap(({ hold }) => {
-    if (hold?.isOfTombstones) {
-      return "delete.retention.ms";
-    }
-    return hold && hold.kind !== "jobs" ? "retention.ms" : [];
-  });
+interface TopicChange {
+  /** The new values that reach the topic. */
+  readonly changed: Settings;
+  /** The keys that get a value of the user's choice, which ends their holds. */
+  readonly chosen: ReadonlySet<string>;
+  /** The change is the cluster's. */
+  readonly isInherited: boolean;
+  readonly held: readonly HeldPartition[];
+}
+
+/** Returns the holders that outlast the change. Only their topic's own retention deletes open letters. */
+const holdersAfter = (
+  { chosen, isInherited }: TopicChange,
+  holders: readonly Holder[],
+): readonly Holder[] =>
+  chosen.has("retention.ms")
+    ? holders.filter(({ kind }) => kind === "jobs" || (isInherited && kind === "letters"))
+    : holders;
+
+/** Returns the limits that stop waiting for a holder, so that the topic has far older records than they allow. */
+function endedWaits({ partitions }: TopicDescription, change: TopicChange): string[] {
+  const released = releasedRanges(change.held, (holders) => holdersAfter(change, holders));
+  const keepsTombstones = partitions.some(({ hold }) => hold?.isOfTombstones);
+  return [
+    ...(released.length > 0 ? ["retention.ms"] : []),
+    ...(keepsTombstones ? ["delete.retention.ms"] : []),
+  ].filter((key) => change.chosen.has(key));
+}
+
+/** Adds whether the loss includes held records. */
+function withHolds(loss: TopicLoss, topic: TopicDescription, change: TopicChange): TopicLoss {
+  const ends = new Map(loss.ranges.map(({ partition, to }) => [partition, to]));
+  const releasesHeld =
+    (ends.size > 0 && endedWaits(topic, change).includes("delete.retention.ms")) ||
+    releasedRanges(change.held, () => []).some(
+      ({ from, partition }) => from < (ends.get(partition) ?? 0),
+    );
+  return { ...loss, releasesHeld };
+}
 
 /** Returns nothing if the topic keeps as much as before. */
 async function lossesBy(
   planner: Planner,
   topic: TopicDescription,
-  changed: Settings,
-  isInherited: boolean,
+  change: TopicChange,
 ): Promise<TopicLoss[]> {
+  const { changed, held } = change;
   if (topic.config.length === 0) {
     return [{ ...lossOf(topic), which: "it depends on settings that you may not read" }];
   }
@@ -156,7 +210,7 @@ async function lossesBy(
     const inherited = await valuesOf(planner, undefined, ["log.retention.ms"], {});
     after.set("retention.ms", inherited.before.get("log.retention.ms") ?? "0");
   }
-  for (const key of waitingLimits(topic).filter((it) => changed.has(it))) {
+  for (const key of endedWaits(topic, change)) {
     before.set(key, "-1");
   }
   const scattered = scatteredLoss(before, after);
@@ -189,13 +243,15 @@ async function lossesBy(
     return [{ ...loss, which }];
   }
   const outlook = await outlookOf(planner, topic, limits);
-  const keptFrom = new Map(outlook.keptJobs.map(({ offset, partition }) => [partition, offset]));
+  const jobsFrom = new Map(outlook.keptJobs.map(({ offset, partition }) => [partition, offset]));
+  const heldFrom = new Map(
+    held.map((it) => [it.partition, keptFrom(holdersAfter(change, it.holders))]),
+  );
   const staysFrom: typeof youngFrom = (each) =>
     Math.min(
       youngFrom(each),
-      keptFrom.get(each.partition) ?? Number.POSITIVE_INFINITY,
-      // Only their topic's own retention deletes open letters.
-      isInherited && each.hold?.kind === "letters" ? each.hold.offset : Number.POSITIVE_INFINITY,
+      jobsFrom.get(each.partition) ?? Number.POSITIVE_INFINITY,
+      heldFrom.get(each.partition) ?? Number.POSITIVE_INFINITY,
     );
   const space = spaceText(topic, outlook, lossOf(topic, staysFrom).ranges);
   const kept = keptText(topic.name, outlook, lossOf(topic, youngFrom).ranges);
@@ -260,24 +316,35 @@ export async function planSettings(
   }
   const name = resource === "cluster" ? undefined : resource.topic;
   const { after, before } = await valuesOf(planner, name, keys, change);
-  const reachesTopics = keys.some((key) => !otherLimits.has(key));
+  const lowered = keys.filter((key) => limitIn(after, key) < limitIn(before, key));
+  const endingLimits = lowered.flatMap((key) => holdLimits.get(key) ?? []);
+  const reachesTopics = keys.some((key) => !otherLimits.has(key) && !holdLimits.has(key));
   const topics =
     name === undefined
-      ? await visibleTopics(planner, reachesTopics ? undefined : [])
+      ? await visibleTopics(planner, reachesTopics || endingLimits.length > 0 ? undefined : [])
       : [await planner.admin.describeTopic(name, planner.options)];
   const stored = topics.filter(({ partitions }) =>
     partitions.some(({ highWatermark }) => highWatermark !== 0),
   );
-  const losses = (
-    await mapBounded(stored, (topic) =>
-      name === undefined
-        ? lossesBy(planner, topic, inheritedBy(topic, after), true)
-        : lossesBy(planner, topic, after, false),
-    )
-  ).flat();
-  const effects = keys.flatMap((key) =>
-    limitIn(after, key) < limitIn(before, key) ? (otherLimits.get(key) ?? []) : [],
-  );
+  const heldOf = await heldIn(planner, stored);
+  const chosen = new Set(Object.keys(change.set ?? {}).map((key) => topicKeyOf.get(key) ?? key));
+  const lossesOf = async (topic: TopicDescription): Promise<TopicLoss[]> => {
+    const [isInherited, held] = [name === undefined, heldOf(topic)];
+    const own = {
+      changed: isInherited ? inheritedBy(topic, after) : after,
+      chosen,
+      isInherited,
+      held,
+    };
+    const released = endingLimits.flatMap(({ ends, which }) => {
+      const ranges = releasedRanges(held, (holders) => holders.filter((it) => !ends(it)));
+      return ranges.length > 0 ? { topic: topic.name, ranges, unknownCount: 0, which } : [];
+    });
+    const direct = reachesTopics ? await lossesBy(planner, topic, own) : [];
+    return [...direct, ...released].map((loss) => withHolds(loss, topic, own));
+  };
+  const losses = (await mapBounded(stored, lossesOf)).flat();
+  const effects = lowered.flatMap((key) => otherLimits.get(key) ?? []);
   if (losses.length + effects.length === 0) {
     return NO_LOSS;
   }
@@ -295,6 +362,7 @@ export async function planSettings(
   ];
   return {
     losesRecords,
+    releasesHeld: losses.some((loss) => loss.releasesHeld),
     lines:
       losesRecords || kept.length > 0
         ? lines

@@ -426,6 +426,177 @@ async function withFailed({ client, sleep }, count, data = LARGE) {
   return queue;
 }
 
+async function finishJobs(queue, sleep) {
+  const stopping = new AbortController();
+  const working = queue.work(() => undefined, { signal: stopping.signal });
+  await sleep(5_000);
+  stopping.abort();
+  await working;
+}
+
+/** Leaves the group "export" in front of two finished jobs, in a topic whose retention a definition has set. */
+async function withDefined({ client, sleep }, retentionMs) {
+  const queue = client.queue(defineQueue("orders", { retentionMs }));
+  await queue.ready();
+  await exported(client);
+  await queue.add("a");
+  await queue.add("b");
+  await finishJobs(queue, sleep);
+}
+const JOBS = ['"a"', '"b"'];
+
+describe("a definition's retention", () => {
+  it.each([undefined, "1d"])("keeps a group's hold when it is raised from %s", (before) =>
+    scenario(
+      async (scene) => {
+        await withDefined(scene, before);
+        await scene.days(20);
+        await scene.client.queue(defineQueue("orders", { retentionMs: "14d" })).ready();
+        await scene.sleep(3_000);
+        expect(await exported(scene.client)).toEqual(JOBS);
+        await scene.sleep(3_000);
+        expect(await scene.startOf()).toBe(2);
+      },
+      { nodes: 3 },
+    ),
+  );
+
+  it("keeps records beyond a hold's 45 days, and then fails the group", () =>
+    scenario(async (scene) => {
+      await withDefined(scene, "60d");
+      await scene.days(59);
+      expect(await scene.startOf()).toBe(0);
+      expect((await scene.cli("cluster health")).text).toMatch(/^healthy/);
+      await scene.days(2);
+      await expect(exported(scene.client)).rejects.toMatchObject({ code: "OFFSET_OUT_OF_RANGE" });
+    }));
+
+  it("keeps the hold in a promoted mirror, and in a restored cluster", () =>
+    scenario(async (scene) => {
+      const { admin, prod, world } = scene;
+      const { simulation } = world;
+      await withDefined(scene, "1d");
+      await admin.backups.create();
+      const mirror = await Site.start(simulation, "dr", { broker: quick });
+      await mirror.admin.mirrors.create("orders", { from: prod.address });
+      await mirror.caughtUp();
+      await scene.sleep(30_000);
+      await mirror.admin.mirrors.promote("orders");
+      await mirror.mirror(({ state }) => state === "promoted");
+      const restored = (await world.restore({ broker: quick })).site;
+      for (const site of [mirror, restored]) {
+        const runtime = simulation.node(`${site.name}-app`).runtime();
+        await passDays(simulation, site, 3, [`${site.name}-app`]);
+        await using client = new Millrace({ bootstrap: site.host.urls, runtime });
+        expect(await exported(client)).toEqual(JOBS);
+        await scene.sleep(3_000);
+        expect((await site.admin.describeTopic("orders")).partitions[0].logStartOffset).toBe(2);
+      }
+    }));
+
+  it("keeps the hold in a restored topic", () =>
+    scenario(async (scene) => {
+      await withDefined(scene, "1d");
+      await scene.admin.backups.create();
+      await scene.admin.deleteTopic("orders");
+      expect(await scene.cli("topics restore orders")).toMatchObject({ isSuccess: true });
+      await scene.cli("groups reset-offsets export --topic orders --to earliest --yes");
+      await finishJobs(scene.client.queue(defineQueue("orders")), scene.sleep);
+      await scene.days(3);
+      expect(await exported(scene.client)).toEqual(JOBS);
+    }));
+
+  it.each(["topics alter orders --set retention.ms=1d", "config set log.retention.ms=30d"])(
+    "loses no held record to `%s` without --yes",
+    (command) =>
+      scenario(async (scene) => {
+        await withDefined(scene, "1d");
+        await scene.days(3);
+        await expectAsked(scene, command, "2 records of orders");
+      }),
+  );
+});
+
+/** The command counts the held records, and deletes them only with `--yes`. */
+async function expectAsked({ cli, sleep, startOf }, command, count, start = 2) {
+  expect((await cli(command)).text).toContain("This needs a confirmation");
+  expect(shell.stderr).toContain(`This deletes up to ${count}`);
+  await sleep(3_000);
+  expect(await startOf()).toBe(0);
+  expect(await cli(`${command} --yes`)).toMatchObject({ isSuccess: true });
+  await sleep(3_000);
+  expect(await startOf()).toBe(start);
+}
+
+describe("a command that releases held records", () => {
+  it.each([
+    ["groups delete export", 2],
+    ["groups delete export --topic orders", 2],
+    ["groups reset-offsets export --to latest", 2],
+    ["topics alter orders --set retention.ms=14d", 2],
+    ["topics alter orders --set retention.bytes=0", 3],
+    ["config set offsets.retention.minutes=60", 0],
+    ["config set balancer.disk.max.percent=50", 0],
+  ])("counts them, and asks: %s", (command, start) =>
+    scenario(async (scene) => {
+      await withUnread(scene, ["a", "b"]);
+      await scene.days(20);
+      await scene.prod.write("orders", ["young"]);
+      await expectAsked(scene, command, `${start || 2} records of orders`, start);
+    }),
+  );
+
+  it("counts before the first pass of retention, and only what no other group holds", () =>
+    scenario(
+      async (scene) => {
+        const { admin, client, prod } = scene;
+        await withUnread(scene, ["a", "b", "c"]);
+        await admin.alterGroupOffsets("audit", [{ topic: "orders", partition: 0, offset: 2 }]);
+        await scene.days(20);
+        const planOf = (removal) => planRemoval(prod.client, removal);
+        const [first, second] = [
+          await planOf({ kind: "deleteGroup", group: "export" }),
+          await planOf({ kind: "deleteGroup", group: "audit" }),
+        ];
+        expect([first.releasesHeld, second.releasesHeld]).toEqual([true, undefined]);
+        expect(first.lines.at(-1)).toContain("up to 2 records of orders");
+        const offsets = [{ topic: "orders", partition: 0, offset: 1 }];
+        const moved = await planOf({ kind: "releaseHolds", group: "export", offsets });
+        expect(moved.lines).toEqual([expect.stringContaining("up to 1 record of orders")]);
+        expect(await exported(client)).toEqual(["a", "b", "c"]);
+      },
+      { nodes: 3, broker: { "log.retention.check.interval.ms": String(24 * DAY_MS) } },
+    ));
+
+  it("counts a queue's unfinished jobs", () =>
+    scenario(async (scene) => {
+      const queue = scene.client.queue(defineQueue("orders"));
+      await queue.add("a");
+      await queue.add("b");
+      await scene.days(20);
+      await expectAsked(scene, "queues keep-unfinished orders --off", "2 records of orders");
+    }));
+
+  it("needs no --yes in a script if nothing is held, or the hold stays", () =>
+    scenario(async (scene) => {
+      await withDefined(scene, "10d");
+      await scene.days(20);
+      for (const command of [
+        "topics alter orders --delete retention.ms",
+        "queues keep-unfinished orders --off",
+      ]) {
+        expect(await scene.cli(command)).toMatchObject({ isSuccess: true });
+        expect(shell.stderr).not.toContain("This deletes");
+      }
+      expect(await exported(scene.client)).toEqual(JOBS);
+      await scene.prod.write("orders", ["young"]);
+      await scene.sleep(3_000);
+      expect(await scene.cli("topics alter orders --set retention.ms=1")).toMatchObject({
+        isSuccess: true,
+      });
+    }));
+});
+
 describe("open dead letters", () => {
   it("stay against the cluster's retention, and go once they are finished", () =>
     scenario(

@@ -4,7 +4,7 @@ import type { NodeId, Offset } from "@millrace/protocol";
 import type { RetentionForecast } from "@millrace/storage";
 import type { Partition } from "../../partitions/partition.js";
 import type { HeldBytes } from "./disk-bounds.js";
-import { isFirm, UNREAD_MS_MAX } from "./rules.js";
+import { isFirm, unreadMsMaxOf } from "./rules.js";
 import type { Holder } from "./survey.js";
 
 /** The holders that stay when some have given way. */
@@ -37,9 +37,15 @@ export class HeldLog {
     return this.#forecast().freedBytes - this.without("none").freedBytes;
   }
 
+  /** The end of the segments on disk that retention would delete without holders. */
+  get expiredOffset(): Offset {
+    return this.#forecast().keptOffset;
+  }
+
   /** The end of the segments that no group keeps any longer, because of their age. */
   get overdueOffset(): Offset {
-    return this.#compute(this.keptOffset("all"), UNREAD_MS_MAX).keptOffset;
+    return this.#compute(this.keptOffset("all"), unreadMsMaxOf(this.partition.log.config))
+      .keptOffset;
   }
 
   /** Returns the offset from which records stay if these groups give way. */

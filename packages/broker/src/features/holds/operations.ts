@@ -39,14 +39,20 @@ function kindOf(
 
 /** Keeps the holders that can be the lowest of their kind, also once the leader has fitted them to its log. */
 class LowestHolders {
-  readonly #firm: Holder[] = [];
+  readonly #beside: string | undefined;
+  readonly #listed: Holder[] = [];
   readonly #byOffset: Partial<Record<HoldKind, Holder>>[] = [];
   readonly #byEpoch: Partial<Record<HoldKind, Holder>>[] = [];
 
+  /** @param beside a group that is kept in any case, as the firm holders are */
+  constructor(beside: string | undefined) {
+    this.#beside = beside;
+  }
+
   add(holder: Holder): void {
     const { index, kind, leaderEpoch, offset } = holder;
-    if (isFirm(holder)) {
-      this.#firm.push(holder);
+    if (isFirm(holder) || holder.groupId === this.#beside) {
+      this.#listed.push(holder);
       return;
     }
     const [byOffset = {}, byEpoch = {}] = [this.#byOffset[index], this.#byEpoch[index]];
@@ -63,7 +69,7 @@ class LowestHolders {
 
   all(): Holder[] {
     const lowest = [this.#byOffset, this.#byEpoch].flat().flatMap((kinds) => Object.values(kinds));
-    return [...this.#firm, ...new Set(lowest)];
+    return [...this.#listed, ...new Set(lowest)];
   }
 }
 
@@ -98,10 +104,10 @@ export const describeHolds: NativeOperation<
   authorize: { callers: "nodes" },
   audit: "none",
   quota: "exempt",
-  async handle({ controller, groups, rules, runtime }, { partitions }, { caller }) {
+  async handle({ controller, groups, rules, runtime }, { beside, partitions }, { caller }) {
     const indexed = partitions.map((place, index) => ({ ...place, index }));
     const asked = Map.groupBy(indexed, ({ topicId }) => topicId);
-    const lowest = new LowestHolders();
+    const lowest = new LowestHolders(beside);
     const steps = caller.steps();
     const shards: number[] = [];
     const scan = async (coordinator: GroupCoordinator): Promise<void> => {

@@ -7,14 +7,14 @@
 //   4. A record that a group needs is deleted only after the metadata has recorded the hold's end.
 
 import { isHidden, mirroredTopics } from "@millrace/controller";
-import type { Offset, PartitionHold } from "@millrace/protocol";
+import type { HeldPartition, Offset, PartitionHold } from "@millrace/protocol";
 import { deletionTime, timeSlices } from "@millrace/runtime";
 import type { Holds, StoreHold } from "../../extensions.js";
 import type { Partition } from "../../partitions/partition.js";
 import type { HeldJobs } from "../queues/shared.js";
 import type { HoldBounds, Release } from "./bounds.js";
 import { HeldLog } from "./held-log.js";
-import { type HoldRules, isFirm, UNREAD_MS_MAX } from "./rules.js";
+import { type HoldRules, isFirm, type Keeps, UNREAD_MS_MAX, unreadMsMaxOf } from "./rules.js";
 import type { HoldsBroker } from "./services.js";
 import type { Holder, HoldSurvey } from "./survey.js";
 
@@ -121,7 +121,7 @@ export class RecordHolds implements Holds {
           : null,
       heldBytes,
       kind,
-      untilMs: isFirm(lowest) ? null : arrivedAtMs + UNREAD_MS_MAX,
+      untilMs: isFirm(lowest) ? null : arrivedAtMs + unreadMsMaxOf(log.config),
       isOfTombstones: false,
     };
   }
@@ -133,6 +133,26 @@ export class RecordHolds implements Holds {
     return new Map(
       [...found].flatMap(([partition, [oldest]]) => (oldest ? [[partition, oldest]] : [])),
     );
+  }
+
+  async heldPartitions(partitions: readonly Partition[], beside: string): Promise<HeldPartition[]> {
+    const { rules, survey } = this.#parts;
+    const nowMs = deletionTime(this.#broker.runtime.clock);
+    const asked = partitions.filter(
+      (it) => this.#canHaveHolders(it.topic) && this.#decides(it) && mayHaveExpired(it, nowMs),
+    );
+    const keepsOf = (topic: string): Keeps => rules.keeps(topic, "retention.ms");
+    const found = await survey.holders(asked, keepsOf, beside || undefined);
+    return [...found].flatMap(([replica, holders]) => {
+      // Only a pass over the object store learns which chunks have expired.
+      const expiredOffset = replica.wholeLog.copy
+        ? this.#inStore.get(replica)?.expiredOffset || replica.lastStableOffset
+        : new HeldLog(replica, holders, nowMs).expiredOffset;
+      const listed = holders.map(({ groupId: holder, kind, offset }) => ({ kind, holder, offset }));
+      return listed.length === 0
+        ? []
+        : { partition: replica.partition, expiredOffset, holders: listed };
+    });
   }
 
   /** Whether a holder of the last pass has not ended since, as far as this broker knows. */

@@ -1,12 +1,16 @@
-// Which holders a topic has, by its settings. A limit that a user has chosen goes before a hold.
+// Which holders a topic has, by its settings. A limit that an operator has chosen goes before a hold.
 
-import { clusterTopicDefaults, topicConfig } from "@millrace/controller";
+import { clusterTopicDefaults, hasOperatorsRetention, topicConfig } from "@millrace/controller";
 import type { HoldKind } from "@millrace/protocol";
 import { keepingQueues, type QueuesOfTopic } from "../queues/shared.js";
 import type { HoldsBroker } from "./services.js";
 
 /** A group's hold ends when its oldest unread record is this old. That covers a monthly job. */
 export const UNREAD_MS_MAX = 45 * 24 * 3_600_000;
+
+/** Returns the age at which a group's hold of a record ends. A longer retention keeps the record anyway. */
+export const unreadMsMaxOf = ({ retentionMs }: { readonly retentionMs: number }): number =>
+  Math.max(UNREAD_MS_MAX, retentionMs);
 
 export const isFirm = ({ kind }: { readonly kind: HoldKind }): boolean =>
   kind === "jobs" || kind === "letters";
@@ -39,8 +43,12 @@ export class HoldRules {
   keeps(topic: string, key: "delete.retention.ms" | "retention.ms"): Keeps {
     const { config, controller } = this.#broker;
     const { image } = controller;
+    const found = image.topicsByName.get(topic);
     const letters =
-      image.topicsByName.get(topic)?.isInternal === false && !topicConfig(image, topic).has(key);
+      found?.isInternal === false &&
+      !(key === "retention.ms"
+        ? hasOperatorsRetention(image, found)
+        : topicConfig(image, topic).has(key));
     const isChosen = key in config.topicDefaults || key in clusterTopicDefaults(image, topic);
     return { letters, groups: letters && !isChosen };
   }

@@ -56,16 +56,20 @@ export class HoldSurvey {
     this.#rules = rules;
   }
 
-  /** Resolves to the holders of each led partition, the lowest first. It never rejects. */
+  /**
+   * Resolves to the holders of each led partition, the lowest first. It never rejects.
+   * @param beside a group to list beside the lowest holders of its kind
+   */
   async holders(
     partitions: readonly Partition[],
     keepsOf: (topic: string) => Keeps,
+    beside?: string,
   ): Promise<Map<Partition, Holder[]>> {
     const found = new Map(partitions.map((partition): [Partition, Holder[]] => [partition, []]));
     if (partitions.length === 0) {
       return found;
     }
-    const { positionsOf, silent } = await this.#ask(partitions);
+    const { positionsOf, silent } = await this.#ask(partitions, beside);
     await inParallel([...partitions.entries()], async ([index, partition]) => {
       const keeps = keepsOf(partition.topic);
       const stored = positionsOf(index).filter(
@@ -83,12 +87,13 @@ export class HoldSurvey {
     return found;
   }
 
-  async #ask(partitions: readonly Partition[]): Promise<Answers> {
+  async #ask(partitions: readonly Partition[], beside: string | undefined): Promise<Answers> {
     const { controller, nodes } = this.#broker;
     const shards = controller.image.topicsByName.get(CONSUMER_OFFSETS_TOPIC)?.partitions ?? [];
     const leaders = new Set(shards.map(({ leader }) => leader).filter((leader) => leader >= 0));
     const request = {
       partitions: partitions.map(({ partition, topicId }) => ({ topicId, partition })),
+      beside,
     };
     const options = { channel: "control", timeoutMs: COORDINATOR_TIMEOUT_MS } as const;
     const responses = await Promise.allSettled(

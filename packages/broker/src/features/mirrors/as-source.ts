@@ -4,6 +4,7 @@ import type { MetadataImage, TopicImage } from "@millrace/controller";
 import {
   configuredGroups,
   groupConfig,
+  hasDefinedRetention,
   type Mirror,
   mirrorsOf,
   queueObjects,
@@ -123,6 +124,7 @@ function describeTopic(
     partitionCount: topic.partitions.length,
     config: { ...copiedConfig(broker, name), ...ownWindow(broker, name) },
     inheritsRetention: !topicConfig(image, name).has(RETENTION_KEY),
+    hasDefinedRetention: hasDefinedRetention(image, topic) || undefined,
     isMirror: !isOriginal(entry),
     blockedBy: phase === "blocked" ? (mirror?.remoteClusterId ?? null) : null,
     promotion: isPromoted

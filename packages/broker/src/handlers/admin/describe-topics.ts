@@ -17,7 +17,7 @@ import { topicConfigValues } from "../../partitions/topic-config-values.js";
 import { topicResource } from "../../requests/authorization.js";
 import type { Access } from "../../security/access.js";
 import type { NativeOperation } from "../base/handler.js";
-import { outlookOf, shownHold } from "./topic-retention.js";
+import { heldPartitionsOf, outlookOf, shownHold } from "./topic-retention.js";
 
 type Services = Needs<
   "config" | "controller" | "extensions" | "freshMetadata" | "nodeId" | "partitions" | "runtime"
@@ -49,6 +49,9 @@ export const describeTopics: NativeOperation<"describeTopics", Services> = {
           : {
               ...(await found(broker, topic, call.access)),
               ...(request.retention && (await outlookOf(broker, topic, request.retention))),
+              ...(request.holdsBeside !== undefined && {
+                held: await heldPartitionsOf(broker, topic, request.holdsBeside, call.access),
+              }),
             };
       items.push(encodeCbor(described, topicDescription));
       await steps.next();

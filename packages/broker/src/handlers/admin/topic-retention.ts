@@ -2,7 +2,7 @@
 
 import type { TopicImage } from "@millrace/controller";
 import { segmentsFollowRetention } from "@millrace/controller";
-import type { PartitionHold, RequestOf, ResponseOf } from "@millrace/protocol";
+import type { HeldPartition, PartitionHold, RequestOf, ResponseOf } from "@millrace/protocol";
 import { retentionRolls } from "@millrace/storage";
 import type { Needs } from "../../broker-services.js";
 import type { Partition } from "../../partitions/partition.js";
@@ -108,6 +108,21 @@ export async function shownHold(
   return hold?.holder && !access.shows("group", hold.holder)
     ? { ...hold, holder: "", jobId: null }
     : hold;
+}
+
+/** Resolves to the present holders of a topic's expired records, without the names that the caller may not know. */
+export async function heldPartitionsOf(
+  { extensions, partitions }: Services,
+  topic: TopicImage,
+  beside: string,
+  access: Access,
+): Promise<HeldPartition[]> {
+  const shown = (group: string): string => (access.shows("group", group) ? group : "");
+  const held = await extensions.holds?.heldPartitions(partitions.ledOf(topic), shown(beside));
+  return (held ?? []).map((each) => ({
+    ...each,
+    holders: each.holders.map((it) => ({ ...it, holder: shown(it.holder) })),
+  }));
 }
 
 /** Resolves to the partitions in which a stored position holds retention back. */

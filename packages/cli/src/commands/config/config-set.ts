@@ -105,7 +105,8 @@ async function changeSettings(
     const described = await admin.describeConfig("cluster", { signal }).catch(() => undefined);
     const inForce = new Map(described?.entries.map((entry) => [entry.key, entry]));
     const plan = await showRemoval(context, client, { kind: "settings", resource, change });
-    const asks = options.yes !== true && warnOf(context, change, inForce, plan);
+    const asks =
+      options.yes !== true && (warnOf(context, change, inForce, plan) || plan.releasesHeld);
     if (validateOnly) {
       return false;
     }

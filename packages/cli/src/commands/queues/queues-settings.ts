@@ -9,6 +9,7 @@ import type { CliCommand, ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { collectNotEmpty, parseDurationMs } from "../../parse.js";
 import { jsonText } from "../../terminal/json.js";
+import { isRemovalAccepted } from "../../terminal/removal.js";
 import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";
 import { formatRateLimit, parseRateLimit } from "./rate-limit.js";
@@ -145,9 +146,17 @@ export const queuesPrioritizeCommand: Definition = (command) =>
 async function keepUnfinished(
   context: CommandContext,
   queue: string,
-  options: Options & { readonly off?: boolean },
+  options: Options & { readonly off?: boolean; readonly yes?: boolean },
 ): Promise<void> {
   const { signal, terminal } = context;
+  const isAccepted =
+    options.off !== true ||
+    (await withAdmin(context, options, (_, client) =>
+      isRemovalAccepted(context, client, { kind: "releaseHolds", group: queue }, options),
+    ));
+  if (!isAccepted) {
+    return;
+  }
   await alter(context, queue, options, (queues) =>
     queues.setKeepUnfinished(queue, options.off !== true, { signal }),
   );
@@ -162,6 +171,7 @@ export const queuesKeepUnfinishedCommand: Definition = (command) =>
   command
     .with(addQueue)
     .option("--off", "let retention.ms delete unfinished jobs too")
+    .option("-y, --yes", "do not ask before that deletes held jobs")
     .examples([
       "millrace queues keep-unfinished reports",
       "millrace queues keep-unfinished reports --off",

@@ -29,6 +29,9 @@ async function reset(context: CommandContext, name: string, options: ResetOption
     const application = await describeApplication(client, name, { signal });
     const { foreign, own } = await internalTopicsOf(client, application, { signal });
     await showRemoval(context, client, { kind: "deleteTopics", topics: own });
+    if (!keepOffsets) {
+      await showRemoval(context, client, { kind: "releaseHolds", group: name });
+    }
     for (const topic of foreign) {
       terminal.note(`The topic ${topic} stays, because the application has not created it.`);
     }

@@ -24,6 +24,7 @@ import { replicasMax } from "../../partitions/placement.js";
 import { wantedReplicasRecord } from "../../partitions/wanted-replicas.js";
 import { type CommandContext, type CommandOutcome, refusal } from "../command.js";
 import { createTopics } from "../topics/create-topics.js";
+import { flagDefinedRetention, RETENTION_KEY } from "../topics/defined-retention.js";
 import { noteCopiedIds } from "../topics/record-ids.js";
 
 /** The metadata keeps the outcomes of this many restores, for the clients that wait for them. */
@@ -37,6 +38,8 @@ export interface BeginRestoreRequest {
   /** The number up to which the topic grows, as it is stored. */
   readonly wantedReplicas?: number | null;
   readonly config: Readonly<Record<string, string>>;
+  /** The `retention.ms` in `config` is that of a queue's definition. */
+  readonly isRetentionDefined?: boolean;
   /** The topic's history. Its last branch is the restore's, and gets its starts from the parts. */
   readonly origin: MirroredTopic;
 }
@@ -46,6 +49,7 @@ export function beginRestore(
   image: MetadataImage,
   {
     config,
+    isRetentionDefined,
     origin,
     partitions,
     replicationFactor: wanted,
@@ -76,6 +80,7 @@ export function beginRestore(
     mirroredTopicRecord(topicId, origin),
     ...created.records,
     wantedReplicasRecord(topicId, wantedReplicas),
+    ...(isRetentionDefined ? [flagDefinedRetention(topicId, Number(config[RETENTION_KEY]))] : []),
   ];
   return { ok: true, records, response: topicId };
 }

@@ -15,7 +15,11 @@ import {
   success,
 } from "../command.js";
 import { endTiering } from "../features/tiering.js";
-import { forgetDefinedRetention, RETENTION_KEY } from "../topics/defined-retention.js";
+import {
+  flagDefinedRetention,
+  forgetDefinedRetention,
+  RETENTION_KEY,
+} from "../topics/defined-retention.js";
 import { keyIndexChanges, withKeptHistories } from "../topics/key-index.js";
 import { flagChangedTopic } from "../topics/retention-segments.js";
 import { alterSettings } from "./alter-settings.js";
@@ -37,6 +41,8 @@ export interface AlterConfigsRequest {
     readonly type: ConfigResourceType;
     readonly name: string;
     readonly operations: readonly ConfigOperation[];
+    /** The `retention.ms` that this sets is that of a queue's definition. */
+    readonly isRetentionDefined?: boolean | undefined;
   }[];
   readonly validateOnly: boolean;
 }
@@ -107,7 +113,7 @@ function repetition(
 
 function alterTopic(
   image: MetadataImage,
-  { name, operations }: AlterRequestResource,
+  { isRetentionDefined, name, operations }: AlterRequestResource,
   { nowMs, policy: nodePolicy }: CommandContext,
 ): MetadataRecord[] | ItemResult {
   const topic = image.topicsByName.get(name);
@@ -132,6 +138,10 @@ function alterTopic(
     policy.topicDefaults,
   );
   const setsRetention = operations.some(({ key }) => key === RETENTION_KEY);
+  const flags =
+    isRetentionDefined && after.has(RETENTION_KEY)
+      ? [flagDefinedRetention(topic.topicId, Number(after.get(RETENTION_KEY)))]
+      : forgetDefinedRetention(image, topic.topicId);
   const affectsElections =
     before.get(MIN_INSYNC_KEY) !== after.get(MIN_INSYNC_KEY) || allowsUnclean(after);
   return (
@@ -140,7 +150,7 @@ function alterTopic(
       ...keyIndexChanges(image, topic, { after, nowMs }),
       ...configChanges(name, before, after),
       ...flagChangedTopic(image, topic, after),
-      ...(setsRetention ? forgetDefinedRetention(image, topic.topicId) : []),
+      ...(setsRetention ? flags : []),
       ...endTiering(image, name, after),
       ...(affectsElections ? eligibilityChanges(image, name, after, policy) : []),
     ]

@@ -38,7 +38,7 @@ export function raiseRetention(
     return { ok: true, records: [], response: { outcome: "kept" } };
   }
   const operations = [{ operation: "set", key: RETENTION_KEY, value: `${retentionMs}` }] as const;
-  const resources = [{ type: "topic", name, operations }] as const;
+  const resources = [{ type: "topic", name, operations, isRetentionDefined: true }] as const;
   const altered = alterConfigs(image, { resources, validateOnly: false }, context);
   if (!altered.ok) {
     return altered;
@@ -50,8 +50,11 @@ export function raiseRetention(
       `the retention of ${name} cannot be raised: ${failed.message}`,
     );
   }
-  const records = [...altered.records, flagDefinedRetention(topicId, retentionMs)];
-  return { ok: true, records: validateOnly ? [] : records, response: { outcome: "raised" } };
+  return {
+    ok: true,
+    records: validateOnly ? [] : altered.records,
+    response: { outcome: "raised" },
+  };
 }
 
 /** Flags the retention with which a definition has just created its topic, unless that has changed since. */

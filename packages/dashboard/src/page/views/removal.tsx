@@ -15,14 +15,27 @@ export const PlanText = ({ plan }: { readonly plan: RemovalPlan }): JSX.Element 
   <Problem error={plan.lines.join(" ") || undefined} />
 );
 
-export function PlannedRemoval({ removal }: { readonly removal: Removal }): JSX.Element {
-  const { data, error } = usePolling(() => planOf(removal), 0, JSON.stringify(removal));
-  if (data !== undefined) {
-    return <PlanText plan={data} />;
-  }
-  return error === undefined ? (
-    <p class="quiet">Checking what this affects…</p>
-  ) : (
-    <Problem error={error} />
+/** Returns the plan's text for a dialog, and whether the dialog's action must still wait for it. */
+export function usePlannedRemoval(removal: Removal | undefined): {
+  readonly isPending: boolean;
+  readonly text: JSX.Element | null;
+} {
+  const key = JSON.stringify(removal);
+  const { data, error } = usePolling(
+    async () => ({ key, plan: removal && (await planOf(removal)) }),
+    0,
+    key ?? "",
   );
+  if (removal === undefined) {
+    return { isPending: false, text: null };
+  }
+  if (data?.key === key && data.plan !== undefined) {
+    return { isPending: false, text: <PlanText plan={data.plan} /> };
+  }
+  return error === undefined
+    ? { isPending: true, text: <p class="quiet">Checking what this affects…</p> }
+    : { isPending: false, text: <Problem error={error} /> };
 }
+
+export const PlannedRemoval = ({ removal }: { readonly removal: Removal }): JSX.Element | null =>
+  usePlannedRemoval(removal).text;

@@ -8,8 +8,10 @@ import {
   nullable,
   oneOf,
   optional,
+  sparse,
   text,
   tuple,
+  withOptional,
 } from "../../schema.js";
 import { count, int32, safeInteger, topicId } from "../fields.js";
 import { offsetProgressBytes } from "../groups/groups.js";
@@ -29,9 +31,13 @@ export const holdKind = oneOf(
 
 export type HoldKind = Infer<typeof holdKind>;
 
-export const describeHoldsRequest = map({
-  partitions: array(tuple({ topicId, partition: count })),
-});
+export const describeHoldsRequest = withOptional<"beside">()(
+  map({
+    partitions: array(tuple({ topicId, partition: count })),
+    /** A group that is listed beside the lowest holders, and hides none of them. */
+    beside: sparse<string | undefined>(text(), undefined),
+  }),
+);
 
 export const describeHoldsResponse = map({
   /** The partitions of `__consumer_offsets` whose groups the response covers. */
@@ -70,5 +76,16 @@ export const holdFields = {
 };
 
 export const partitionHold = tuple(holdFields);
+
+/** A partition's expired records, and who needs them. */
+export const heldPartition = tuple({
+  partition: count,
+  /** Without holders, retention would delete the records before this offset. */
+  expiredOffset: safeInteger,
+  /** The firm holders, the lowest of each other kind, and the request's group. */
+  holders: array(tuple({ kind: holdKind, holder: holdFields.holder, offset: holdFields.offset })),
+});
+
+export type HeldPartition = Infer<typeof heldPartition>;
 
 export type PartitionHold = Infer<typeof partitionHold>;

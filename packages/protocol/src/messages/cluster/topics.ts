@@ -29,7 +29,7 @@ import {
   topicResult,
 } from "../fields.js";
 import { stamp } from "../records/history.js";
-import { type PartitionHold, partitionHold } from "./holds.js";
+import { type HeldPartition, heldPartition, type PartitionHold, partitionHold } from "./holds.js";
 
 export const metadataRequest = map({
   /** By name; null: all topics (if `topicIds` is empty, too). */
@@ -134,12 +134,14 @@ const retentionLimits = map({
   retentionBytes: integer(-1),
 });
 
-export const describeTopicsRequest = withOptional<"retention">()(
+export const describeTopicsRequest = withOptional<"holdsBeside" | "retention">()(
   map({
     /** null: all. */
     topics: nullable(array(topicName)),
     /** Asks for each topic's `forecast` under these limits. */
     retention: sparse<Infer<typeof retentionLimits> | undefined>(retentionLimits, undefined),
+    /** Asks for each topic's `held`, which also lists this group. Empty for none. */
+    holdsBeside: sparse<string | undefined>(text(), undefined),
   }),
 );
 
@@ -241,10 +243,13 @@ export const topicDescription = map({
   forecast: sparse<RetentionForecasts>(array(retentionForecast), undefined),
   /** With the request's `retention`: the led partitions in which a queue keeps its unfinished jobs. */
   keptJobs: sparse<KeptJobs>(array(keptJob), undefined),
+  /** With the request's `holdsBeside`: the led partitions that have expired records and holders. */
+  held: sparse<readonly HeldPartition[] | undefined>(array(heldPartition), undefined),
 }) as Schema<
   Infer<ReturnType<typeof map<typeof topicFields>>> & {
     readonly forecast?: RetentionForecasts;
     readonly keptJobs?: KeptJobs;
+    readonly held?: readonly HeldPartition[] | undefined;
     readonly backup?: TopicBackup;
     readonly readOnlyReason?: string | undefined;
   }

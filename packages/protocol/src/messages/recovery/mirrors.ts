@@ -203,6 +203,8 @@ export const describeMirrorSourceResponse = /* @__PURE__ */ withOptional<
         config: textMap,
         /** The topic has no `retention.ms` of its own. */
         inheritsRetention: sparse<boolean | undefined>(boolean, undefined),
+        /** A queue's definition has set the topic's `retention.ms`, which therefore ends no hold. */
+        hasDefinedRetention: sparse<boolean | undefined>(boolean, undefined),
         /** The clusters that the topic came through, oldest first. */
         lineage: array(clusterId),
         /** The topic is a mirror of the last cluster in `lineage`. */

@@ -9,10 +9,11 @@ import { basename, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { RunningServer, ServerOptions } from "@millrace/server";
 import { Streams } from "@millrace/streams";
+import { defineQueue } from "millrace";
 import { freePorts } from "../../../support/process/ports.js";
 import { until } from "../../../support/process/until.js";
 import { failJobs } from "./jobs.js";
-import { addRoot, type Cases, type Scene } from "./scene.js";
+import { addRoot, type Cases, type Scene, times } from "./scene.js";
 
 interface Cluster {
   readonly servers: RunningServer[];
@@ -64,6 +65,36 @@ async function startPrefixProxy(scene: Scene, port: number): Promise<string> {
 }
 
 export const clusterCases: Cases = {
+  async "a group's deletion and its move count the held records that they release"(scene) {
+    const config = { "log.retention.check.interval.ms": "200" };
+    const client = await scene.start({ config });
+    const admin = client.admin();
+    const queue = client.queue(defineQueue("orders", { retentionMs: 1_000 }));
+    await queue.ready();
+    await admin.alterGroupOffsets("export", [{ topic: "orders", partition: 0, offset: 0 }]);
+    await Promise.all(times(1_500, (at) => queue.add(at)));
+    const stopping = new AbortController();
+    const working = queue.work(() => undefined, { concurrency: 100, signal: stopping.signal });
+    await until("a hold of the finished jobs", async () => {
+      const hold = (await admin.describeTopic("orders")).partitions[0]?.hold;
+      const [jobs] = await admin.describeQueue("orders");
+      return hold?.holder === "export" && jobs?.startOffset === 1_500;
+    });
+    stopping.abort();
+    await working;
+    await scene.open("groups/export");
+    await scene.press("Reset offsets…");
+    await scene.dialog.getByRole("combobox").selectOption("latest");
+    await scene.sees("This deletes up to 1,500 records of orders");
+    await scene.look("release-by-move");
+    await scene.page.keyboard.press("Escape");
+    await scene.press("Delete group");
+    await scene.sees("This deletes up to 1,500 records of orders");
+    await scene.look("release-by-deletion");
+    await scene.dialog.getByRole("button", { name: "Delete group" }).click();
+    await scene.sees("export is deleted");
+  },
+
   async "a page of three secured brokers outlives its own, also during a retry of 3,000"(scene) {
     const cluster = await startCluster(scene);
     await addRoot(scene.client(cluster.urls));

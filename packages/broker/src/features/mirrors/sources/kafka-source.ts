@@ -71,6 +71,7 @@ export class KafkaSource implements Source {
         topicId,
         config: configs.get(name) ?? {},
         inheritsRetention: false,
+        hasDefinedRetention: false,
         lineage: [],
         isMirror: false,
         generation: 0,

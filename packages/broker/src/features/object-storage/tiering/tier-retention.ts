@@ -69,6 +69,7 @@ export async function expiredInStore(
     (retentionBytes >= 0 && totalBytes - sizeBytes >= retentionBytes);
   let end = 0;
   let heldBytes = 0;
+  let expiredOffset = 0;
   let overdueOffset = 0;
   let newestMs = 0;
   if (tier.oldest !== null && goes(tier.oldest)) {
@@ -81,6 +82,7 @@ export async function expiredInStore(
       } else {
         heldBytes += chunk.sizeBytes;
       }
+      expiredOffset = chunk.endOffset;
       newestMs = Math.max(newestMs, chunk.newestMs);
       if (holds !== undefined && nowMs - newestMs > holds.unreadMsMax) {
         overdueOffset = chunk.endOffset;
@@ -88,6 +90,6 @@ export async function expiredInStore(
       totalBytes -= chunk.sizeBytes;
     }
   }
-  holds?.noteInStore(replica, { heldBytes, overdueOffset });
+  holds?.noteInStore(replica, { heldBytes, expiredOffset, overdueOffset });
   return end;
 }

@@ -13,7 +13,7 @@ import { verdictsOn, waitText, workWatch } from "../../data/work.js";
 import { Button, notify, Pending, Problem, Waiting } from "../../ui/bits.js";
 import { Dialog, Form } from "../../ui/dialog.js";
 import { type Column, Table } from "../../ui/table.js";
-import { PlannedRemoval } from "../removal.js";
+import { usePlannedRemoval } from "../removal.js";
 import { GroupState } from "./group-state.js";
 import { LagChart } from "./lag-chart.js";
 import { MoveGroup } from "./move-group.js";
@@ -175,6 +175,7 @@ function DeleteGroup({
   readonly group: GroupDescription;
   readonly onClose: () => void;
 }): JSX.Element {
+  const plan = usePlannedRemoval({ kind: "deleteGroup", group: groupId });
   const remove = async (): Promise<void> => {
     await admin.deleteGroup(groupId);
     notify(`${groupId} is deleted.`);
@@ -182,16 +183,21 @@ function DeleteGroup({
   };
   return (
     <Dialog title={`Delete group ${groupId}?`} onClose={onClose}>
-      <Form action="Delete group" look="danger" disabled={members.length > 0} onSubmit={remove}>
+      <Form
+        action="Delete group"
+        look="danger"
+        disabled={members.length > 0 || plan.isPending}
+        onSubmit={remove}
+      >
         <p>
           {members.length > 0
             ? `It has ${plural(members.length, "member")}: stop them first.`
-            : "Its committed offsets are deleted. The records stay."}
+            : "Its committed offsets are deleted, and retention stops waiting for it."}
         </p>
         {type === "share" ? (
           <Problem error="This group is a queue. A later worker runs all jobs that its topic still has, the finished ones again." />
         ) : null}
-        <PlannedRemoval removal={{ kind: "deleteGroup", group: groupId }} />
+        {plan.text}
       </Form>
     </Dialog>
   );

@@ -12,6 +12,7 @@ import { notify, Problem } from "../../ui/bits.js";
 import { DatePicker } from "../../ui/date-picker.js";
 import { Dialog, Field, Form, TextField } from "../../ui/dialog.js";
 import { Select } from "../../ui/select.js";
+import { usePlannedRemoval } from "../removal.js";
 
 const choices = [
   ["earliest", "the oldest record", "", ""],
@@ -72,12 +73,17 @@ export function MoveGroup({
     [target, topic],
   );
   const moves = plan.data ?? [];
+  const offsets = moves.map(({ newOffset: offset, ...place }) => ({
+    topic: place.topic,
+    partition: place.partition,
+    offset,
+  }));
+  const release = usePlannedRemoval(
+    moves.some(({ skipped }) => skipped)
+      ? { kind: "releaseHolds", group: groupId, offsets }
+      : undefined,
+  );
   const move = async (): Promise<void> => {
-    const offsets = moves.map(({ newOffset: offset, ...place }) => ({
-      topic: place.topic,
-      partition: place.partition,
-      offset,
-    }));
     await admin.alterGroupOffsets(groupId, offsets);
     onClose();
     notify(`The offsets of ${groupId} were reset in ${plural(moves.length, "partition")}.`);
@@ -91,7 +97,7 @@ export function MoveGroup({
             ? "Reset offsets"
             : `Reset offsets in ${plural(moves.length, "partition")}`
         }
-        disabled={members.length > 0 || moves.length === 0}
+        disabled={members.length > 0 || moves.length === 0 || release.isPending}
         onSubmit={move}
       >
         {members.length > 0 ? (
@@ -127,6 +133,7 @@ export function MoveGroup({
             A partition that does not reach that far gets the offset of its start or its end.
           </p>
         ) : null}
+        {release.text}
         <Plan moves={moves} />
       </Form>
     </Dialog>

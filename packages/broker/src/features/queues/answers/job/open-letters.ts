@@ -2,7 +2,7 @@
 
 import { errorFromItem } from "@millrace/client-core";
 import type { TopicImage } from "@millrace/controller";
-import { topicConfig, visibleTopic } from "@millrace/controller";
+import { hasOperatorsRetention, topicConfig, visibleTopic } from "@millrace/controller";
 import {
   deadLetterMarksGroup,
   deadLetterTopicOf,
@@ -105,7 +105,10 @@ async function lossesOf(
   topic: TopicImage,
 ): Promise<{ deleted: number; isExpiring: boolean }> {
   const { finished } = await marksOf(broker, topic);
-  const retentionMs = Number(topicConfig(broker.controller.image, topic.name).get("retention.ms"));
+  const { image } = broker.controller;
+  const retentionMs = hasOperatorsRetention(image, topic)
+    ? Number(topicConfig(image, topic.name).get("retention.ms"))
+    : -1;
   const all = await Promise.all(
     topic.partitions.map(async ({ partition }) => {
       const [first] = finished.get(partition) ?? [];
