@@ -71,7 +71,7 @@ export interface QueueOptions<In, Out, ResultIn = unknown, ResultOut = ResultIn>
   /**
    * How long the topic keeps its finished jobs. `ready()` and a starting worker raise a shorter
    * retention, unless an operator has set it on the topic. -1 means no limit. Default: the broker's, a
-   * week. Open dead letters stay until they are retried or removed.
+   * week. Open dead letters stay until they are retried or removed, and other groups hold what they have not read.
    */
   readonly retentionMs?: Duration | undefined;
   /**

@@ -568,6 +568,36 @@ describe("a command that releases held records", () => {
       { nodes: 3, broker: { "log.retention.check.interval.ms": String(24 * DAY_MS) } },
     ));
 
+  it("counts the records in a tier", () =>
+    scenario(async (scene) => {
+      await withUnread(scene, ["a", "b"], tiered);
+      await scene.days(20);
+      await scene.prod.write("orders", ["young"]);
+      await scene.sleep(60_000);
+      const { lines } = await planRemoval(scene.prod.client, {
+        kind: "deleteGroup",
+        group: "export",
+      });
+      expect(lines.at(-1)).toContain("up to 2 records of orders");
+    }));
+
+  it("counts the input that a stream application holds", () =>
+    scenario(async (scene) => {
+      await scene.admin.createTopic("orders", { partitions: 1 });
+      await scene.prod.write("orders", ["a=1"]);
+      const app = new Streams({ client: scene.client, name: "totals" });
+      app.stream("orders").count("n");
+      const stopping = new AbortController();
+      const running = app.run({ signal: stopping.signal });
+      await scene.sleep(10_000);
+      stopping.abort();
+      await running;
+      await scene.prod.write("orders", ["a=2", "a=3"]);
+      await scene.days(20);
+      await scene.cli("streams reset totals --yes");
+      expect(shell.stderr).toContain("up to 2 records of orders");
+    }));
+
   it("counts a queue's unfinished jobs", () =>
     scenario(async (scene) => {
       const queue = scene.client.queue(defineQueue("orders"));

@@ -50,10 +50,16 @@ it("in an undecided cluster, a user cannot get around their own denial", async (
   const server = await startWithAlice();
   const admin = clientOf(server, { auth: alice }).admin();
   await admin.users.create("bob", PASSWORD);
+  await clientOf(server, { auth: alice })
+    .producer()
+    .send({ topic: "orders", value: "secret", delayMs: "1h" });
   await admin.acls.add([{ ...denial, principal: "*" }]);
   const bob = bobAt(server);
   await bob.users.create("carol", PASSWORD);
   await admin.acls.add([denial, { ...denial, effect: "allow", resourceType: "cluster", name: "" }]);
+  await using delayLog = clientOf(server, {
+    auth: { username: "bob", password: PASSWORD },
+  }).consumer({ topics: "__millrace_scheduled" });
   for (const change of [
     () => bob.acls.remove([denial]),
     () => bob.acls.add([{ ...superuser, principal: "bob" }]),
@@ -61,6 +67,7 @@ it("in an undecided cluster, a user cannot get around their own denial", async (
     () => bob.users.create("dave", PASSWORD),
     () => bob.users.setPassword("alice", "another long password"),
     () => bob.tokens.create({ owner: "alice" }),
+    () => Array.fromAsync(delayLog.records({ until: "end" })),
   ]) {
     await expect(change()).rejects.toMatchObject({
       code: "CLUSTER_AUTHORIZATION_FAILED",
