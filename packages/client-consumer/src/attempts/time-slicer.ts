@@ -68,6 +68,12 @@ export class TimeSlicer {
     return usedMs >= SLICE_MS;
   }
 
+  /** Whether the slice that was open at `sinceMs` still has time, so no turn has passed since. */
+  lasts(sinceMs: number, nowMs: number): boolean {
+    const startMs = this.#sliceStartMs;
+    return this.#slice === "open" && startMs <= sinceMs && nowMs - startMs < SLICE_MS;
+  }
+
   /** Resolves when the spent slice has ended, and other work has had its turn. */
   next(): Promise<void> {
     return new Promise((resolve) => this.#waiters.push(resolve));

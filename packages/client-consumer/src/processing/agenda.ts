@@ -13,24 +13,22 @@
 //      record that has not run.
 
 import type { Offset } from "@millrace/protocol";
-import { assertInvariant, YoungMap, YoungSet } from "@millrace/runtime";
+import { assertInvariant, YoungSet } from "@millrace/runtime";
 import { ConsumerRecord } from "../consumer-record.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 import type { ListParts } from "./failed-lists.js";
+import { KeyLanes, type Lanes, PartitionLanes } from "./lanes.js";
 import { ReadyLanes } from "./ready-lanes.js";
 import { type RunLimit, type RunRoomOptions, reachedLimit } from "./run-capacity.js";
-import {
-  newLane,
-  newProgress,
-  type PartitionProgress,
-  type RunTask,
-  type TaskLane,
-} from "./run-task.js";
+import { newProgress, type PartitionProgress, RunTask, TaskLane } from "./run-task.js";
 
 export interface AgendaOptions extends RunRoomOptions {
   /** Handlers at a time. */
   readonly concurrency: number;
 }
+
+/** With two, all handlers can start together although a partition is between two batches. */
+const READY_PER_HANDLER = 2;
 
 /** `splice` would pass each part as an argument, which overflows the stack for a long list. */
 function replace(tasks: RunTask[], task: RunTask, parts: readonly RunTask[]): void {
@@ -49,7 +47,7 @@ export class Agenda {
    * Those that are not empty; the first record of a lane that is neither ready nor resting is
    * running.
    */
-  readonly #lanes = new YoungMap<unknown, TaskLane>();
+  readonly #lanes: Lanes;
   readonly #readyLanes = new ReadyLanes();
   readonly #restingLanes = new Set<TaskLane>();
   #running = 0;
@@ -61,11 +59,22 @@ export class Agenda {
 
   constructor(options: AgendaOptions) {
     this.#options = options;
+    this.#lanes = options.orderBy === "key" ? new KeyLanes() : new PartitionLanes();
   }
 
   /** Whether another record of this partition may be taken in. */
   hasRoom(state: PartitionState): boolean {
-    return this.#reachedLimit(this.#progressOf(state)) === undefined;
+    const progress = this.#progressOf(state);
+    return !this.#hasEnoughReady(progress) && this.#reachedLimit(progress) === undefined;
+  }
+
+  /**
+   * Reading ahead only serves to find free keys. Records that wait needlessly outlive the young
+   * generation and the processor's cache, which doubles their cost.
+   */
+  #hasEnoughReady({ readyCount }: PartitionProgress): boolean {
+    const { concurrency, orderBy } = this.#options;
+    return orderBy === "key" && readyCount * this.#occupied.size >= READY_PER_HANDLER * concurrency;
   }
 
   /** Returns a partition whose fetched records cannot reach a free handler, and the reason. */
@@ -175,19 +184,11 @@ export class Agenda {
   ): void {
     // First: it may empty lanes, and drops those.
     const progress = this.#progressOf(state);
-    const lane = this.#laneOf(state, record);
-    const { generation } = state;
-    const task: RunTask = {
-      record,
-      list,
-      partitionState: state,
-      generation,
-      bytes,
-      lane,
-      attempts,
-      state: "waiting",
-      startedAtMs: 0,
-    };
+    const lane = this.#lanes.of(state, record);
+    const task = new RunTask(state, state.generation, record, lane);
+    task.list = list;
+    task.bytes = bytes;
+    task.attempts = attempts;
     progress.tasks.push(task);
     progress.readTo = record.offset + 1;
     if (++progress.pendingRecords === 1) {
@@ -197,6 +198,7 @@ export class Agenda {
     lane.bytes += bytes;
     lane.tasks.push(task);
     if (lane.tasks.length === 1) {
+      lane.progress = progress;
       this.#readyLanes.add(lane);
     }
     if (lane.isSlow) {
@@ -207,15 +209,9 @@ export class Agenda {
   /** The next record of its partition was processed before, by another member of the group. */
   skip(state: PartitionState, record: ConsumerRecord): void {
     const progress = this.#progressOf(state);
-    const { generation } = state;
-    const rest = {
-      list: undefined,
-      bytes: 0,
-      lane: newLane(undefined),
-      attempts: 0,
-      startedAtMs: 0,
-    };
-    progress.tasks.push({ record, partitionState: state, generation, state: "done", ...rest });
+    const task = new RunTask(state, state.generation, record, new TaskLane());
+    task.state = "done";
+    progress.tasks.push(task);
     progress.readTo = record.offset + 1;
     this.#advance(state, progress);
   }
@@ -248,6 +244,25 @@ export class Agenda {
       task.state = "running";
     }
     return task;
+  }
+
+  /** Whether the running task is its partition's only one, and has had no trouble. */
+  mayMoveOn({ failure, generation, lane, partitionState }: RunTask): boolean {
+    const isAlone = lane.tasks.length === 1 && !lane.isSlow && this.#careful.size === 0;
+    return isAlone && failure === undefined && generation === partitionState.generation;
+  }
+
+  /** The task's record is done, and its handler begins `record`. Ask `mayMoveOn` first. */
+  moveOn(task: RunTask, record: ConsumerRecord): void {
+    const progress = this.#progressOf(task.partitionState);
+    const bytes = ConsumerRecord.contentBytesOf(record);
+    progress.pendingBytes += bytes - task.bytes;
+    progress.readTo = record.offset + 1;
+    task.lane.bytes = bytes;
+    task.bytes = bytes;
+    task.record = record;
+    task.attempts = 0;
+    task.partitionState.processed(record.offset);
   }
 
   /** The record that `next` gave is done. */
@@ -291,19 +306,18 @@ export class Agenda {
       return;
     }
     const parts = lists.map((list, index): RunTask => {
+      // A listener of the failure may have called `seek`, which makes the parts obsolete too.
+      const part = new RunTask(
+        task.partitionState,
+        task.generation,
+        list[0] as ConsumerRecord,
+        lane,
+      );
+      part.list = list;
+      part.isHalf = isHalf;
       // The memory is free only with the last part.
-      const bytes = index === lists.length - 1 ? task.bytes : 0;
-      const record = list[0] as ConsumerRecord;
-      return {
-        ...task,
-        record,
-        list,
-        isHalf,
-        bytes,
-        attempts: 0,
-        failure: undefined,
-        state: "waiting",
-      };
+      part.bytes = index === lists.length - 1 ? task.bytes : 0;
+      return part;
     });
     replace(lane.tasks, task, parts);
     replace(progress.tasks, task, parts);
@@ -360,17 +374,6 @@ export class Agenda {
         yield state;
       }
     }
-  }
-
-  #laneOf(state: PartitionState, record: ConsumerRecord): TaskLane {
-    const text = this.#options.orderBy === "partition" ? undefined : record.keyText();
-    const key = text === undefined ? state : text === null ? record : `${state.key}/${text}`;
-    let lane = this.#lanes.get(key);
-    if (lane === undefined) {
-      lane = newLane(key);
-      this.#lanes.set(key, lane);
-    }
-    return lane;
   }
 
   /** The first of these that may run. */
@@ -530,7 +533,7 @@ export class Agenda {
 
   #dropIfEmpty(lane: TaskLane): void {
     if (lane.tasks.length === 0) {
-      this.#lanes.delete(lane.key);
+      this.#lanes.delete(lane);
       this.#readyLanes.delete(lane);
     }
   }

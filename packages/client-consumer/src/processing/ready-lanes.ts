@@ -26,7 +26,7 @@ export class ReadyLanes {
     if (!this.has(lane)) {
       this.#link(this.#last, lane);
       this.#last = lane;
-      this.#size += 1;
+      this.#count(lane, 1);
     }
   }
 
@@ -35,7 +35,14 @@ export class ReadyLanes {
       this.#link(lane.previousReady, lane.nextReady);
       lane.previousReady = undefined;
       lane.nextReady = undefined;
-      this.#size -= 1;
+      this.#count(lane, -1);
+    }
+  }
+
+  #count({ progress }: TaskLane, change: 1 | -1): void {
+    this.#size += change;
+    if (progress !== undefined) {
+      progress.readyCount += change;
     }
   }
 

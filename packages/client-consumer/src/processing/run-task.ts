@@ -4,29 +4,44 @@ import type { Offset } from "@millrace/protocol";
 import type { ConsumerRecord } from "../consumer-record.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 
-/** A record taken in, or a list of `runBatches`. */
-export interface RunTask {
-  /** A list's first record. */
+/**
+ * A record taken in, or a list of `runBatches`. As a literal, V8 would allocate it in the old
+ * generation, where it keeps its record and the whole response until a full collection (ADR 23).
+ */
+export class RunTask {
+  /** A list's first record. A task that moves on gets the next record of its batch. */
   record: ConsumerRecord;
   /** Undefined in a `run`. A list loses the records that expire. */
-  list: readonly ConsumerRecord[] | undefined;
+  list: readonly ConsumerRecord[] | undefined = undefined;
   /** The list is a half of one that has failed finally. */
-  readonly isHalf?: boolean;
+  isHalf = false;
   readonly partitionState: PartitionState;
   readonly generation: number;
-  readonly bytes: number;
+  bytes = 0;
   readonly lane: TaskLane;
   /** How often it was tried without success. */
-  attempts: number;
+  attempts = 0;
   /** The first and the last attempt that this run has counted, by the monotonic clock. */
-  failure?:
+  failure:
     | { readonly firstMs: number; readonly lastMs: number; readonly isList: boolean }
-    | undefined;
-  state: "waiting" | "running" | "resting" | "setAside" | "done";
+    | undefined = undefined;
+  state: "waiting" | "running" | "resting" | "setAside" | "done" = "waiting";
   /** Its output waits for a commit, which therefore reports the record as done. */
-  isCommitting?: boolean;
+  isCommitting = false;
   /** When its handler was called, by the monotonic clock. */
-  startedAtMs: number;
+  startedAtMs = 0;
+
+  constructor(
+    partitionState: PartitionState,
+    generation: number,
+    record: ConsumerRecord,
+    lane: TaskLane,
+  ) {
+    this.record = record;
+    this.partitionState = partitionState;
+    this.generation = generation;
+    this.lane = lane;
+  }
 }
 
 export const isList = ({ list }: RunTask): boolean => (list?.length ?? 1) > 1;
@@ -37,17 +52,19 @@ export function countAttempt(task: RunTask, nowMs: number): void {
   task.failure = { firstMs: task.failure?.firstMs ?? nowMs, lastMs: nowMs, isList: isList(task) };
 }
 
-export interface TaskLane {
-  readonly key: unknown;
-  readonly tasks: RunTask[];
-  bytes: number;
+/** Tasks that run one after the other. */
+export class TaskLane {
+  readonly tasks: RunTask[] = [];
+  bytes = 0;
   /** By the monotonic clock; undefined: it does not rest. */
-  restsUntilMs: number | undefined;
+  restsUntilMs: number | undefined = undefined;
   /** One of its records had to be tried again, and it was not empty since. */
-  isSlow: boolean;
+  isSlow = false;
   /** Its neighbours in `ReadyLanes`. */
-  previousReady: TaskLane | undefined;
-  nextReady: TaskLane | undefined;
+  previousReady: TaskLane | undefined = undefined;
+  nextReady: TaskLane | undefined = undefined;
+  /** The progress of its first task, which counts the lane while the lane is ready. */
+  progress: PartitionProgress | undefined = undefined;
 }
 
 /** The unfinished records of one partition. */
@@ -65,19 +82,11 @@ export interface PartitionProgress {
   slowRecords: number;
   slowBytes: number;
   runningCount: number;
+  /** The lanes whose first record may start. */
+  readyCount: number;
   /** Records below are under suspicion. See `Agenda.beCareful`. */
   carefulTo: Offset;
 }
-
-export const newLane = (key: unknown): TaskLane => ({
-  key,
-  tasks: [],
-  bytes: 0,
-  restsUntilMs: undefined,
-  isSlow: false,
-  previousReady: undefined,
-  nextReady: undefined,
-});
 
 export const newProgress = (generation: number): PartitionProgress => ({
   tasks: [],
@@ -89,5 +98,6 @@ export const newProgress = (generation: number): PartitionProgress => ({
   slowRecords: 0,
   slowBytes: 0,
   runningCount: 0,
+  readyCount: 0,
   carefulTo: 0,
 });

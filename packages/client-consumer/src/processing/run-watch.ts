@@ -50,6 +50,11 @@ export class RunWatch {
     return this.#begun.get(state)?.begunTo;
   }
 
+  /** Whether `next` may still have to commit for a record of the partition. */
+  isWatched(state: PartitionState): boolean {
+    return Number.isFinite(this.begunTo(state));
+  }
+
   /** Call it before the first record of a partition is taken in. */
   async begin(state: PartitionState, signal: AbortSignalLike): Promise<void> {
     const { isCounting, journal, agenda } = this.#options;

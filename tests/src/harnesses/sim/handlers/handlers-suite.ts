@@ -11,7 +11,7 @@ import { withRequestBug } from "../request-bugs.js";
 import { Site } from "../site.js";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";
 import { drawPlan, habits, INPUT, OUTPUT, PARTITIONS, type Plan, pick } from "./plan.js";
-import { STALE_PROGRESS } from "./planted-bugs.js";
+import { MOVES_TOO_FAR, moveTooFar, STALE_PROGRESS } from "./planted-bugs.js";
 import { type Order, orders, Replica, type Service } from "./replica.js";
 import {
   drawServicePlan,
@@ -78,19 +78,18 @@ class Scenario {
     const { reader, records } = this.#service.plan;
     const producer = this.#sender.producer();
     const jobIds: string[] = [];
+    const sends: Promise<unknown>[] = [];
     for (const { bytes, id, partition } of records) {
       const order: Order = { id, padding: "x".repeat(bytes) };
       if (reader === "jobs") {
         jobIds.push((await this.#sender.queue(orders).add(order)).jobId);
       } else {
-        await producer.send({
-          topic: INPUT,
-          partition,
-          key: `${id}`,
-          value: JSON.stringify(order),
-        });
+        const value = JSON.stringify(order);
+        sends.push(producer.send({ topic: INPUT, partition, key: `${id}`, value }));
+        await (reader === "backlog" ? undefined : sends.pop());
       }
     }
+    await Promise.all(sends);
     return jobIds;
   }
 
@@ -229,9 +228,11 @@ async function runSeed({ bug, log, seed }: SeedOptions): Promise<SeedResult> {
   // A dead letter holds its error's stack, and V8 may omit the "new" of a frame once its code is hot.
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = 0;
+  const removeBug = bug === MOVES_TOO_FAR ? moveTooFar() : undefined;
   await simulation
     .run(async () => drawn.play(await Site.start(simulation, "eu", { nodes: drawn.nodes })))
     .catch((error: unknown) => ledger.report("the run did not end", String(error)));
+  removeBug?.();
   Error.stackTraceLimit = stackTraceLimit;
   const problems = Array.from(ledger.problems, ([kind, example]) => `${kind} (${example})`);
   return {
@@ -262,6 +263,6 @@ const suite = withRequestBug("commits-a-running-record", {
 
 export const handlersSuite: Suite = {
   ...suite,
-  bugs: [...suite.bugs, STALE_PROGRESS],
+  bugs: [...suite.bugs, STALE_PROGRESS, MOVES_TOO_FAR],
   plantedSeedsMax: 40,
 };

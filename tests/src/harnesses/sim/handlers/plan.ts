@@ -10,9 +10,19 @@ export const HANDLER_TIMEOUT_MS = 12_000;
 export const COMPUTE_MS_MAX = 2_000;
 
 const RECORD_COUNT = 60;
+const BACKLOG_COUNT = 240;
 const LARGE_BYTES = 400_000;
 
-const readers = ["group", "transactional", "queue", "jobs", "group loop", "queue loop"] as const;
+/** A "backlog" is a group with whole batches, most of whose records take no time. A task then moves on. */
+const readers = [
+  "group",
+  "transactional",
+  "queue",
+  "jobs",
+  "group loop",
+  "queue loop",
+  "backlog",
+] as const;
 export const habits = [
   "returns on its signal",
   "throws on its signal",
@@ -22,6 +32,7 @@ export const habits = [
   "hangs",
   "seeks",
   "closes its client",
+  "returns at once",
 ] as const;
 
 export type Reader = (typeof readers)[number];
@@ -54,7 +65,7 @@ export const isLoop = (reader: Reader): boolean => reader.endsWith("loop");
 
 function fits(habit: Habit, reader: Reader): boolean {
   if (habit === "seeks") {
-    return reader === "group" || reader === "group loop";
+    return reader === "group" || reader === "group loop" || reader === "backlog";
   }
   // A loop has no signal, no retries and no time limit.
   const needsRun = habit.endsWith("on its signal") || habit === "fails once" || habit === "hangs";
@@ -65,8 +76,12 @@ export function drawPlan(seed: number, random: Random): Plan {
   const reader = readers[seed % readers.length] as Reader;
   const mix = habits.filter((habit) => fits(habit, reader) && random.float() < 0.6);
   const hasSlowLines = random.float() < 0.25;
+  const isBacklog = reader === "backlog";
   const isDrastic = (habit: Habit): boolean => habit === "seeks" || habit === "closes its client";
   const drawRecord = (id: number): PlannedRecord => {
+    if (isBacklog && random.float() < 0.75) {
+      return { id, partition: id % PARTITIONS, habit: "returns at once", durationMs: 0, bytes: 10 };
+    }
     const drawn = mix.length === 0 ? "ignores its signal" : pick(random, mix);
     const habit = isDrastic(drawn) && random.float() < 0.7 ? "blocks the loop" : drawn;
     const isShort = habit === "blocks the loop" || isLoop(reader);
@@ -82,9 +97,11 @@ export function drawPlan(seed: number, random: Random): Plan {
     reader,
     nodes: pick(random, [1, 1, 1, 3]),
     concurrency: pick(random, [1, 4, 20]),
-    orderBy: pick(random, ["key", "key", "partition"]),
+    orderBy: isBacklog ? "partition" : pick(random, ["key", "key", "partition"]),
     hasFaults: random.float() < 0.5,
     hasSlowLines,
-    records: Array.from({ length: RECORD_COUNT }, (_, id) => drawRecord(id)),
+    records: Array.from({ length: isBacklog ? BACKLOG_COUNT : RECORD_COUNT }, (_, id) =>
+      drawRecord(id),
+    ),
   };
 }

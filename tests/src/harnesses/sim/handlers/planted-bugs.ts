@@ -1,9 +1,18 @@
-// The bug of the suite "handlers" that is planted in a consumer.
+// The bugs of the suite "handlers" that are planted in a consumer.
 
-import { LoopConsumer } from "@millrace/client-consumer";
+import { Agenda, LoopConsumer } from "@millrace/client-consumer";
 import type { Consumer } from "millrace";
+import { type Bug, wrapping } from "../positions/planted-bugs.js";
 
 export const STALE_PROGRESS = "commits-stale-progress";
+export const MOVES_TOO_FAR = "moves-past-a-running-record";
+
+/** A task that moves on counts its next record as processed before the handler has it. */
+export const moveTooFar: Bug = wrapping(Agenda.prototype, "moveOn", (args, call) => {
+  const [task, record] = args as Parameters<Agenda["moveOn"]>;
+  call(args);
+  task.partitionState.processed(record.offset + 1);
+});
 
 /**
  * The consumer's run leaves a copy of its progress when it ends. The last commit takes that copy,

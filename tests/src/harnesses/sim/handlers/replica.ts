@@ -105,7 +105,7 @@ export class Replica {
     if (reader === "group loop") {
       return await this.#loop(member);
     }
-    if (reader === "group") {
+    if (reader === "group" || reader === "backlog") {
       return await member.run(
         (record, context) => this.#handle(record.json() as Order, context),
         options,
@@ -185,6 +185,9 @@ export class Replica {
     { durationMs, habit, id }: PlannedRecord,
     context: RecordContext | undefined,
   ): Promise<boolean> {
+    if (habit === "returns at once") {
+      return true;
+    }
     if (habit === "blocks the loop") {
       this.#compute(durationMs);
       return true;
