@@ -3,7 +3,7 @@
 // The quick check before a commit. It lints the files that differ from COMMIT, checks the types and
 // the layout, and runs those tests of `npm test` that the change can affect. By default, COMMIT is
 // the one at which the branch left main. It then runs the system tests that test-owners.json has for
-// the changed files, and names the steps of the full run that they call for.
+// the changed files, and names the steps beyond the gate that they call for.
 //
 // turbo's graph selects the changed packages, and all that import them. turbo also gives each
 // package a hash of its own files and of all that it imports. The tests of a package are not
@@ -89,6 +89,8 @@ async function step(name, programs) {
 function linters(files) {
   const sources = files.filter((path) => /\.([cm]?[jt]s|tsx)$/.test(path));
   const biome = [programOf("@biomejs/biome", "bin/biome"), "check", "--no-errors-on-unmatched"];
+  // These rules read the whole project, which takes ten seconds for one file. The gate runs them.
+  biome.push("--skip=project");
   const oxlint = [
     programOf("oxlint", "bin/oxlint"),
     "--type-aware",

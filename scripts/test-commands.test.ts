@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { globSync } from "tinyglobby";
 import { expect, it } from "vitest";
-import { fullSteps, gateSteps } from "./ci/steps.js";
+import { allSteps, gateSteps } from "./ci/steps.js";
 import { checksFor, owners, testsOfPackage } from "./test-owners.js";
 
 const root = join(import.meta.dirname, "..");
@@ -66,7 +66,7 @@ it("names only sources and tests that exist", () => {
 
 it("has a change that calls for each step outside the gate", () => {
   const { steps } = checksFor(owners.flatMap((row) => row.sources));
-  const outside = fullSteps.filter((step) => !gateSteps.includes(step));
+  const outside = allSteps.filter((step) => !gateSteps.includes(step));
   expect(new Set(steps)).toEqual(new Set(outside.map(({ name }) => name)));
 });
 

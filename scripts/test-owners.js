@@ -2,7 +2,7 @@
 // Sources and tests are prefixes of paths. A step's name may end in `*`.
 
 import { readFileSync } from "node:fs";
-import { fullSteps } from "./ci/steps.js";
+import { allSteps } from "./ci/steps.js";
 
 /** @type {readonly { sources: string[], tests: string[], steps: string[] }[]} */
 export const owners = JSON.parse(
@@ -18,7 +18,7 @@ const distinct = (texts) => [...new Set(texts)];
 /** @param {string} pattern @returns {string[]} */
 const stepsNamed = (pattern) =>
   pattern.endsWith("*")
-    ? fullSteps.map(({ name }) => name).filter((name) => name.startsWith(pattern.slice(0, -1)))
+    ? allSteps.map(({ name }) => name).filter((name) => name.startsWith(pattern.slice(0, -1)))
     : [pattern];
 
 /** @param {string} folder such as `packages/storage/` @returns {string[]} filters for vitest */

@@ -6,10 +6,11 @@ on:
   pull_request:
   schedule:
     - cron: "17 3 * * *"
+    - cron: "17 6 * * 0" # the weekly run
   workflow_call:
     inputs:
       full:
-        description: Runs every step, and not only the gate.
+        description: Runs all that a release needs, and not only the gate.
         type: boolean
         default: false
 
@@ -19,7 +20,13 @@ permissions:
 jobs:
   ci:
     runs-on: ubuntu-latest
-    timeout-minutes: ${{ (github.event_name == 'schedule' || inputs.full) && 300 || 60 }}
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: ${{ fromJSON((github.event_name == 'schedule' || inputs.full) && '[1, 2, 3, 4, 5, 6]' || '[1]') }}
+    env:
+      RUN: ${{ inputs.full && '--full' || github.event.schedule == '17 6 * * 0' && '--weekly' || github.event_name == 'schedule' && '--nightly' || '' }}
     # The script installs its other tools from Debian's packages, as root.
     container:
       image: node:26-bookworm
@@ -41,10 +48,10 @@ jobs:
       - run: echo "$MAMBA_ROOT_PREFIX/envs/tools/bin" >> "$GITHUB_PATH"
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: npm install --global npm@11.21.3
-      - run: .ci/run ${{ (github.event_name == 'schedule' || inputs.full) && '--full' || '' }}
+      - run: .ci/run $RUN --shard ${{ matrix.shard }}/${{ strategy.job-total }}
 
   search:
-    if: github.event_name == 'schedule'
+    if: github.event.schedule == '17 3 * * *'
     runs-on: ubuntu-latest
     timeout-minutes: 80
     steps:

@@ -3,17 +3,20 @@
 import { parseArgs } from "node:util";
 import { Results, treeHash } from "./results.js";
 import { runSteps } from "./runner.js";
-import { fullSteps, gateSteps, setup } from "./steps.js";
+import { allSteps, runs, setup, shardOf } from "./steps.js";
 import { printSummary } from "./summary.js";
 
-const USAGE = `usage: .ci/run [--full] [--resume] [STEP...]
+const USAGE = `usage: .ci/run [--nightly | --full | --weekly] [--shard I/N] [--resume] [STEP...]
 
 Without arguments it runs the gate, which every commit on main must pass.
 
-  --full     runs every step, as a release needs; --nightly is an alias
-  --resume   skips the steps that have passed with the same files
-  --list     prints the steps and their commands
-  STEP...    runs only these steps, of the gate or the full run`;
+  --nightly     adds the long tests, new seeds of each simulation, and the fault runs
+  --full        also adds the other platforms and installs, as a release needs
+  --weekly      tests the simulations themselves, with planted bugs
+  --shard I/N   runs only part I of N
+  --resume      skips the steps that have passed with the same files
+  --list        prints the steps, each with its first run and its command
+  STEP...       runs only these steps`;
 
 /** @param {string} message @returns {never} */
 function refuse(message) {
@@ -22,29 +25,38 @@ function refuse(message) {
 }
 
 function readArguments() {
-  const flags = ["full", "nightly", "resume", "list", "help"];
+  const flags = ["full", "nightly", "weekly", "resume", "list", "help"];
   const options = Object.fromEntries(flags.map((name) => [name, { type: "boolean" }]));
   try {
-    return parseArgs({ options, allowPositionals: true });
+    return parseArgs({
+      options: { ...options, shard: { type: "string" } },
+      allowPositionals: true,
+    });
   } catch (error) {
     return refuse(error.message);
   }
 }
 
 const { positionals: names, values } = readArguments();
-const unknown = names.find((name) => !fullSteps.some((step) => step.name === name));
+const unknown = names.find((name) => !allSteps.some((step) => step.name === name));
 if (values.help) {
   console.log(USAGE);
 } else if (values.list) {
-  for (const step of fullSteps) {
-    const tier = gateSteps.includes(step) ? "gate" : "full";
-    console.log(`${step.name.padEnd(28)}${tier}  ${step.command}`);
+  for (const step of allSteps) {
+    const run = Object.keys(runs).find((name) => runs[name].includes(step));
+    console.log(`${step.name.padEnd(28)}${run.padEnd(9)}${step.command}`);
   }
 } else if (unknown !== undefined) {
   refuse(`There is no step "${unknown}". .ci/run --list prints them.`);
 } else {
-  const all = values.full || values.nightly ? fullSteps : gateSteps;
-  const steps = names.length > 0 ? fullSteps.filter(({ name }) => names.includes(name)) : all;
+  const chosen = Object.keys(runs).filter((run) => values[run]);
+  const isChosen = (step) =>
+    names.length > 0
+      ? names.includes(step.name)
+      : (chosen.length > 0 ? chosen : ["gate"]).some((run) => runs[run].includes(step));
+  const steps =
+    shardOf(allSteps.filter(isChosen), values.shard ?? "1/1") ??
+    refuse(`--shard takes a part and the number of parts, such as 2/6, not "${values.shard}".`);
   const results = new Results(".turbo/ci", treeHash());
   Object.assign(process.env, { CI: "true", NO_COLOR: "1", NO_UPDATE_NOTIFIER: "1" });
   await runSteps([setup], results);

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { Results } from "./results.js";
 import { runSteps } from "./runner.js";
-import { fullSteps } from "./steps.js";
+import { allSteps, runs, shardOf } from "./steps.js";
 import { printSummary } from "./summary.js";
 import { tools } from "./tools.js";
 
@@ -44,8 +44,15 @@ it.skipIf(process.platform === "win32")("starts no step beside one that runs alo
 });
 
 it("gives each step its own name, and only tools that it can install", () => {
-  expect(new Set(fullSteps.map(({ name }) => name)).size).toBe(fullSteps.length);
-  expect(new Set(fullSteps.flatMap((step) => step.tools ?? []))).toEqual(
+  expect(new Set(allSteps.map(({ name }) => name)).size).toBe(allSteps.length);
+  expect(new Set(allSteps.flatMap((step) => step.tools ?? []))).toEqual(
     new Set(Object.keys(tools)),
   );
+});
+
+it("gives each step to one shard", () => {
+  const shards = [1, 2, 3].map((number) => shardOf(runs.nightly, `${number}/3`));
+  expect(new Set(shards.flat())).toEqual(new Set(runs.nightly));
+  expect(shards.flat()).toHaveLength(runs.nightly.length);
+  expect(["0/3", "4/3", "2"].filter((shard) => shardOf(runs.nightly, shard))).toEqual([]);
 });

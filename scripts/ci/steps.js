@@ -1,4 +1,4 @@
-// The steps of the gate and of the full run. A new check goes into the full run, and into the rows of
+// The steps of each run. A new check goes into the nightly run, and into the rows of
 // ../test-owners.json whose sources call for it. It joins the gate only in place of as much other work.
 
 /**
@@ -25,7 +25,7 @@ const vitest = (name, command, ...tools) => ({
   runsAlone: true,
 });
 
-/** The number of fixed seeds that the full run plays of each simulation. */
+/** The number of seeds in which the weekly run looks for the faults that a simulation claims to inject. */
 export const seedCounts = {
   everything: 4,
   "everything-short": 4,
@@ -80,10 +80,19 @@ export const gateSteps = [
   verify("power-cut", "crash --rounds 10 --power-cut", "gcc"),
 ];
 
-/** @type {readonly Step[]} */
-export const fullSteps = [
-  ...gateSteps,
+const suites = Object.keys(seedCounts);
+const sim = "npm run --silent verify -- sim";
+
+/** The steps that have found the most faults come first. @type {readonly Step[]} */
+const nightlySteps = [
   vitest("test-long", "npm run test:long", "gcc", "redis"),
+  { ...verify("limits", "limits --percents 1,10"), runsAlone: true },
+  npm("mixed-releases", "test:mixed"),
+  verify("year", "year"),
+  ...suites.map((suite) => ({
+    name: `sim-${suite}`,
+    command: `${sim} --suite ${suite} --kept && ${sim} --suite ${suite} --minutes 0.5`,
+  })),
   { ...verify("old-cluster", "failover --scenario old-cluster"), runsAlone: true },
   npm("chart", "chart -- --check", "helm"),
   npm("packages", "check:packages"),
@@ -91,9 +100,32 @@ export const fullSteps = [
   npm("docs-run", "docs:run", "helm", "python"),
   npm("site", "docs -- --check", "chromium"),
   verify("browser", "browser", "chromium"),
+  verify("kafka-clients", "kafka-clients --only java@3.4.1,kafka-go", "maven", "go"),
+  verify("fuzz", "fuzz"),
+  verify("kill-compacted", "crash --rounds 5 --compacted"),
+  verify("power-cut-compacted", "crash --rounds 5 --compacted --power-cut", "gcc"),
+  verify("exactly-once", "exactly-once --rounds 5", "gcc"),
+  verify("streams-kill", "streams-kill --rounds 5"),
+  verify("streams-restore", "streams-disaster --way restore --rounds 1 --flights 20000"),
+  verify("streams-promote", "streams-disaster --way promote --rounds 1 --flights 20000"),
+  verify("outbox", "outbox", "postgresql", "pgbouncer"),
+  verify("chaos", "chaos --minutes 0.5 --seed 2704", "iproute", "gcc"),
+  verify("linearizable", "linearizable --rounds 1", "go", "iproute", "gcc"),
+  verify("deploys", "deploys"),
+  verify("churn", "churn --seconds 15 --workers 5 --partitions 20 --rate 200"),
+  verify("pauses", "pauses --seconds 15", "iproute", "gcc"),
+  verify("fitness", "fitness --minutes 1", "gcc"),
+  verify("disks", "disks"),
+  verify("alerts", "alerts", "prometheus"),
+  verify("memory", "memory"),
+  npm("previous-behaviour", "test:behaviour"),
+  npm("previous-manual", "docs:run -- --previous", "helm", "python"),
+];
+
+/** Little of the code decides these, so they run when it changes, and for a release. @type {readonly Step[]} */
+const platformSteps = [
   verify("other-browsers", "browser --others", "firefox", "geckodriver", "webkit", "xvfb"),
   verify("proxies", "browser --proxies", "caddy", "chromium", "curl", "nginx"),
-  verify("kafka-clients", "kafka-clients --only java@3.4.1,kafka-go", "maven", "go"),
   verify("oldest-node", "runtime node releases/programs.test.ts"),
   verify("deno", "runtime deno apps/sdk/"),
   verify("bun", "runtime bun apps/sdk/"),
@@ -105,33 +137,37 @@ export const fullSteps = [
     "chromium",
     "seaweedfs",
   ),
-  verify("fuzz", "fuzz"),
-  verify("kill-compacted", "crash --rounds 5 --compacted"),
-  verify("power-cut-compacted", "crash --rounds 5 --compacted --power-cut", "gcc"),
-  verify("exactly-once", "exactly-once --rounds 5", "gcc"),
-  verify("streams-kill", "streams-kill --rounds 5"),
-  verify("streams-restore", "streams-disaster --way restore --rounds 1 --flights 20000"),
-  verify("streams-promote", "streams-disaster --way promote --rounds 1 --flights 20000"),
-  verify("outbox", "outbox", "postgresql", "pgbouncer"),
-  verify("chaos", "chaos --minutes 0.5 --seed 2704", "iproute", "gcc"),
-  verify("linearizable", "linearizable --rounds 1", "go", "iproute", "gcc"),
   { ...verify("kubernetes", "kubernetes", "helm", "iproute"), runsAlone: true },
   verify("first-five-minutes", "first-five-minutes", "chromium"),
   verify("package-managers", "installs"),
-  verify("deploys", "deploys"),
-  verify("churn", "churn --seconds 15 --workers 5 --partitions 20 --rate 200"),
-  verify("pauses", "pauses --seconds 15", "iproute", "gcc"),
-  verify("fitness", "fitness --minutes 1", "gcc"),
-  verify("disks", "disks"),
-  verify("alerts", "alerts", "prometheus"),
-  verify("memory", "memory"),
-  { ...verify("limits", "limits --percents 1,10"), runsAlone: true },
-  verify("year", "year"),
-  npm("previous-behaviour", "test:behaviour"),
-  npm("mixed-releases", "test:mixed"),
-  npm("previous-manual", "docs:run -- --previous", "helm", "python"),
-  ...Object.entries(seedCounts).flatMap(([suite, count]) => [
-    verify(`sim-${suite}`, `sim --suite ${suite} --seeds ${count} --from 101`),
-    verify(`planted-${suite}`, `sim --suite ${suite} --planted`),
-  ]),
 ];
+
+/** These test the simulations, and not the product. @type {readonly Step[]} */
+const weeklySteps = Object.entries(seedCounts).map(([suite, count]) => ({
+  name: `planted-${suite}`,
+  command: `${sim} --suite ${suite} --planted && ${sim} --suite ${suite} --seeds ${count} --from 101`,
+}));
+
+/** The steps of each run, by its option of .ci/run. @type {Record<string, readonly Step[]>} */
+export const runs = {
+  gate: gateSteps,
+  nightly: [...gateSteps, ...nightlySteps],
+  full: [...gateSteps, ...nightlySteps, ...platformSteps],
+  weekly: weeklySteps,
+};
+
+/** @type {readonly Step[]} */
+export const allSteps = [...runs.full, ...runs.weekly];
+
+/**
+ * Returns every nth step, so that machines can share a run.
+ * @param {readonly Step[]} steps
+ * @param {string} shard such as "2/6"
+ * @returns {Step[] | undefined} undefined for another text
+ */
+export function shardOf(steps, shard) {
+  const [, number, count] = (/^(\d+)\/(\d+)$/.exec(shard) ?? []).map(Number);
+  return number >= 1 && number <= count
+    ? steps.filter((_, index) => index % count === number - 1)
+    : undefined;
+}

@@ -3,6 +3,7 @@
 // Runs seeds of a suite and prints what they saw. A failure prints its seed and the command that replays it.
 
 import { commandLine, commandOptions, refuse } from "../../support/command/options.js";
+import { keptSeeds } from "./kept-seeds.js";
 import { Search } from "./search.js";
 import { inThisThread, onThreads, type RunSeed } from "./seed-runners.js";
 import type { SeedResult, Suite } from "./suite.js";
@@ -23,6 +24,7 @@ const values = commandOptions("sim", about, {
   minutes: { kind: "amount", help: "searches for this long, with seeds that it draws" },
   seeds: { kind: "count", default: 100, help: "how many runs, each with the next seed" },
   from: { kind: "whole", default: 1, help: "the first of these seeds" },
+  kept: { kind: "flag", help: "only the seeds that have once found a fault" },
   seed: { kind: "whole", help: "only this one" },
   trace: { kind: "flag", help: "with --seed: prints every event" },
   bug: { kind: "text", help: "with --seed: plants this bug" },
@@ -87,7 +89,7 @@ async function runSeeds(suite: Suite, first: number, count: number): Promise<num
 }
 
 async function runSearch(chosen: readonly Suite[], minutes: number): Promise<number> {
-  const other = process.argv.find((word) => /^--(bug|from|planted|seeds?|trace)\b/.test(word));
+  const other = process.argv.find((word) => /^--(bug|from|kept|planted|seeds?|trace)\b/.test(word));
   if (other !== undefined) {
     refuse(`--minutes draws its own seeds, so it does not go with ${other}`);
   }
@@ -125,6 +127,20 @@ async function runOne(suite: Suite, seed: number, bug: string | undefined): Prom
     printFailure(suite, result, bug);
   }
   return result.problem === undefined && isSame ? 0 : 1;
+}
+
+async function runKept(suite: Suite): Promise<number> {
+  const seeds = keptSeeds[suite.name] ?? [];
+  let failedCount = 0;
+  for (const seed of seeds) {
+    const result = await suite.run({ seed });
+    if (result.problem !== undefined) {
+      failedCount++;
+      printFailure(suite, result);
+    }
+  }
+  say(`${suite.name}: ${seeds.length} kept seeds, ${failedCount} failed`);
+  return failedCount === 0 ? 0 : 1;
 }
 
 /** Every planted bug must be caught; and the same seed without it must pass. */
@@ -176,6 +192,9 @@ async function main(suite: Suite): Promise<number> {
   }
   if (values.planted) {
     return await runPlanted(suite);
+  }
+  if (values.kept) {
+    return await runKept(suite);
   }
   if (values.seed !== undefined) {
     return await runOne(suite, values.seed, bug);
