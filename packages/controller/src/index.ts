@@ -124,7 +124,7 @@ export {
   NEWEST_KNOWN as METADATA_VERSION_MAX,
   olderBrokers,
 } from "./image/metadata-version.js";
-export { keyWord } from "./image/paused-keys.js";
+export { keyWord, PAUSED_TEXT_MAX, type PausedKeysChange } from "./image/paused-keys.js";
 export {
   type QueueSettingName,
   type QueueSettingValues,

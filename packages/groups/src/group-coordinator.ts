@@ -409,6 +409,12 @@ export class GroupCoordinator {
     );
   }
 
+  /** Whether the group exists, and is no queue. */
+  isOrdinary(groupId: string): boolean {
+    const group = this.#groups.state.groups.get(groupId);
+    return group !== undefined && !kindOf(group).isQueue;
+  }
+
   /** @internal Counts a queue's workers. */
   workersOf(groupId: string): { readonly count: number; readonly pausedCount: number } {
     const group = this.#groups.state.groups.get(groupId);

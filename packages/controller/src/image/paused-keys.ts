@@ -21,14 +21,16 @@ const keyOf = (word: string): Uint8Array =>
 
 export const parsePausedKeys = (text: string): Uint8Array[] => wordsOf(text).map(keyOf);
 
-export function arePausedKeys(text: string): boolean {
-  const isKey = (word: string): boolean => {
-    const key = keyOf(word);
-    return key.length > 0 && key.length <= CHOSEN_KEY_BYTES_MAX && keyWord(key) === word;
-  };
-  const words = wordsOf(text);
-  return text.length <= PAUSED_TEXT_MAX && words.length <= PAUSED_KEYS_MAX && words.every(isKey);
+function isKeyWord(word: string): boolean {
+  const key = keyOf(word);
+  return key.length > 0 && key.length <= CHOSEN_KEY_BYTES_MAX && keyWord(key) === word;
 }
+
+const fits = (text: string): boolean =>
+  text.length <= PAUSED_TEXT_MAX && wordsOf(text).length <= PAUSED_KEYS_MAX;
+
+export const arePausedKeys = (text: string): boolean =>
+  fits(text) && wordsOf(text).every(isKeyWord);
 
 /** Results of `keyWord`. */
 export interface PausedKeysChange {
@@ -36,7 +38,12 @@ export interface PausedKeysChange {
   readonly resume: readonly string[];
 }
 
-export function changePausedKeys(text: string, { pause, resume }: PausedKeysChange): string {
-  const resumed = new Set(resume);
-  return [...new Set([...wordsOf(text), ...pause])].filter((word) => !resumed.has(word)).join(",");
+/** Returns undefined for a wrong key, or beyond the limits. The stored keys are not checked again. */
+export function changePausedKeys(
+  text: string,
+  { pause, resume }: PausedKeysChange,
+): string | undefined {
+  const words = new Set([...wordsOf(text), ...pause]).difference(new Set(resume));
+  const changed = [...words].join(",");
+  return fits(changed) && pause.every(isKeyWord) ? changed : undefined;
 }

@@ -120,6 +120,26 @@ it(
   60_000,
 );
 
+it("stores concurrent pauses together, and refuses only those beyond the limit", () =>
+  onCluster({}, async ({ queues, site }) => {
+    const writes = async () => (await site.admin.quorum.describe()).endOffset;
+    const pause = (keys) => Promise.allSettled(keys.map((key) => queues.pause(GROUP, { key })));
+    const keys = range(1_020).map((index) => `tenant-${index}`);
+    const before = await writes();
+    await pause(keys.slice(0, 990));
+    expect((await writes()) - before).toBeLessThan(50);
+
+    const outcomes = await pause(keys.slice(990));
+    const refused = outcomes.flatMap(({ reason }) => reason?.code ?? []);
+    expect(refused).toEqual(times(20, "INVALID_CONFIG"));
+    const { pausedKeys } = await queues.settings(GROUP);
+    const accepted = keys.filter((_, index) => outcomes[index - 990]?.status !== "rejected");
+    expect(new Set(pausedKeys)).toEqual(new Set(accepted.map(bytes)));
+
+    await Promise.all(keys.map((key) => queues.resume(GROUP, { key })));
+    expect((await queues.settings(GROUP)).pausedKeys ?? []).toEqual([]);
+  }));
+
 it("keeps a key's order after the end of the only pause", () =>
   onCluster({}, async ({ crew, queues, simulation, site }) => {
     await queues.pause(GROUP, { key: "a" });

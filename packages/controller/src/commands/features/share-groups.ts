@@ -12,7 +12,6 @@ import {
   queueSettingOf,
 } from "../../image/group-config.js";
 import type { MetadataImage } from "../../image/metadata-image.js";
-import type { MetadataRecord } from "../../image/metadata-record.js";
 import {
   changePausedKeys,
   PAUSED_TEXT_MAX,
@@ -52,7 +51,7 @@ export function alterGroupConfig(
   }
   const before = groupConfig(image, groupId);
   const paused = pausedKeysEntry(before, pausedKeys);
-  if (paused.some(({ value }) => !queueSettings.pausedKeys.accepts(value))) {
+  if (paused === undefined) {
     const message = `queue ${groupId} can pause up to ${PAUSED_KEYS_MAX} keys that are not empty, with ${PAUSED_TEXT_MAX} characters together; resume some first`;
     return refusal("INVALID_CONFIG", message);
   }
@@ -62,16 +61,15 @@ export function alterGroupConfig(
   if (shortage !== undefined) {
     return refusal("POLICY_VIOLATION", shortage);
   }
-  const records: MetadataRecord[] = [];
-  for (const { key, value } of changes) {
+  for (const { key, value } of given) {
     const invalid = value === null ? undefined : entryProblem(key, value);
     if (invalid !== undefined) {
       return refusal("INVALID_CONFIG", invalid);
     }
-    if (value !== (before?.get(key) ?? null)) {
-      records.push(groupConfigs.of(groupId).record(key, value));
-    }
   }
+  const records = changes
+    .filter(({ key, value }) => value !== (before?.get(key) ?? null))
+    .map(({ key, value }) => groupConfigs.of(groupId).record(key, value));
   const problem = limitProblem(image, groupId, changes);
   return problem === undefined
     ? { ok: true, records: validateOnly ? [] : records, response: {} }
@@ -86,14 +84,17 @@ function entryProblem(key: string, value: string): string | undefined {
   return known.accepts(value) ? undefined : `${key}: expected ${known.expected}, not "${value}"`;
 }
 
-/** Returns the changed entry of the paused keys, if there is one. */
+/** Returns the changed entry of the paused keys, if there is one; undefined for a refused change. */
 function pausedKeysEntry(
   config: ReadonlyMap<string, string> | undefined,
   change: PausedKeysChange | undefined,
-): { key: string; value: string }[] {
+): { key: string; value: string }[] | undefined {
   const { key, off } = queueSettings.pausedKeys;
   const before = config?.get(key) ?? off;
   const value = change === undefined ? before : changePausedKeys(before, change);
+  if (value === undefined) {
+    return undefined;
+  }
   return value === before ? [] : [{ key, value }];
 }
 

@@ -43,7 +43,7 @@ const givenIn = ({
 
 /** Resolves when every broker that can be reached applies the group's current settings. */
 export async function whenApplied(
-  { controller, nodes }: QueueBroker,
+  { controller, nodes }: Pick<QueueBroker, "controller" | "nodes">,
   groupId: string,
 ): Promise<void> {
   const options = { channel: "control", timeoutMs: CONFIRM_TIMEOUT_MS } as const;
@@ -57,8 +57,7 @@ export async function whenApplied(
 
 /** @throws MillraceError `GROUP_ID_NOT_FOUND` for an ordinary group */
 export async function assertQueue(broker: QueueBroker, groupId: string): Promise<void> {
-  const groups = (await broker.groups.whenLoaded(groupId)).overview();
-  if ([...groups].some((group) => group.groupId === groupId && group.type !== "share")) {
+  if ((await broker.groups.whenLoaded(groupId)).isOrdinary(groupId)) {
     const message = `${groupId} is an ordinary group; only a queue has a pause and limits`;
     throw new MillraceError("GROUP_ID_NOT_FOUND", message);
   }
