@@ -8,7 +8,7 @@ import { isMillraceError, type MillraceError, queueActions } from "@millrace/pro
 import { type Clock, jobClock, type Timer } from "@millrace/runtime";
 import { type Call, type CallHost, Wait } from "./calls.js";
 import type { Outcome } from "./history.js";
-import { failure, Superseded } from "./run-log.js";
+import { failure, type RunReader, Superseded } from "./run-log.js";
 import type { JobWait } from "./step-types.js";
 import { thrownError } from "./values.js";
 
@@ -22,6 +22,7 @@ const OUTAGE_MS = 1_000;
 
 export interface DeliveryHost extends Pick<CallHost, "job" | "log" | "nowMs" | "place"> {
   readonly clock: Clock;
+  readRun(): Promise<RunReader>;
   /** Aborts the signals of the steps that still run. */
   abortSteps(): void;
   /** Has the children of the runs removed that this job has replaced. */
@@ -105,7 +106,7 @@ export class Delivery {
       this.#finish = resolve;
     });
     this.#do(async () => {
-      const { history } = await this.#host.log.read();
+      const { history } = this.#host.log.startFrom(await this.#host.readRun());
       if (history.hasGap) {
         throw failure(
           "STEPS_LOST",

@@ -74,6 +74,10 @@ export interface NamedCall {
   children?: Children;
 }
 
+/** Whether the record is one that a user would count: an outcome, a failed try, a notification or a child. */
+export const isEntry = ({ type }: NoteRecord | OwnRecord): boolean =>
+  type === "done" || type === "try" || type === "note" || type === "child";
+
 export class RunHistory {
   /** In the order of their first records. */
   readonly calls = new Map<string, NamedCall>();
@@ -86,7 +90,9 @@ export class RunHistory {
   /** A record of a worker is missing. */
   hasGap = false;
   patienceMs = 0;
-  recordCount = 0;
+  readonly records: Stored[] = [];
+  /** The records that count against the limit of a run. */
+  entryCount = 0;
   bytes = 0;
 
   get nextNumber(): number {
@@ -108,7 +114,8 @@ export class RunHistory {
   }
 
   add(record: Stored): void {
-    this.recordCount += 1;
+    this.records.push(record);
+    this.entryCount += Number(isEntry(record));
     this.bytes += record.value?.length ?? 0;
     if (record.type === "note") {
       const isEarly = !this.calls.has(record.name);

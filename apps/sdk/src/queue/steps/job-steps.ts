@@ -153,6 +153,7 @@ export function runWithSteps(
       }
       onAbort(signal, () => controller.abort(signal.reason));
     },
+    readRun: () => runs.follow(runId),
     abortSteps() {
       for (const controller of controllers) {
         controller.abort(failure("ABORTED", "the handler has returned without this step"));

@@ -16,6 +16,7 @@ import type { AbortSignalLike, Clock, Logger } from "@millrace/runtime";
 import type { KeyLog } from "../../keys/key-log.js";
 import type { TracedStep, Tracing } from "../../tracing.js";
 import type { NoteRecord } from "./history.js";
+import { RecentRuns } from "./recent-runs.js";
 import { type RunFacts, RunReader, recordOf, type StepRecord, type WithValue } from "./run-log.js";
 
 /** The calls of a client that steps need. */
@@ -35,6 +36,9 @@ export type JobAdmin = Pick<Admin, "queues">;
 export type JobToRemove = JobIdentifier | QueueJob;
 
 const WARNING_INTERVAL_MS = 60_000;
+
+/** All queues of a client share one bound. */
+const recentRuns = new WeakMap<ClusterClient, RecentRuns>();
 
 export interface WakeJob {
   readonly runId: string;
@@ -70,12 +74,20 @@ export class QueueRuns {
     return new RunReader(this.keyOf(runId)).read();
   }
 
+  /** Like `read`, for a run that is read again and again. The result must not be changed. */
+  follow(runId: string): Promise<RunReader> {
+    const { cluster } = this.#client;
+    const recent = recentRuns.get(cluster) ?? new RecentRuns();
+    recentRuns.set(cluster, recent);
+    return recent.read(runId, this.keyOf(runId));
+  }
+
   /** A name's first notification counts, and so does a child's first result. */
   note(
     runId: string,
     facts: RunFacts,
     note: WithValue<NoteRecord>,
-    limits: { readonly signal?: AbortSignalLike | undefined; readonly timeoutMs?: number } = {},
+    limits: { readonly signal?: AbortSignalLike | undefined; readonly timeoutMs?: number; readonly expect?: string } = {},
   ): Promise<unknown> {
     const appendId =
       note.type === "note"

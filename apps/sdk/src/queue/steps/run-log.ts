@@ -6,6 +6,7 @@ import { MillraceError, STEP_HEADER, STEP_VERSION } from "@millrace/protocol";
 import type { KeyLog } from "../../keys/key-log.js";
 import { hasCode } from "../error-codes.js";
 import {
+  isEntry,
   type NoteRecord,
   type Numbered,
   type OwnRecord,
@@ -14,8 +15,8 @@ import {
 } from "./history.js";
 
 export const VALUE_BYTES_MAX = 2 ** 20;
-const RUN_RECORDS_MAX = 10_000;
-const RUN_BYTES_MAX = 16 * 2 ** 20;
+export const RUN_ENTRIES_MAX = 10_000;
+export const RUN_BYTES_MAX = 16 * 2 ** 20;
 const APPEND_RECORDS_MAX = 200;
 
 export type WithValue<Record> = Record & { readonly value?: Uint8Array | null };
@@ -65,8 +66,9 @@ function storedIn(record: ConsumerRecord): Stored {
 
 export class RunReader {
   readonly history = new RunHistory();
+  /** The version of the key that the history has reached. */
+  version: string | undefined;
   protected readonly key: KeyLog;
-  protected version: string | undefined;
 
   constructor(key: KeyLog) {
     this.key = key;
@@ -98,6 +100,15 @@ export class RunLog extends RunReader {
   constructor(key: KeyLog, writer: Writer) {
     super(key);
     this.#writer = writer;
+  }
+
+  /** Begins with a copy of what another reader has read. */
+  startFrom({ history, version }: RunReader): this {
+    for (const record of history.records) {
+      this.history.add(record);
+    }
+    this.version = version;
+    return this;
   }
 
   /** Reads the new notes. @throws Superseded */
@@ -162,12 +173,12 @@ export class RunLog extends RunReader {
       }
     }
     if (
-      history.recordCount + records.length > RUN_RECORDS_MAX ||
+      history.entryCount + records.filter(isEntry).length > RUN_ENTRIES_MAX ||
       history.bytes + bytes > RUN_BYTES_MAX
     ) {
       throw failure(
         "INVALID_RECORD",
-        `a job can store ${RUN_RECORDS_MAX} steps and notes, with 16 MiB together; let a step return the address of large data, and give long loops to further jobs`,
+        `a job can store ${RUN_ENTRIES_MAX} steps and notes, with 16 MiB together; let a step return the address of large data, and give long loops to further jobs`,
       );
     }
     const send = async (): Promise<void> => {

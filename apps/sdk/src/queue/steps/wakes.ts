@@ -6,34 +6,18 @@
 import { type Admin, findJob, type JobQuery, mapBounded } from "@millrace/client-admin";
 import type { QueueRecord } from "@millrace/client-consumer";
 import { parseJobRecord } from "@millrace/protocol";
-import { Mutex } from "@millrace/runtime";
 import { isMissing } from "../error-codes.js";
 import { childIdPrefix, unfinishedOf } from "./children.js";
 import type { RunHistory } from "./history.js";
 import type { QueueRuns, WakeJob } from "./queue-runs.js";
-import { RunReader } from "./run-log.js";
 import { decodeValue } from "./values.js";
 
 const AGAIN_MS = { min: 50, max: 60_000 };
-/** Each child of a run causes a wake job, so the histories of the latest runs are kept, up to this size. */
-const CACHED_BYTES_MAX = 32 * 2 ** 20;
-const RECORD_BYTES = 256;
-
-const sizeOf = ({ bytes, recordCount }: RunHistory): number =>
-  bytes + (recordCount + 4) * RECORD_BYTES;
-
-interface Cached {
-  readonly reader: RunReader;
-  readonly turns: Mutex;
-  bytes: number;
-}
 
 export class WakeJobs {
   readonly #runs: QueueRuns;
   readonly #admin: Admin;
   readonly #query: JobQuery;
-  readonly #cache = new Map<string, Cached>();
-  #cachedBytes = 0;
 
   constructor(runs: QueueRuns, admin: Admin, query: JobQuery) {
     this.#runs = runs;
@@ -52,7 +36,6 @@ export class WakeJobs {
     const isDone =
       runId !== undefined &&
       (await this.#wake(runId).catch((error: unknown) => {
-        this.#forget(runId);
         this.#runs.warn("a job could not be woken, which is tried again", error);
         return false;
       }));
@@ -64,11 +47,10 @@ export class WakeJobs {
 
   /** Resolves to whether nothing is left to do. */
   async #wake(runId: string): Promise<boolean> {
-    const history = await this.#read(runId);
+    const { history } = await this.#runs.follow(runId);
     const record = history.last && parseJobRecord(this.#runs.queue, history.last.place);
     const { hasOpenChildren, needsWaking } = history;
     if (!record || !(needsWaking || hasOpenChildren)) {
-      this.#forget(runId);
       return true;
     }
     // By its id, the call would also start a delayed job with that id.
@@ -97,32 +79,6 @@ export class WakeJobs {
           : this.#admin.queues.remove(queue, job);
       }).catch((error: unknown) => (isMissing(error) ? [] : Promise.reject(error)));
     }
-  }
-
-  async #read(runId: string): Promise<RunHistory> {
-    const cached = this.#cache.get(runId) ?? {
-      reader: new RunReader(this.#runs.keyOf(runId)),
-      turns: new Mutex(),
-      bytes: 0,
-    };
-    this.#cache.set(runId, cached);
-    const { history } = await cached.turns.run(() => cached.reader.read());
-    this.#forget(runId);
-    cached.bytes = sizeOf(history);
-    this.#cache.set(runId, cached);
-    this.#cachedBytes += cached.bytes;
-    for (const oldest of this.#cache.keys()) {
-      if (this.#cachedBytes <= CACHED_BYTES_MAX) {
-        break;
-      }
-      this.#forget(oldest);
-    }
-    return history;
-  }
-
-  #forget(runId: string): void {
-    this.#cachedBytes -= this.#cache.get(runId)?.bytes ?? 0;
-    this.#cache.delete(runId);
   }
 }
 
