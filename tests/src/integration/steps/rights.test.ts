@@ -92,8 +92,9 @@ it("runs a job with children and a notification", () =>
     );
     await as(ofParents, parent);
     expect([failures, stages]).toEqual([[], ["children"]]);
-    await as([...toSee("books"), ...onSteps("write")], (it) =>
-      it.queue(books).notify("one", "go", "yes"),
+    await as(
+      [...toSee("books"), ...onSteps("write"), ...allow("topic", "books-steps", "read")],
+      (it) => it.queue(books).notify("one", "go", "yes"),
     );
     await as(ofParents, parent);
     expect(failures).toEqual([]);

@@ -382,6 +382,49 @@ describe("a notification", () => {
     expect([await result(), await queue.result(late.jobId, patient)]).toEqual(["yes", "timeout"]);
   });
 
+  it("is confirmed only for the first value of its name, also after the job's end", async () => {
+    const { jobId, queue, result, worker } = await start(approval, { id: "run-1" });
+    await drain();
+    await worker.close();
+    const send = (value) => queue.notify(jobId, "approval", value);
+    const answers = await Promise.all(["yes", "no"].map(send));
+    const [first, other] = answers[0] ? ["yes", "no"] : ["no", "yes"];
+    expect([answers.toSorted(), await send(first), await send(other)]).toEqual([
+      [false, true],
+      true,
+      false,
+    ]);
+    const refused = await cli("queues", "notify", "agents", "run-1", "approval", "7");
+    expect(refused.stderr).toContain("it has another value of this name");
+    void queue.work(approval);
+    expect([await result(), await send(first), await send(other)]).toEqual([first, true, false]);
+  });
+
+  it.each(["runs", "is down"])("is refused after its timeout, while a worker %s", async (how) => {
+    const { jobId, queue, worker } = await start((job, step) =>
+      step("plan")
+        .then(() => approval(job))
+        .then(() => job.sleep("grace", "30d")),
+    );
+    await drain();
+    await (how === "is down" && worker.close());
+    await broker.advance("8d");
+    await (how === "runs" && drain());
+    const names = ["approval", "plan", "later"];
+    const answers = await Promise.all(names.map((name) => queue.notify(jobId, name, "yes")));
+    expect(answers).toEqual([false, false, true]);
+  });
+
+  it("is refused if it would leave the job no room for its steps", async () => {
+    const { jobId, queue, result } = await start((job, step) =>
+      approval(job).then(() => step("pay", () => "x".repeat(500_000)).then(() => "paid")),
+    );
+    await drain();
+    const scans = range(18).map((at) => queue.notify(jobId, `scan-${at}`, "x".repeat(1e6)));
+    expect((await Promise.all(scans)).filter(Boolean)).toHaveLength(15);
+    expect([await queue.notify(jobId, "approval", "yes"), await result()]).toEqual([true, "paid"]);
+  });
+
   it("waits for the retry of a failed job", async () => {
     let isMended = false;
     const { jobId, queue, result } = await start(

@@ -9,7 +9,8 @@ import type { QueueParts } from "../queue-parts.js";
 import { type Definition, ensureQueue } from "../queue-setup.js";
 import { type ChildQueue, childJobsOf } from "./child-jobs.js";
 import type { StepOptions } from "./job-steps.js";
-import { notify, type StepsOfJob, stepsOfJob } from "./queue-steps.js";
+import { notify } from "./notifications.js";
+import { type StepsOfJob, stepsOfJob } from "./queue-steps.js";
 import { noteOf } from "./values.js";
 import { WakeJobs } from "./wakes.js";
 
@@ -65,8 +66,9 @@ export class DefinedSteps {
     this.#demand("notify");
     return async (options) => {
       const { status } = await findJob(parts.queryOf(options), { topic: definition.name, jobId });
-      const send = (): Promise<boolean> =>
-        notify(parts.runs, status, note, { ...options, keepMs: definition.keepMs });
+      const send = async (): Promise<boolean> =>
+        (await notify(parts.runs, status, note, { ...options, keepMs: definition.keepMs })) ===
+        undefined;
       // No worker may have started yet.
       return await send().catch((error: unknown) =>
         isMissing(error)

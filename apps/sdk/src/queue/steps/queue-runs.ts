@@ -87,14 +87,14 @@ export class QueueRuns {
     runId: string,
     facts: RunFacts,
     note: WithValue<NoteRecord>,
-    limits: { readonly signal?: AbortSignalLike | undefined; readonly timeoutMs?: number; readonly expect?: string } = {},
+    limits: {
+      readonly signal?: AbortSignalLike | undefined;
+      readonly timeoutMs?: number;
+      readonly expect?: string;
+    } = {},
   ): Promise<unknown> {
-    const appendId =
-      note.type === "note"
-        ? `note:${note.name}`
-        : note.error === undefined
-          ? `child:${note.index}:${note.name}`
-          : undefined;
+    const isResult = note.type === "child" && note.error === undefined;
+    const appendId = isResult ? `child:${note.index}:${note.name}` : undefined;
     return this.keyOf(runId).append(recordOf(note, facts), {
       expect: "any",
       appendId,

@@ -1,9 +1,8 @@
-// The parts of a queue's calls that concern steps: notifications, look-ups, and the notes of a child's worker.
+// The parts of a queue's calls that concern steps: look-ups, and the notes of a child's worker.
 
 import { type JobStatus, runOfJob } from "@millrace/client-admin";
 import { type ConsumerRecord, jobIdOf } from "@millrace/client-consumer";
 import { JOB_PARENT_HEADER } from "@millrace/protocol";
-import type { AbortSignalLike } from "@millrace/runtime";
 import { hasCode, isMissing } from "../error-codes.js";
 import { parseChildId } from "./children.js";
 import type { QueueRuns } from "./queue-runs.js";
@@ -36,30 +35,6 @@ export async function stepsOfJob(
     ...(status.state === "retrying" && history.waits.length > 0 && { waitingFor: history.waits }),
     ...(withSteps && { steps: stepListOf(runId, history) }),
   };
-}
-
-/** The note comes first, and its stored time counts, however late a worker takes the wake job. */
-export async function notify(
-  runs: QueueRuns,
-  status: JobStatus,
-  note: { readonly name: string; readonly value: Uint8Array | null },
-  {
-    keepMs,
-    signal,
-  }: { readonly keepMs?: number | undefined; readonly signal?: AbortSignalLike | undefined } = {},
-): Promise<boolean> {
-  const runId = runOfJob(status);
-  if (
-    runId === undefined ||
-    status.state === "done" ||
-    status.state === "removed" ||
-    status.state === "unknown"
-  ) {
-    return false;
-  }
-  await runs.note(runId, { jobId: status.jobId, keepMs }, { type: "note", ...note }, { signal });
-  await runs.wake(runId, signal);
-  return true;
 }
 
 /** Tells a child's parent how the child has ended; undefined for any other job. It can be repeated. */

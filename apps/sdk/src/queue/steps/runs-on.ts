@@ -6,14 +6,16 @@ import { Producer } from "@millrace/client-producer";
 import { MillraceError, stepsTopicOf, wakesQueueOf } from "@millrace/protocol";
 import { keyOn } from "../../keys/key-on.js";
 import { hasCode } from "../error-codes.js";
+import { notify } from "./notifications.js";
 import { type JobAdmin, type JobToRemove, QueueRuns } from "./queue-runs.js";
-import { notify, type StepsOfJob, stepsOfJob } from "./queue-steps.js";
+import { type StepsOfJob, stepsOfJob } from "./queue-steps.js";
 import { noteOf } from "./values.js";
 
 /** The calls take a job that `admin.queues.job` has returned. */
 export interface Runs {
   stepsOf(job: JobStatus): Promise<StepsOfJob>;
-  notify(job: JobStatus, name: string, value: unknown): Promise<boolean>;
+  /** Resolves to why the job cannot get the value, or to undefined if it can. */
+  notify(job: JobStatus, name: string, value: unknown): Promise<string | undefined>;
 }
 
 const onlyInWorkers = (): never => {

@@ -119,18 +119,15 @@ async function notifyJob(
       throw new CliError(
         `The queue ${escapeControls(queue)} has no steps that this user can see.`,
         {
-          hint: "It needs steps: true, and a worker that has started. A notifier writes to its topics of steps and wakes.",
+          hint: "It needs steps: true, and a worker that has started. A notifier reads its topic of steps, and writes to that and to its topic of wakes.",
         },
       );
     }
-    if (!(await runs.notify(job, name, value))) {
-      throw new CliError(`The job takes no notification, because its state is ${job.state}.`);
+    const refusal = await runs.notify(job, name, value);
+    if (refusal !== undefined) {
+      throw new CliError(`The job cannot get this notification, because ${refusal}.`);
     }
-    terminal.out(
-      options.json
-        ? jsonText({ queue, jobId, name })
-        : "Notified the job. Only the first notification of a name counts.",
-    );
+    terminal.out(options.json ? jsonText({ queue, jobId, name }) : "Notified the job.");
   });
 }
 

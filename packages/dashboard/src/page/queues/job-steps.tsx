@@ -110,12 +110,12 @@ function NotifyDialog(props: {
   const [text, setText] = useState("true");
   const submit = async (): Promise<void> => {
     const value = parseJson(text);
-    const isSent = await (await runsOn(cluster(), groupId))?.notify(job, wait, value);
-    notify(
-      isSent
-        ? `The job is notified of ${wait}. Only the first notification counts.`
-        : "The job had ended already.",
-    );
+    const runs = await runsOn(cluster(), groupId);
+    const refusal = runs ? await runs.notify(job, wait, value) : "its steps are gone";
+    if (refusal !== undefined) {
+      throw new Error(`The job cannot get this notification, because ${refusal}.`);
+    }
+    notify(`The job is notified of ${wait}.`);
     onClose();
   };
   return (

@@ -41,6 +41,16 @@ export const stepCases: Cases = {
     await scene.loses("The job waits at");
   },
 
+  async "a notification that the job cannot get says why"(scene) {
+    const books = await startBook(await scene.start());
+    await scene.open("queues/books/books?id=book");
+    await scene.press("Notify…");
+    await books.pause();
+    await books.notify("book", "approval", "first");
+    await scene.press("Notify");
+    await scene.sees("because it has another value of this name");
+  },
+
   async "removing a parent also removes its children"(scene) {
     const client = await scene.start();
     const pages = client.queue(defineQueue("pages", { result: json() }));
