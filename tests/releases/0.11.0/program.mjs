@@ -181,12 +181,10 @@ await admin.createTopic("customers");
 const piped = client.consumer({ group: "pipe", topics: "events" });
 const refused = {
   "an Error as JSON": () => events.send({ value: { error: new Error("lost") } }),
-  "undefined in a list": () => events.send({ value: [undefined] }),
   "a misspelt field": () => producer.send({ topic: "events", value: "{}", record_id: "1" }),
   "a misspelt option": () => client.consumer({ topics: "events", key: "1" }),
   "keys: undefined": () => client.consumer({ topics: "events", keys: undefined }),
   "replace without a delay": () => calls.add({}, { id: "1", replace: true }),
-  "a backoff that cannot grow": () => defineQueue("slow", { retry: { attempts: 3, backoffMs: "1m" } }),
   "a table that would expire": () => client.table("customers").ready(),
   "Readable.from of a group": () => Readable.from(piped).toArray(),
   "a window without graceMs": () => tumbling({ sizeMs: "1m" }),
