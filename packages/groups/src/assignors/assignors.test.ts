@@ -110,7 +110,7 @@ describe.each(["uniform", "range", "roundrobin"])("%s", (name) => {
 });
 
 describe("uniform", () => {
-  it("is as even as any assignment can be, and then moves as little as possible", async () => {
+  it("has the most even loads, then the fewest moves, and then the best spread of each topic", async () => {
     await fc.assert(
       fc.property(situations, (input) => {
         expect(costOfAssignment(input, assign("uniform", input))).toEqual(leastCost(input));
@@ -152,6 +152,47 @@ describe("uniform", () => {
       x: "a0 b0",
       y: "a1 b1",
     });
+  });
+
+  it("gives each of the members that join one by one a part of every topic", async () => {
+    const sizes = fc.record({
+      topicCount: fc.integer({ min: 2, max: 6 }),
+      memberCount: fc.integer({ min: 2, max: 6 }),
+    });
+    await fc.assert(
+      fc.property(sizes, ({ memberCount, topicCount }) => {
+        const ids = "abcdef".slice(0, topicCount);
+        const topics = [...ids].map((id) => topic(id, 60));
+        let assignment: Assignment = new Map();
+        for (let count = 1; count <= memberCount; count++) {
+          const members = Array.from({ length: count }, (_, index) => ({
+            ...member(`m${index}`, ids),
+            partitions: assignment.get(`m${index}`) ?? [],
+          }));
+          assignment = assign("uniform", { members, topics });
+          const shares = [...assignment.values()].flat().map(({ partitions }) => partitions.length);
+          expect(shares).toEqual(new Array(count * topicCount).fill(60 / count));
+        }
+      }),
+      { numRuns: 30 },
+    );
+  });
+
+  it("spreads the topics of a group that is too large for an exact search", () => {
+    const topics = Array.from({ length: 300 }, (_, index) => topic(`t${index}`, 200));
+    const topicIds = new Set(topics.map(({ topicId }) => topicId));
+    const membersAfter = (before: Assignment, length: number) =>
+      Array.from({ length }, (_, index) => ({
+        ...member(`m${index}`, ""),
+        topicIds,
+        partitions: before.get(`m${index}`) ?? [],
+      }));
+    const before = assign("uniform", { topics, members: membersAfter(new Map(), 199) });
+    const newcomer = assign("uniform", { topics, members: membersAfter(before, 200) }).get("m199");
+    expect(newcomer?.flatMap(({ partitions }) => partitions)).toHaveLength(300);
+    expect(Math.max(...(newcomer ?? []).map(({ partitions }) => partitions.length))).toBeLessThan(
+      3,
+    );
   });
 
   it("is what clients mean by sticky", () => {

@@ -5,6 +5,12 @@
 
 import { Exchanges, type Kind, type Shares } from "./exchanges.js";
 
+/**
+ * Shares looked at in all: some tenths of a second. Only hundreds of members that all want
+ * different topics need more. Their assignment is then nearly the best one.
+ */
+const SHARES_MAX = 5_000_000;
+
 export function* balance(
   memberCount: number,
   kinds: readonly Kind[],
@@ -25,7 +31,8 @@ export function* balance(
     spread(kind, shares[index] as number[], loads);
   }
   if (kinds.length > 1) {
-    return yield* new Exchanges(kinds, shares, loads).run();
+    const goal = { spreadsKinds: false, sharesMax: SHARES_MAX };
+    return yield* new Exchanges(kinds, shares, loads, goal).run();
   }
   return shares;
 }

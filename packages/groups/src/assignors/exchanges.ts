@@ -12,11 +12,12 @@ export interface Kind {
 /** By kind, and by position in its `members`: how many each gets. */
 export type Shares = readonly (readonly number[])[];
 
-/**
- * Shares looked at in all: some tenths of a second. Only hundreds of members that all want
- * different topics need more. Their assignment is then nearly the best one.
- */
-const SHARES_MAX = 5_000_000;
+export interface Goal {
+  /** Whether each kind's own evenness counts, after that of the loads and after the moves. */
+  readonly spreadsKinds: boolean;
+  /** The search ends when it has looked at this many shares. */
+  readonly sharesMax: number;
+}
 
 /** One member's share of one kind. */
 interface Share {
@@ -47,8 +48,13 @@ export class Exchanges {
   #steps: (Step | undefined)[] = [];
   #isImproved = false;
   #lookedAt = 0;
+  readonly #goal: Goal;
+  /** One move outweighs all that a cycle can gain in spreading the kinds. */
+  readonly #moveCost: number;
 
-  constructor(kinds: readonly Kind[], gets: Shares, loads: number[]) {
+  constructor(kinds: readonly Kind[], gets: Shares, loads: number[], goal: Goal) {
+    this.#goal = goal;
+    this.#moveCost = kinds.reduce((sum, { count }) => sum + 2 * count + 2, 1);
     this.#loads = loads;
     this.#hub = loads.length;
     this.#shares = kinds.map(({ members, had }, kind) =>
@@ -81,7 +87,7 @@ export class Exchanges {
     this.#steps = new Array<undefined>(nodeCount).fill(undefined);
     this.#isImproved = true;
     let cycle: Cycle | undefined;
-    while (cycle === undefined && this.#isImproved && this.#lookedAt < SHARES_MAX) {
+    while (cycle === undefined && this.#isImproved && this.#lookedAt < this.#goal.sharesMax) {
       this.#isImproved = false;
       this.#tryLoads();
       for (const [kind, shares] of this.#shares.entries()) {
@@ -95,7 +101,7 @@ export class Exchanges {
 
   #tryLoads(): void {
     // Balance comes first: one step of it outweighs every move that a cycle can save.
-    const weight = this.#shares.length + 1;
+    const weight = (this.#shares.length + 1) * this.#moveCost;
     for (const [member, load] of this.#loads.entries()) {
       this.#try(member, this.#hub, weight * (2 * load + 1), 1);
       if (load > 0) {
@@ -107,11 +113,16 @@ export class Exchanges {
   #tryShares(kind: number, shares: readonly Share[]): void {
     this.#lookedAt += shares.length;
     for (const share of shares) {
-      this.#try(kind, share.member, share.gets >= share.had ? 1 : 0, 1, share);
+      this.#try(kind, share.member, this.#costOf(share, share.gets + 1), 1, share);
       if (share.gets > 0) {
-        this.#try(share.member, kind, share.gets > share.had ? -1 : 0, -1, share);
+        this.#try(share.member, kind, -this.#costOf(share, share.gets), -1, share);
       }
     }
+  }
+
+  /** Returns the cost of a share's `nth` partition. */
+  #costOf({ had }: Share, nth: number): number {
+    return (nth > had ? this.#moveCost : 0) + (this.#goal.spreadsKinds ? 2 * nth - 1 : 0);
   }
 
   #try(from: number, to: number, cost: number, change: 1 | -1, share?: Share): void {

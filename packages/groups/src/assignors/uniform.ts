@@ -1,9 +1,11 @@
-// Kafka's "uniform": loads as even as the subscriptions allow, and then as few moves as possible.
+// Kafka's "uniform": loads as even as the subscriptions allow, then as few moves as possible, and
+// then each topic as evenly spread as possible, because topics differ in their traffic.
 
 import type { Assignor } from "./assignor.js";
 import { balance } from "./balance.js";
 import { assignmentOf, type Bundle, type Bundled, bundlesOf } from "./bundles.js";
 import type { Kind } from "./exchanges.js";
+import { divide, inTurn, spreadTopics } from "./spread.js";
 
 export const uniform: Assignor = function* (input) {
   const bundled = yield* bundlesOf(input);
@@ -14,12 +16,26 @@ export const uniform: Assignor = function* (input) {
     counts.push(yield* countsOf(bundles, had));
   }
   const shares = yield* balance(bundled.members.length, counts);
+  const single: Kind[] = [];
+  const estimates: (readonly number[])[] = [];
   for (const [index, bundles] of kinds.entries()) {
-    const open = new Int32Array(bundled.members.length);
-    for (const [at, member] of (bundles[0] as Bundle).members.entries()) {
-      open[member] = shares[index]?.[at] as number;
+    const own: Kind[] = [];
+    for (const bundle of bundles) {
+      own.push(yield* countsOf([bundle], had));
     }
-    yield* handOut(bundles, had, open);
+    for (const [at, estimate] of (yield* divide(own, shares[index] ?? [])).entries()) {
+      single.push(own[at] as Kind);
+      estimates.push(estimate);
+    }
+  }
+  const spread = yield* spreadTopics(bundled.members.length, single, estimates);
+  for (const [index, bundle] of kinds.flat().entries()) {
+    yield;
+    const open = new Int32Array(bundled.members.length);
+    for (const [at, member] of bundle.members.entries()) {
+      open[member] = spread[index]?.[at] as number;
+    }
+    handOut(bundle, had.get(bundle) as Int32Array, open);
   }
   return yield* assignmentOf(bundled);
 };
@@ -81,43 +97,18 @@ function* countsOf(bundles: readonly Bundle[], owners: Owners): Generator<void, 
   return { count, members, had: members.map((member) => had[member] as number) };
 }
 
-/**
- * Turns numbers into partitions. `open` holds each member's count. Members keep what they have, up
- * to that number. The rest goes round, so that the partitions of a busy topic do not meet at one
- * member.
- */
-function* handOut(
-  bundles: readonly Bundle[],
-  had: Owners,
-  open: Int32Array,
-): Generator<void, void, void> {
-  for (const bundle of bundles) {
-    yield;
-    const { owners } = bundle;
-    for (const [partition, owner] of (had.get(bundle) as Int32Array).entries()) {
-      if (owner >= 0 && (open[owner] as number) > 0) {
-        owners[partition] = owner;
-        open[owner] = (open[owner] as number) - 1;
-      }
+/** Turns numbers into partitions. Members keep what they have, up to their number in `open`. */
+function handOut({ owners }: Bundle, had: Int32Array, open: Int32Array): void {
+  for (const [partition, owner] of had.entries()) {
+    if (owner >= 0 && (open[owner] as number) > 0) {
+      owners[partition] = owner;
+      open[owner] = (open[owner] as number) - 1;
     }
   }
-  const next = inTurn(open);
-  for (const { owners } of bundles) {
-    yield;
-    for (const [partition, owner] of owners.entries()) {
-      if (owner < 0) {
-        owners[partition] = next.next().value ?? -1;
-      }
+  const next = inTurn(open).values();
+  for (const [partition, owner] of owners.entries()) {
+    if (owner < 0) {
+      owners[partition] = next.next().value ?? -1;
     }
   }
-}
-
-/** Each member as often as it has something open, in turn. */
-function* inTurn(open: Int32Array): Generator<number, undefined, void> {
-  let members = [...open.keys()].filter((member) => (open[member] as number) > 0);
-  for (let round = 1; members.length > 0; round++) {
-    yield* members;
-    members = members.filter((member) => (open[member] as number) > round);
-  }
-  return undefined;
 }

@@ -4,11 +4,13 @@ import type { TopicId } from "@millrace/protocol";
 import type { Assignment, AssignorInput } from "../assignors/assignor.js";
 import type { TopicPartitions } from "../partitions.js";
 
-/** Lower is better; moves count only where the loads are equally even. */
+/** Lower is better. Each field counts only where those before it are equal. */
 export interface Cost {
   /** The sum of the squares of the loads. */
   readonly unevenness: number;
   readonly moves: number;
+  /** The sum of the squares of what each member has of each topic. */
+  readonly clumping: number;
 }
 
 /** The partitions of one number in a bundle. */
@@ -50,23 +52,29 @@ function unitsOf({ members, topics, bundles = [] }: AssignorInput): readonly Uni
 
 function costOf(units: readonly Unit[], owners: Owners): Cost {
   const loads = new Map<string, number>();
+  const shares = new Map<string, number>();
   let moves = 0;
   for (const [index, owner] of owners.entries()) {
     if (owner !== undefined) {
       loads.set(owner, (loads.get(owner) ?? 0) + 1);
+      const share = `${owner} ${units[index]?.topicId}`;
+      shares.set(share, (shares.get(share) ?? 0) + 1);
       const had = units[index]?.had;
       moves += had === undefined || had === owner ? 0 : 1;
     }
   }
-  return { unevenness: [...loads.values()].reduce((sum, load) => sum + load * load, 0), moves };
+  return { unevenness: squaresOf(loads), moves, clumping: squaresOf(shares) };
 }
 
+const squaresOf = (counts: ReadonlyMap<string, number>): number =>
+  counts.values().reduce((sum, count) => sum + count * count, 0);
+
 const isLess = (a: Cost, b: Cost): boolean =>
-  a.unevenness < b.unevenness || (a.unevenness === b.unevenness && a.moves < b.moves);
+  (a.unevenness - b.unevenness || a.moves - b.moves || a.clumping - b.clumping) < 0;
 
 export function leastCost(input: AssignorInput): Cost {
   const units = unitsOf(input);
-  let least: Cost = { unevenness: Number.POSITIVE_INFINITY, moves: 0 };
+  let least: Cost = { unevenness: Number.POSITIVE_INFINITY, moves: 0, clumping: 0 };
   const tryAll = (owners: Owners): void => {
     const unit = units[owners.length];
     if (unit === undefined) {
