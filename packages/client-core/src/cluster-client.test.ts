@@ -47,6 +47,18 @@ describe("ClusterClient", () => {
       expect(broker.connections).toHaveLength(1);
     }));
 
+  it("loads its first metadata while large requests are open", () =>
+    inWorld(async (world) => {
+      await world.broker("broker", { handlers: { produce: () => "none" } });
+      const client = world.client();
+      await client.request("any", "describeCluster", {});
+      const large = codeOf(numbered(client, 1, 100_000));
+      await client.metadata.refresh([]);
+      expect(client.metadata.brokers).toHaveLength(1);
+      await client.close();
+      expect(await large).toBe("CLOSED");
+    }));
+
   it("gives each channel a connection of its own", () =>
     inWorld(async (world) => {
       const broker = await world.broker("broker");

@@ -105,6 +105,7 @@ export class ClusterClient {
       closing: this.#closing.signal,
       bootstrapUrls: () => this.#knownUrls(),
       resolveUrl: (nodeId) => this.#resolveUrl(nodeId),
+      knowsAddress: (nodeId) => this.#urlOf(nodeId) !== undefined,
       onUnreachable: (nodeId) => this.#onUnreachable(nodeId),
       onSilent: (nodeId) => void this.#onSilent(nodeId),
     });

@@ -22,6 +22,8 @@ export interface ConnectionPoolOptions {
   /** Addresses to try when no node is known to answer. */
   bootstrapUrls(): readonly string[];
   resolveUrl(nodeId: NodeId): Promise<string>;
+  /** Whether `resolveUrl` would not have to ask the cluster. Absent: no request bypasses another. */
+  readonly knowsAddress?: ((nodeId: NodeId) => boolean) | undefined;
   /** `url` is the address that was dialed, if one was known. */
   onUnreachable(nodeId: NodeId, error: MillraceError, url?: string): void;
   /** Whether a broken connection is opened again at once, even if no request waits for it. */
@@ -141,13 +143,17 @@ export class ConnectionPool {
     await Promise.all(live.map((connection) => connection.closed));
   }
 
-  /** A client's requests without records bypass a large transfer, on a connection of their own. */
+  /**
+   * A client's requests without records bypass a large transfer, on a connection of their own. Its dial
+   * needs the node's address, and would otherwise wait for the request for metadata that waits for it.
+   */
   #enqueue(channel: NodeChannel, request: PendingRequest): void {
     const bypasses =
       request.channel === "default" &&
       channel.isLoaded &&
       bundledApis[request.api].records === "none" &&
-      this.#options.settings.isNode !== true;
+      this.#options.settings.isNode !== true &&
+      this.#options.knowsAddress?.(channel.nodeId) === true;
     (bypasses ? this.#channel(channel.nodeId, "control") : channel).enqueue(request);
   }
 
