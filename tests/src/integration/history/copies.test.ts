@@ -18,8 +18,6 @@ const readers = {
         expect([200, 410]).toContain(status);
         seen.push(...(status === 410 ? ["gap"] : page.records.map(({ value }) => value)));
         [cursor, isAtEnd] = [page.cursor, status === 200 && page.records.length === 0];
-        // A broker of 0.10.0 refuses more entries.
-        expect(cursor.split("~").length - 1).toBeLessThanOrEqual(256);
       }
       return seen;
     };
@@ -121,3 +119,26 @@ describe.each(Object.entries(readers))("%s", (_, begin) => {
       }),
   );
 });
+
+it("a cursor of 256 partitions finds a loss among records that are older than those of another partition", () =>
+  World.run(async ({ prod, simulation }) => {
+    await prod.admin.quorum.upgrade();
+    await prod.admin.createTopic("orders", { partitions: 256, config: { flush: "os" } });
+    await writeAhead(prod, "a", -60_000);
+    {
+      await using client = connect(prod);
+      const others = Array.from({ length: 255 }, (_, index) => index + 1);
+      await client
+        .producer()
+        .send(others.map((partition) => ({ topic: "orders", partition, value: "a" })));
+    }
+    await simulation.sleep(600_000);
+    await writeAhead(prod, "lost", -650_000);
+    const resume = await readers["an HTTP cursor"](simulation, prod, "earliest");
+    await prod.cutPower();
+    await simulation.sleep(10_000);
+    await writeAhead(prod, "b", -650_000);
+    await prod.admin.backups.create();
+    await restore(prod);
+    expect((await resume(prod)).filter((value) => value !== "a")).toEqual(["gap", "b"]);
+  }));

@@ -1,12 +1,12 @@
 // The timestamps by which a cursor finds a loss in a copy of its log (ADR 30). Their text has the form of
-// positions, because 0.10.0 must read it, and that release takes at most 256 entries. Pure.
+// positions. Pure.
 //
 //   witness := partition "." latest                                   the reader has not seen the last batch
 //            | partition "." timestamp "." distance ["_" excess]      latest = timestamp + excess
 //
-// A witness stands before its position, which replaces it in 0.10.0. The distance leads from that position
-// back to the batch. A cursor with too many partitions for that has one `latest` for all of them:
-// each leading zero before a position is one of its bits, from the lowest.
+// A witness stands before its position. The distance leads from that position back to the batch.
+// Until `gates.longCursors` a cursor has at most 256 entries. With more than 128 partitions it then has one
+// `latest` for all of them: each leading zero before a position is one of its bits, from the lowest.
 
 import type { Witness } from "../../../history/witnessed-end.js";
 

@@ -63,6 +63,8 @@ export class Cursor {
   /** Undefined in the form that brokers of earlier releases read and write. */
   readonly stamps: Stamps | undefined;
   readonly history: string;
+  /** Whether every broker reads a cursor with more entries than `PARTITIONS_MAX`. */
+  mayBeLong = false;
   readonly #positions = new Map<number, Position>();
   /** Readers share their reads by position, so the witnesses stay apart. */
   readonly #witnesses = new Map<number, Witness | undefined>();
@@ -100,7 +102,8 @@ export class Cursor {
       Number.isSafeInteger(offset) &&
       epoch <= INT32_MAX &&
       starts.get(partition)?.length === branchIds.length;
-    if (scope === undefined || entries.length > PARTITIONS_MAX || !entries.every(isValid)) {
+    const isTooLong = starts.size > PARTITIONS_MAX || entries.length > 2 * PARTITIONS_MAX;
+    if (scope === undefined || isTooLong || !entries.every(isValid)) {
       throw invalid(
         `offset must be a position, or the unchanged cursor of an earlier response, got ${quoteInput(text)}`,
       );
@@ -171,7 +174,7 @@ export class Cursor {
 
   toString(): string {
     let positions = "";
-    if (2 * this.#texts.size > PARTITIONS_MAX) {
+    if (!this.mayBeLong && 2 * this.#texts.size > PARTITIONS_MAX) {
       positions = withSharedTime([...this.#texts.values()], this.#latest);
     } else {
       for (const [partition, text] of this.#texts) {
