@@ -1,7 +1,16 @@
 // The metadata's tables about holds (ADR 64): the holds that have ended, and the topics that refuse
 // records because a firm hold fills a disk.
 
-import { type Infer, integer, map, oneOf, pasteable, type TopicId, text } from "@millrace/protocol";
+import {
+  type Infer,
+  integer,
+  map,
+  oneOf,
+  pasteable,
+  sparse,
+  type TopicId,
+  text,
+} from "@millrace/protocol";
 import type { MetadataImage } from "../image/metadata-image.js";
 import { json, storedTable, storedTables } from "../image/stored-table.js";
 import type { Problem } from "./problem.js";
@@ -12,6 +21,8 @@ const endedHoldSchema = map({
   atMs: integer(0),
   /** With "tombstones", they were too old, and the records around them stay. */
   cause: oneOf("age", "disk", "tombstones"),
+  /** On a mirror, whose commits are younger than the source's: when it last copied a group that had lost its hold. */
+  copiedAtMs: sparse<number | undefined>(integer(0), undefined),
 });
 
 export type EndedHold = Infer<typeof endedHoldSchema>;

@@ -18,9 +18,10 @@ import { UNREAD_MS_MAX } from "./rules.js";
  */
 export function hasEnded({ offsets }: TopicPositions, partition: number, row: EndedHold): boolean {
   const stored = offsets.get(partition);
+  const atMs = row.copiedAtMs ?? row.atMs;
   return stored === undefined
-    ? [...offsets.values()].some(({ reachedAtMs }) => reachedAtMs < row.atMs)
-    : stored.offset < row.offset && (row.cause !== "tombstones" || stored.committedAtMs < row.atMs);
+    ? [...offsets.values()].some(({ reachedAtMs }) => reachedAtMs < atMs)
+    : stored.offset < row.offset && (row.cause !== "tombstones" || stored.committedAtMs < atMs);
 }
 
 const WAITED = `they had waited for ${UNREAD_MS_MAX / 86_400_000} days`;

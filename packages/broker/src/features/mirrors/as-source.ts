@@ -3,6 +3,7 @@
 import type { MetadataImage, TopicImage } from "@millrace/controller";
 import {
   configuredGroups,
+  endedHolds,
   groupConfig,
   hasDefinedRetention,
   type Mirror,
@@ -115,6 +116,12 @@ function describeTopic(
   // A partial copy cannot be the source of its original, which would lose its older records.
   const isPromoted =
     phase === "writable" && cuts.length > 0 && mirror?.state === "promoted" && mirror.last === null;
+  const ended = Array.from(endedHolds.of(topicId).all(image), ([key, { atMs, cause, offset }]) => ({
+    partition: Number(key),
+    offset,
+    atMs,
+    cause,
+  }));
   return {
     name,
     topicId,
@@ -125,6 +132,7 @@ function describeTopic(
     config: { ...copiedConfig(broker, name), ...ownWindow(broker, name) },
     inheritsRetention: !topicConfig(image, name).has(RETENTION_KEY),
     hasDefinedRetention: hasDefinedRetention(image, topic) || undefined,
+    endedHolds: ended.length > 0 ? ended : undefined,
     isMirror: !isOriginal(entry),
     blockedBy: phase === "blocked" ? (mirror?.remoteClusterId ?? null) : null,
     promotion: isPromoted

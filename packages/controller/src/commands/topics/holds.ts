@@ -19,9 +19,12 @@ type Done = CommandOutcome<Record<string, never>>;
 
 const done = (records: readonly MetadataRecord[]): Done => ({ ok: true, records, response: {} });
 
-export interface HoldEnd extends Omit<EndedHold, "atMs"> {
+export interface HoldEnd extends Pick<EndedHold, "cause" | "offset"> {
   readonly topicId: TopicId;
   readonly partition: number;
+  /** The time at a mirror's source. Default: now. */
+  readonly atMs?: number;
+  readonly copiedAtMs?: number;
 }
 
 /** The offset of a partition's row only rises. */
@@ -31,10 +34,12 @@ export const endHolds = (
   { nowMs }: CommandContext,
 ): Done =>
   done(
-    ends.flatMap(({ cause, offset, partition, topicId }) => {
+    ends.flatMap(({ atMs = Math.floor(nowMs), cause, copiedAtMs, offset, partition, topicId }) => {
       const [rows, key] = [endedHolds.of(topicId), String(partition)];
-      const isNew = image.topicsById.has(topicId) && offset > (rows.get(image, key)?.offset ?? 0);
-      return isNew ? rows.record(key, { offset, atMs: Math.floor(nowMs), cause }) : [];
+      const known = rows.get(image, key);
+      const rise = offset - (known?.offset ?? 0) || (copiedAtMs ?? 0) - (known?.copiedAtMs ?? 0);
+      const isNew = image.topicsById.has(topicId) && rise > 0;
+      return isNew ? rows.record(key, { offset, atMs, cause, copiedAtMs }) : [];
     }),
   );
 

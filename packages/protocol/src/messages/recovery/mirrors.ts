@@ -174,6 +174,14 @@ const queueObject = map({
   expiresUnfinished: optional(boolean, false),
 });
 
+const endedHold = map({
+  partition: count,
+  /** A group before this offset has missed records or tombstones. */
+  offset: integer(0),
+  atMs: integer(0),
+  cause: oneOf("age", "disk", "tombstones"),
+});
+
 export const describeMirrorSourceResponse = /* @__PURE__ */ withOptional<
   "keptRetention" | "queues"
 >()(
@@ -205,6 +213,11 @@ export const describeMirrorSourceResponse = /* @__PURE__ */ withOptional<
         inheritsRetention: sparse<boolean | undefined>(boolean, undefined),
         /** A queue's definition has set the topic's `retention.ms`, which therefore ends no hold. */
         hasDefinedRetention: sparse<boolean | undefined>(boolean, undefined),
+        /** The partitions in which retention has stopped waiting for groups. */
+        endedHolds: sparse<readonly Infer<typeof endedHold>[] | undefined>(
+          array(endedHold),
+          undefined,
+        ),
         /** The clusters that the topic came through, oldest first. */
         lineage: array(clusterId),
         /** The topic is a mirror of the last cluster in `lineage`. */

@@ -1,7 +1,7 @@
 // Copies the state of the source's groups and queues: offsets, progress and settings. Offsets are
 // equal in both clusters, so none is translated.
 
-import { isHidden } from "@millrace/controller";
+import { type HoldEnd, isHidden } from "@millrace/controller";
 import {
   DEAD_LETTER_MARKS_PREFIX,
   GROUP_ID_LENGTH_MAX,
@@ -21,6 +21,7 @@ import {
 import type { Source, SourceGroup, SourceOffset, SourceView } from "../sources/source.js";
 import { partitionName } from "../topics.js";
 import { isCompared, type Pass } from "../workers/pass.js";
+import { renewHoldEnds, sourceHoldEnds } from "./follow-holds.js";
 import { explained, type Settings, SettingsFollower } from "./follow-settings.js";
 
 /** Unchanged offsets are committed again after this time, because they would expire here. */
@@ -28,6 +29,15 @@ const REFRESH_MS = 86_400_000;
 
 const positionOf = ({ metadata, offset, progress }: GroupOffset): string =>
   JSON.stringify([offset, metadata, progress?.join()]);
+
+type CopiedOffset = GroupOffset & {
+  /** The ends of holds in its topic, if the group has lost one of them. */
+  readonly lostHolds?: readonly HoldEnd[] | undefined;
+};
+
+/** A position is copied again when this changes. */
+const stateOf = (copied: CopiedOffset): string =>
+  `${positionOf(copied)} ${copied.lostHolds?.reduce((sum, { offset }) => sum + offset, 0)}`;
 
 const keyOf = (groupId: string, { partition, topicId }: GroupOffset): string =>
   `${topicId} ${partition} ${groupId}`;
@@ -98,6 +108,7 @@ export class GroupFollower {
     const groups = await this.#source.groups();
     const { groupConfigs = [], queues = [] } = (await this.#source.groupMetadata?.()) ?? {};
     const configs = new Map<string, Settings>(groupConfigs.map((it) => [it.groupId, it.config]));
+    const holdEnds = Map.groupBy(sourceHoldEnds(pass, view), ({ topicId }) => topicId);
     const followed = new Set<string>();
     // Settings can precede their group's first position, and name no topic.
     const unplaced = new Set(configs.keys());
@@ -116,7 +127,9 @@ export class GroupFollower {
           }
           noteLoss(pass, group, there);
           // A group beyond the copied records would skip those written after a promotion.
-          return [truncateProgress({ ...there, topicId: here.topicId }, here.endOffset)];
+          const position = truncateProgress({ ...there, topicId: here.topicId }, here.endOffset);
+          const lostHolds = there.hasEndedHold ? holdEnds.get(here.topicId) : undefined;
+          return [{ ...position, lostHolds }];
         });
         if (offsets.length > 0) {
           followed.add(group.groupId);
@@ -142,7 +155,7 @@ export class GroupFollower {
     );
   }
 
-  async #copy(pass: Pass, group: SourceGroup, offsets: readonly GroupOffset[]): Promise<void> {
+  async #copy(pass: Pass, group: SourceGroup, offsets: readonly CopiedOffset[]): Promise<void> {
     const { image, own } = pass;
     const { groupId, isQueue } = group;
     if (groupId.length > GROUP_ID_LENGTH_MAX) {
@@ -154,7 +167,7 @@ export class GroupFollower {
       await this.#reviewDoubtful(pass, group, offsets);
     }
     const changed = offsets.filter(
-      (each) => this.#copied.get(keyOf(groupId, each)) !== positionOf(each),
+      (each) => this.#copied.get(keyOf(groupId, each)) !== stateOf(each),
     );
     if (changed.length === 0) {
       return;
@@ -163,6 +176,8 @@ export class GroupFollower {
     try {
       await (isQueue ? own.replaceQueue(groupId, changed, defaults) : own.commit(groupId, changed));
       this.#busy.delete(groupId);
+      const lost = new Set(changed.map(({ lostHolds }) => lostHolds ?? []));
+      await renewHoldEnds(pass, [...lost].flat());
     } catch (error) {
       // A coordinator accepts the offsets of a hidden topic as soon as it knows the topic.
       const isEarly = changed.some(({ topicId }) => isHidden(image, topicId));
@@ -172,7 +187,7 @@ export class GroupFollower {
       this.#busy.add(groupId);
     }
     for (const entry of changed) {
-      this.#copied.set(keyOf(groupId, entry), positionOf(entry));
+      this.#copied.set(keyOf(groupId, entry), stateOf(entry));
       if (this.#busy.has(groupId)) {
         this.#doubtful.add(keyOf(groupId, entry));
       }

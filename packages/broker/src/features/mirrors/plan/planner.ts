@@ -14,6 +14,7 @@ import type { Worker, WorkerContext } from "../workers/worker.js";
 import { applyCut } from "./apply-cut.js";
 import { checkTombstones } from "./check-tombstones.js";
 import { GroupFollower } from "./follow-groups.js";
+import { followHolds } from "./follow-holds.js";
 import { followTopics } from "./follow-topics.js";
 import { canFinish, Obstacles } from "./obstacles.js";
 import { Drain, finishPromotion, hasArrived, stopCopying } from "./promotion.js";
@@ -77,6 +78,7 @@ export function inboundPlan(
     // The last groups and schemas are read after the last records have arrived.
     done.push(
       await checkTombstones(pass, view),
+      await problems.attempt("holds", () => followHolds(pass, view)),
       await problems.attempt("schemas", () => schemas?.follow(pass, view)),
       !copiesGroups || (await problems.attempt("groups", () => groups.follow(pass, view))),
     );

@@ -72,6 +72,7 @@ export class KafkaSource implements Source {
         config: configs.get(name) ?? {},
         inheritsRetention: false,
         hasDefinedRetention: false,
+        endedHolds: undefined,
         lineage: [],
         isMirror: false,
         generation: 0,

@@ -45,6 +45,8 @@ export interface FetchedPartition {
 export type SourceOffset = Omit<GroupOffset, "topicId"> & {
   /** Undefined for a topic outside the view. */
   readonly topic: string | undefined;
+  /** Retention has stopped waiting for the group in this topic. */
+  readonly hasEndedHold?: boolean;
   /** Set if the source has lost records that the position knew: its former offset and leader epoch. */
   readonly beforeLoss?: { readonly offset: number; readonly leaderEpoch: number } | undefined;
 };
