@@ -2,6 +2,7 @@
 // the broker has on its list, and so which have to be named in the next request. Pure.
 
 import type { RequestOf } from "@millrace/protocol";
+import { firstTurn, rotated } from "./first-turn.js";
 
 export type FetchPartition = RequestOf<"fetch">["partitions"][number];
 type ForgottenPartition = RequestOf<"fetch">["forgotten"][number];
@@ -19,8 +20,8 @@ export class FetchSession {
   #sessionId = 0;
   /** 0: the next request asks for a new session and names everything. */
   #epoch = 0;
-  /** The responses without a session. The broker rotates the partitions only of a session. */
-  #turn = 0;
+  /** Rises with each response without a session. The broker rotates the partitions only of a session. */
+  #turn: number | undefined;
   readonly #known = new Map<string, FetchPartition>();
 
   /** The next request, for exactly the partitions of `wanted` (by their keys). */
@@ -46,8 +47,8 @@ export class FetchSession {
     }
     if (this.#epoch === 0 && partitions.length > 1) {
       // Only the first partition with records may exceed the limits, so each comes first in turn.
-      const first = this.#turn % partitions.length;
-      partitions = [...partitions.slice(first), ...partitions.slice(0, first)];
+      this.#turn ??= firstTurn(partitions, partitions.length);
+      partitions = rotated(partitions, this.#turn % partitions.length);
     }
     return { sessionId: this.#sessionId, sessionEpoch: this.#epoch, partitions, forgotten };
   }
@@ -79,7 +80,7 @@ export class FetchSession {
   answered(sessionId: number): void {
     this.#sessionId = sessionId;
     if (sessionId === 0) {
-      this.#turn += 1;
+      this.#turn = (this.#turn ?? 0) + 1;
       this.reset();
       return;
     }

@@ -12,6 +12,7 @@ import {
 } from "../partitions/consumer-health.js";
 import { retryBackoff } from "../partitions/contact.js";
 import type { PartitionState } from "../partitions/partition-state.js";
+import { firstTurn, rotated } from "./first-turn.js";
 import { Leader, type LeaderOptions } from "./leader.js";
 
 /**
@@ -180,7 +181,10 @@ export class Fetcher {
       }
     }
     this.#forgetOthers(wantedByLeader);
-    for (const [nodeId, wanted] of wantedByLeader) {
+    // The leader that is asked first tends to answer first.
+    const isFirst = this.#leaders.size === 0;
+    const first = isFirst ? firstTurn([...wantedByLeader.values()].flat(), wantedByLeader.size) : 0;
+    for (const [nodeId, wanted] of rotated([...wantedByLeader], first)) {
       if (wanted.length > 0) {
         this.#leader(nodeId).fetch(wanted);
       }

@@ -313,6 +313,11 @@ export class Delivery {
     return undefined;
   }
 
+  /** Whether another partition waits for its turn. */
+  hasOtherThan(state: PartitionState): boolean {
+    return this.#options.reader.hasOtherThan(state);
+  }
+
   /** Whether the reader must give its batch back, to get it again when the record's expiry can be judged. */
   isInDoubt(record: ConsumerRecord): boolean {
     return this.#error === undefined && this.#options.expiry?.isInDoubt(record) === true;

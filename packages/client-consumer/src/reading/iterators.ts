@@ -157,12 +157,21 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
   }
 }
 
+/**
+ * The records that a partition gives in a row at a loop's start, while others wait. Later turns are
+ * longer, because a batch that is left in its middle has to be opened again.
+ */
+const FIRST_TURN_RECORDS = 100;
+
 /** `for await (const record of consumer)` */
 export class RecordIteration extends Iteration<ConsumerRecord> {
   #open: OpenBatch | undefined;
   #records: Iterator<ConsumerRecord> | undefined;
   /** Offset behind the record handed out last. */
   #handedOut = -1;
+  /** The records handed out so far, and their number when the open batch's turn ends. */
+  #count = 0;
+  #turnEnd = 0;
 
   holds(state: PartitionState): boolean {
     return (
@@ -180,6 +189,19 @@ export class RecordIteration extends Iteration<ConsumerRecord> {
     this.#open = batch;
     this.#records = batch.batch[Symbol.iterator]();
     this.#handedOut = -1;
+    this.#beginTurn();
+  }
+
+  #beginTurn(): void {
+    this.#turnEnd = this.#count + Math.max(FIRST_TURN_RECORDS, Math.floor(this.#count / 2));
+  }
+
+  #keepsTurn(state: PartitionState): boolean {
+    if (this.#count < this.#turnEnd) {
+      return true;
+    }
+    this.#beginTurn();
+    return !this.delivery.hasOtherThan(state);
   }
 
   protected processed(): void {
@@ -195,7 +217,7 @@ export class RecordIteration extends Iteration<ConsumerRecord> {
       return undefined;
     }
     const { batch, generation, state } = open;
-    if (generation === state.generation && !state.isPaused) {
+    if (generation === state.generation && !state.isPaused && this.#keepsTurn(state)) {
       const result = this.#records?.next();
       // A listener of a skipped record may have called `seek`.
       if (generation !== state.generation) {
@@ -206,6 +228,7 @@ export class RecordIteration extends Iteration<ConsumerRecord> {
           this.#open = undefined;
           return undefined;
         }
+        this.#count++;
         this.#handedOut = result.value.offset + 1;
         state.handedOut(this.#handedOut);
         return result.value;
