@@ -113,6 +113,8 @@ export interface Extensions extends PartitionExtensions {
     topic: TopicImage,
     showsGroup: (groupId: string) => boolean,
   ) => Promise<MillraceError | undefined>;
+  /** Returns why a mirror's copy does not get the end of the transaction that is open since `sinceMs`. */
+  readonly mirrorProblemOf?: (partition: Partition, sinceMs: number) => string | undefined;
   readonly schedule?: {
     /** The delayed records, as the cuts see them. */
     schedulers(): readonly CutScheduler[];

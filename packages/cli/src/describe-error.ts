@@ -39,7 +39,7 @@ const hints: Partial<Record<ErrorName, string>> = {
     "`millrace topics describe NAME` shows each partition's first and last offset.",
   CORRUPT_RECORD: "`millrace consume --skip-corrupt` leaves out what cannot be read.",
   UNCONFIRMED_END:
-    "`millrace cluster health` names the missing brokers. If they are lost, `millrace consume --accept-unconfirmed-end` takes the records of this one.",
+    "`millrace cluster health` names missing brokers and stalled mirrors. If they are lost, `millrace consume --accept-unconfirmed-end` takes the records that this broker can give.",
   MESSAGE_TOO_LARGE: "Send smaller records, or raise the topic's max.message.bytes.",
   RECORD_TOO_LARGE:
     "Send smaller records, or raise the topic's max.message.bytes, and its segment.bytes if that is smaller.",

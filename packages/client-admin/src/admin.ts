@@ -251,19 +251,23 @@ export class Admin implements AsyncDisposable {
 
   /**
    * Returns the earliest or latest offset, or the offset at a time, for all partitions or for
-   * `partitions`.
+   * `partitions`. With `isolation: "uncommitted"` it also looks behind open transactions.
    * @throws MillraceError the first partition's error.
    */
   async listOffsets(
     topic: string,
     at: partitionOffsets.OffsetSpec,
-    options: CallOptions & { readonly partitions?: readonly number[] | undefined } = {},
+    options: CallOptions & {
+      readonly partitions?: readonly number[] | undefined;
+      readonly isolation?: "committed" | "uncommitted" | undefined;
+    } = {},
   ): Promise<readonly partitionOffsets.PartitionOffset[]> {
     const given = this.#read(options, takes.listOffsetsOptions);
     const request = {
       topic: readArgument(topic, "topic", takes.topicName),
       at: readArgument(at, "at", takes.offsetSpec, warnIn(this.#context)),
       partitions: given.partitions,
+      isUncommitted: given.isolation === "uncommitted",
     };
     return partitionOffsets.listOffsets(this.#open, request, given);
   }

@@ -72,7 +72,11 @@ export const createPartitionsOptions = {
 };
 export const listTopicsOptions = { ...callOptions, includeInternal: optional(trueOrFalse) };
 export const describeConfigOptions = { ...callOptions, keys: optional(configKeys) };
-export const listOffsetsOptions = { ...callOptions, partitions: optional(listOf(partition)) };
+export const listOffsetsOptions = {
+  ...callOptions,
+  partitions: optional(listOf(partition)),
+  isolation: optional(oneOf("committed", "uncommitted")),
+};
 
 export const nodeId = integerFrom(0, INT32_MAX);
 export const nodeIds = listOf(nodeId);

@@ -1,9 +1,11 @@
 // The ends of a consumer's partitions, for a reader whose result would be wrong without a record.
 
+import type { Offset } from "@millrace/protocol";
 import { configForEnds, mayHaveRecords } from "./bounds/keyed-ends.js";
 import { UnconfirmedEnds } from "./bounds/unconfirmed-ends.js";
 import { Consumer } from "./consumer.js";
 import { type EndOffset, queryEndOffsets } from "./partitions/offset-query.js";
+import { partitionKey } from "./partitions/partition-state.js";
 
 const RETRY_MS = 250;
 
@@ -25,6 +27,39 @@ export async function confirmedEnds(consumer: Consumer): Promise<EndOffset[]> {
     subscription.update();
     await client.runtime.clock.sleep(RETRY_MS);
   }
+}
+
+/**
+ * Waits until the caller has read up to `ends`, and names the open transactions that hold it up.
+ * @param whenRead resolves when the caller has all records of the partition before the offset
+ * @throws MillraceError `UNCONFIRMED_END` on a mirror that does not get the end of such a transaction
+ */
+export async function whenReadTo(
+  consumer: Consumer,
+  ends: readonly EndOffset[],
+  whenRead: (partition: number, offset: Offset) => Promise<void>,
+): Promise<void> {
+  const waits = new Map(
+    ends.map(({ offset, partition, topicId }) => {
+      const wait = { offset, ...Promise.withResolvers<void>() };
+      whenRead(partition, offset).then(wait.resolve, wait.reject);
+      return [partitionKey(topicId, partition), wait];
+    }),
+  );
+  const failure = Promise.withResolvers<never>();
+  const unwatch = Consumer.coreOf(consumer).transactions.watch({
+    boundOf: ({ key }) => waits.get(key)?.offset ?? 0,
+    endAt({ key, partition }, offset) {
+      const wait = waits.get(key);
+      if (wait !== undefined) {
+        wait.offset = offset;
+        whenRead(partition, offset).then(wait.resolve, wait.reject);
+      }
+    },
+    fail: failure.reject,
+  });
+  const all = Promise.all(Array.from(waits.values(), ({ promise }) => promise));
+  await Promise.race([all, failure.promise]).finally(unwatch);
 }
 
 /** Resolves when each partition that can have records for the consumer has a position. */

@@ -10,6 +10,7 @@ import { type CommittedPosition, noGroup } from "./groups/committer.js";
 import type { ConsumerHealth } from "./partitions/consumer-health.js";
 import {
   type EndOffset,
+  forReadEnds,
   lagOf,
   type PartitionLag,
   queryEndOffsets,
@@ -136,14 +137,14 @@ export class ConsumerControls implements AsyncDisposable {
   }
 
   /**
-   * Asks the brokers for each partition's end offset, which is the offset after the last readable
-   * record.
+   * Asks the brokers for each partition's end offset. Every record that was acknowledged before the
+   * call lies below it, so a loop with these offsets as `until` waits for the open transactions.
    * @throws MillraceError if a partition's leader cannot be asked
    */
   async endOffsets(): Promise<EndOffset[]> {
     await this.ready();
     try {
-      return await queryEndOffsets(this.#core.client, this.#core.config, [
+      return await queryEndOffsets(this.#core.client, forReadEnds(this.#core.config), [
         ...this.#core.subscription.states(),
       ]);
     } catch (error) {

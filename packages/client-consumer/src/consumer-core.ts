@@ -16,6 +16,7 @@ import { stopReasons } from "./attempts/stop-reasons.js";
 import { refuseStream } from "./attempts/stream-check.js";
 import { Supervisor } from "./attempts/supervisor.js";
 import { ReadBound } from "./bounds/read-bound.js";
+import { TransactionWatch } from "./bounds/transaction-watch.js";
 import {
   type ConsumerIterationOptions,
   type EndPosition,
@@ -79,6 +80,7 @@ export class ConsumerCore {
   readonly #chosen: ChosenPartitions;
   readonly #fetcher: Fetcher;
   readonly readiness: Readiness;
+  readonly transactions: TransactionWatch;
   #run: { readonly run: Run; readonly done: Promise<void> } | undefined;
   /**
    * The run that `close` has met. It owns the progress up to the last commit, because handlers that
@@ -161,6 +163,7 @@ export class ConsumerCore {
       discard: (state) => this.#buffer.discard(state),
       onFatal: (error) => this.#fail(error),
     });
+    this.transactions = new TransactionWatch(client, config, () => this.subscription.states());
     this.#fetcher = new Fetcher({
       client: this.client,
       config: this.config,
@@ -256,7 +259,9 @@ export class ConsumerCore {
 
   health(): ConsumerHealth {
     const own = this.subscription.health((state) => ({
-      ...(this.delivery.bound?.activity(state) ?? this.#fetcher.activity(state)),
+      ...(this.delivery.bound?.activity(state) ??
+        this.transactions.activity(state) ??
+        this.#fetcher.activity(state)),
       ...(this.#run?.run.activity(state) ?? this.#loopActivity(state)),
     }));
     const partitions = this.group?.health(own) ?? own;
@@ -373,7 +378,7 @@ export class ConsumerCore {
   }
 
   createBound(until: EndPosition): ReadBound {
-    const { client, config, group, subscription } = this;
+    const { client, config, group, subscription, transactions } = this;
     if (!this.#hasStarted && isInPast(until, client.runtime.clock.nowMs())) {
       this.#chosen.defaultStart = "earliest";
     }
@@ -386,7 +391,10 @@ export class ConsumerCore {
       }
     };
     const wake = (): void => this.wakeAll();
-    return new ReadBound({ client, config, group, subscription, unfetch, wake }, until);
+    return new ReadBound(
+      { client, config, group, subscription, transactions, unfetch, wake },
+      until,
+    );
   }
 
   #createGroup(): Group | undefined {

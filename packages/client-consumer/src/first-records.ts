@@ -42,11 +42,17 @@ export async function firstRecords(
     partition,
     offset: end,
   }));
-  for await (const record of consumer.records({ signal, until })) {
-    const { partition, topic } = record;
-    records.set(`${topic}-${partition}`, record.copy());
-    // Unlike a seek to the bound, this leaves the fetches of the other partitions alone.
-    subscription.state(topic, partition).skipTo(Number.MAX_SAFE_INTEGER);
+  try {
+    for await (const record of consumer.records({ signal, until })) {
+      const { partition, topic } = record;
+      records.set(`${topic}-${partition}`, record.copy());
+      // Unlike a seek to the bound, this leaves the fetches of the other partitions alone.
+      subscription.state(topic, partition).skipTo(Number.MAX_SAFE_INTEGER);
+    }
+  } catch (error) {
+    if (!signal.aborted) {
+      throw error;
+    }
   }
   for (const { offset: end, partition, topic } of until) {
     const name = `${topic}-${partition}`;

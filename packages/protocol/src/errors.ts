@@ -268,9 +268,10 @@ export const clientErrors = {
   PROTOCOL_VIOLATION: row(-1, "The peer sent something the protocol does not allow."),
   UNCONFIRMED_END: row(
     -1,
-    "The broker cannot confirm that it still leads, so a read to the end may lack records.",
+    "A read to the end may lack records, because its broker is cut off or its mirror does not advance.",
     retriable,
   ),
+  TRANSACTION_OPEN: row(-1, "A read to the end waits for an open transaction.", retriable),
   HISTORY_TOO_LARGE: row(-1, "The key has too many records for one read; pass a limit."),
   JOB_FAILED: row(-1, "The job has failed."),
   JOB_REMOVED: row(-1, "The job was removed."),

@@ -7,6 +7,7 @@ import {
   onPassedOffsets,
   TimeSlicer,
   whenReadable,
+  whenReadTo,
 } from "@millrace/client-consumer";
 import { retryLog } from "@millrace/client-core";
 import { isMillraceError, type MillraceError } from "@millrace/protocol";
@@ -90,7 +91,7 @@ export class TableReader<Key, Value> {
       for (const { partition, offset } of this.#consumer.processedPositions()) {
         this.#waits.advance(partition, offset);
       }
-      await Promise.all(ends.map(({ partition, offset }) => this.#waits.until(partition, offset)));
+      await whenReadTo(this.#consumer, ends, (partition, end) => this.#waits.until(partition, end));
     });
   }
 

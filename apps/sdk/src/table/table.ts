@@ -67,7 +67,8 @@ export interface TableOptions<KeyIn, KeyOut, ValueIn, ValueOut> extends Registry
    */
   readonly onInvalid?: OnInvalid | undefined;
   /**
-   * The response to a broker that cannot confirm that it still leads, such as the last one that runs.
+   * The response to a broker that cannot confirm that it still leads, such as the last one that runs,
+   * and to a mirror that stands still inside a transaction.
    * With `"fail"`, the default, `ready()` rejects with `UNCONFIRMED_END`, and can be called again.
    * `"accept"` takes that broker's records with a warning.
    */
@@ -187,7 +188,8 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   }
 
   /**
-   * Resolves when the table holds every record that was committed before the call.
+   * Resolves when the table holds every record that was acknowledged before the call. For that it
+   * waits for the transactions that are open then.
    * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`, `ABORTED`, `CLOSED`, ...; `INVALID_CONFIG`
    *   if the topic is not compacted and only inherits a retention; `INVALID_RECORD`
    *   while the latest record of a key is invalid, although the other keys can then be read

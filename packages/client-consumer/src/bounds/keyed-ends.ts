@@ -3,10 +3,11 @@
 import { partitionForKey, type TopicPartition } from "@millrace/protocol";
 import type { ClusterPort } from "../cluster-port.js";
 import type { ConsumerConfig } from "../consumer-config.js";
+import { forReadEnds } from "../partitions/offset-query.js";
 
 /** Returns the settings for a look-up of ends. A consumer with `keys` reads past other keys' open transactions. */
 export const configForEnds = (config: ConsumerConfig): ConsumerConfig =>
-  config.keys === undefined ? config : { ...config, isolation: "uncommitted" };
+  config.keys === undefined ? forReadEnds(config) : { ...config, isolation: "uncommitted" };
 
 /** Returns false for a partition that `key.index` keeps free of the consumer's keys. */
 export function mayHaveRecords(

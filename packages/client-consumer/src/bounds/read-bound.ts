@@ -18,6 +18,7 @@ import type { PartitionState } from "../partitions/partition-state.js";
 import type { Subscription } from "../partitions/subscription.js";
 import type { LoopBound } from "../reading/delivery.js";
 import { EndLookup } from "./end-lookup.js";
+import type { TransactionWatch } from "./transaction-watch.js";
 import type { EndPosition } from "./until.js";
 
 export interface ReadBoundOptions {
@@ -25,6 +26,7 @@ export interface ReadBoundOptions {
   readonly config: ConsumerConfig;
   readonly subscription: Subscription;
   readonly group: Pick<Group, "hasWholeShare"> | undefined;
+  readonly transactions: TransactionWatch;
   /** Frees the prefetched records of a partition. */
   unfetch(state: PartitionState): void;
   /** Wakes the fetcher and the loop. */
@@ -40,6 +42,7 @@ export class ReadBound implements LoopBound {
   /** The generation in which a position beyond the bound was compared with the log's end. */
   readonly #checked = new WeakMap<PartitionState, number>();
   readonly #share = new ShareCheck((key) => this.#ends.probes?.get(key)?.position ?? 0);
+  readonly #unwatch: () => void;
   #isBusy = false;
   /** The partitions that the group has confirmed as this member's whole share. */
   #confirmed: readonly PartitionState[] | undefined;
@@ -50,6 +53,19 @@ export class ReadBound implements LoopBound {
     this.#ends = new EndLookup(options.client, options.config, until);
     this.#backoff = retryBackoff(options.client, options.config);
     this.#applyToAll();
+    this.#unwatch = options.transactions.watch({
+      // A caller's offset may lie beyond the log's end.
+      boundOf: ({ highWatermark, stopOffset }) =>
+        this.#ends.dependsOnLog ? stopOffset : Math.min(stopOffset, highWatermark),
+      endAt: ({ key }, offset) => {
+        this.#ends.probes?.get(key)?.arriveAt(offset);
+        this.#applyToAll();
+      },
+      fail: (error) => {
+        this.#failure = { error };
+        options.wake();
+      },
+    });
     void this.#persist(() => this.#ends.find().finally(() => this.#applyToAll()));
   }
 
@@ -103,6 +119,7 @@ export class ReadBound implements LoopBound {
 
   close(): void {
     this.#closed.abort("the loop has ended");
+    this.#unwatch();
     for (const state of this.#options.subscription.states()) {
       state.stopOffset = Number.POSITIVE_INFINITY;
     }

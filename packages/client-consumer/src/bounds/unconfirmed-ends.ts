@@ -1,6 +1,7 @@
 // The response to an end that its broker cannot confirm, because it reaches neither the partition's
 // other replicas nor a controller. The others may have elected a new leader, and the reader first
-// looks for that one. If they are dead instead, `onUnconfirmedEnd` decides.
+// looks for that one. If they are dead instead, `onUnconfirmedEnd` decides. It also decides about
+// the end of a mirror that stands still inside a transaction.
 
 import { MillraceError, type TopicPartition } from "@millrace/protocol";
 import type { ClientRuntime } from "@millrace/runtime";
@@ -28,13 +29,17 @@ export class UnconfirmedEnds {
 
   /** @throws MillraceError `UNCONFIRMED_END` for the first partition, unless the user accepts such ends */
   judge([first]: readonly TopicPartition[]): void {
-    if (first === undefined) {
-      return;
+    if (first !== undefined) {
+      const problem = `the broker of ${first.topic}-${first.partition} cannot confirm that it is still the leader, so other brokers may have newer records`;
+      this.judgeProblem(first, problem, "they are reachable");
     }
-    const details = { topic: first.topic, partition: first.partition };
-    const problem = `the broker of ${first.topic}-${first.partition} cannot confirm that it is still the leader, so other brokers may have newer records`;
+  }
+
+  /** @throws MillraceError `UNCONFIRMED_END`, unless the user accepts such ends */
+  judgeProblem({ partition, topic }: TopicPartition, problem: string, cure: string): void {
+    const details = { topic, partition };
     if (!this.#isAccepted) {
-      const remedy = 'try again when they are reachable, or set onUnconfirmedEnd: "accept"';
+      const remedy = `try again when ${cure}, or set onUnconfirmedEnd: "accept"`;
       throw new MillraceError("UNCONFIRMED_END", `${problem}; ${remedy}`, { details });
     }
     this.#runtime.logger.warn({ ...details, source: "broker" }, problem);

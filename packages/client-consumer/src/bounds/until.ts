@@ -31,7 +31,8 @@ export interface ConsumerIterationOptions extends IterationOptions {
    * loop starts. `{ timestamp }`: before the first record at or after that time (a `Date`, or
    * milliseconds since 1970), or else the end.
    * `{ offset }`: before that offset, for which the loop waits. A list, as from `endOffsets()`, gives
-   * partitions their own offsets and leaves out the others. Default: the loop has no end.
+   * partitions their own offsets and leaves out the others. The loop waits for the open transactions
+   * below its bound. Default: the loop has no end.
    */
   readonly until?: EndPosition | undefined;
 }

@@ -16,7 +16,17 @@ import { type ConsumerConfig, isolationLevels } from "../consumer-config.js";
 import { type PartitionState, partitionKey } from "./partition-state.js";
 import type { KeptPosition } from "./start-lookup.js";
 
-type QueryOptions = Pick<ConsumerConfig, "isIdleTimeout" | "isolation" | "requestTimeoutMs">;
+export interface QueryOptions
+  extends Pick<ConsumerConfig, "isIdleTimeout" | "isolation" | "requestTimeoutMs"> {
+  /** The latest offset is the bound of a read of committed records, which lies behind the open transactions. */
+  readonly isReadEnd?: true;
+}
+
+/** Returns the options that look up the bound of a read to the end. */
+export const forReadEnds = <Options extends QueryOptions>(options: Options): Options =>
+  options.isolation === "committed"
+    ? { ...options, isolation: "uncommitted", isReadEnd: true }
+    : options;
 
 export interface OffsetQuery {
   readonly state: PartitionState;
@@ -44,7 +54,7 @@ export interface EndOffset extends Required<PartitionOffset> {
 export interface PartitionLag extends TopicPartition {
   /** The next record to be handed out. */
   readonly position: Offset;
-  /** Behind the last record that consumers can see. */
+  /** As `endOffsets()` gives it. */
   readonly endOffset: Offset;
   /** Offsets between the two. */
   readonly lag: number;
@@ -56,6 +66,7 @@ export function lagOf(end: PartitionOffset, position: Offset): PartitionLag {
 }
 
 export type OffsetResponse = ResponseOf<"listOffsets">["partitions"][number];
+export type OpenTransaction = NonNullable<ResponseOf<"listOffsets">["openTransactions"]>[number];
 
 /** The items whose partitions one node leads, by that node. */
 export function byLeader<Item>(
@@ -84,19 +95,21 @@ export async function queryOffsets<Query extends OffsetQuery>(
   client: ClusterPort,
   options: QueryOptions,
   queries: readonly Query[],
-  onAnswer: (query: Query, answer: OffsetResponse) => void,
+  onAnswer: (query: Query, answer: OffsetResponse, open: OpenTransaction | undefined) => void,
 ): Promise<void> {
   const leaders = byLeader(queries, ({ state }) => state);
   const requests = [...leaders].map(async ([nodeId, own]) => {
     for (let from = 0; from < own.length; from += OFFSET_LOOKUPS_MAX) {
       const part = own.slice(from, from + OFFSET_LOOKUPS_MAX);
       const byKey = new Map(part.map((query) => [query.state.key, query]));
-      const { isIdleTimeout, isolation, requestTimeoutMs } = options;
-      const request = { isIdleTimeout, isolation, nodeId, requestTimeoutMs };
-      for (const answer of await askLeader(client, request, part)) {
+      const { openTransactions = [], partitions } = await askLeader(client, nodeId, options, part);
+      const open = new Map(
+        openTransactions.map((it) => [partitionKey(it.topicId, it.partition), it]),
+      );
+      for (const answer of partitions) {
         const query = byKey.get(partitionKey(answer.topicId, answer.partition));
         if (query !== undefined) {
-          onAnswer(query, answer);
+          onAnswer(query, answer, open.get(query.state.key));
         }
       }
     }
@@ -110,7 +123,7 @@ export async function queryOffsets<Query extends OffsetQuery>(
 }
 
 /**
- * Where these partitions end: behind the last record that consumers can see.
+ * Where these partitions end.
  * @throws MillraceError what a request throws, or the error in a partition's response
  */
 export async function queryEndOffsets(
@@ -140,20 +153,20 @@ export async function queryEndOffsets(
 
 async function askLeader(
   client: ClusterPort,
-  request: QueryOptions & { readonly nodeId: number },
+  nodeId: number,
+  { isIdleTimeout, isolation, isReadEnd, requestTimeoutMs: timeoutMs }: QueryOptions,
   queries: readonly OffsetQuery[],
-): Promise<readonly OffsetResponse[]> {
+): Promise<ResponseOf<"listOffsets">> {
   const partitions = queries.map(({ state, timestamp }) => ({
     topicId: state.topicId,
     partition: state.partition,
     timestamp,
     currentLeaderEpoch: state.leaderEpoch,
   }));
-  const { isIdleTimeout, isolation, nodeId, requestTimeoutMs: timeoutMs } = request;
-  const body = { isolationLevel: isolationLevels[isolation], partitions };
+  const body = { isolationLevel: isolationLevels[isolation], isReadEnd, partitions };
   const answer = await client.request({ nodeId }, "listOffsets", body, {
     timeoutMs,
     isIdleTimeout,
   });
-  return answer.body.partitions;
+  return answer.body;
 }

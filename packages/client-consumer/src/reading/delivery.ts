@@ -16,7 +16,7 @@ import type { BatchReader, OpenBatch } from "./batch-reader.js";
 
 /** For one iteration over records or batches. */
 export interface IterationOptions {
-  /** Ends the loop, as `close()` would: nothing is thrown, and the record at hand is processed. */
+  /** Ends the loop after the record at hand. A loop with `until` then throws `ABORTED`, and any other ends normally. */
   readonly signal?: AbortSignalLike | undefined;
 }
 

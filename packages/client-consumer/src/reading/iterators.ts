@@ -2,6 +2,7 @@
 // as processed when the next is requested; leaving the loop leaves the last one unprocessed. While
 // a batch is at hand, a record costs a resolved promise and no more.
 
+import { abortedError } from "@millrace/client-core";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { stopReasons } from "../attempts/stop-reasons.js";
 import type { ConsumerBatch } from "../consumer-batch.js";
@@ -137,10 +138,14 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
     } finally {
       this.#waitingCount--;
     }
-    const wasLeft = this.#isDone || this.#signal?.aborted === true;
+    const signal = this.#signal?.aborted === true ? this.#signal : undefined;
+    const wasLeft = this.#isDone || signal !== undefined;
     const isBounded = this.#createBound !== undefined;
-    const isCutShort = isBounded && !wasLeft && !this.delivery.isBoundReached;
+    const isCutShort = isBounded && !this.#isDone && !this.delivery.isBoundReached;
     const end = await this.return();
+    if (isCutShort && signal !== undefined) {
+      throw abortedError(signal);
+    }
     if (isCutShort) {
       await this.delivery.work.beforeUnfinishedEnd();
       throw stopReasons.unfinished();

@@ -6,7 +6,7 @@ import {
   confirmedEnds,
   epochBefore,
 } from "@millrace/client-consumer";
-import { type ClusterClient, throwIfAborted, underSignal } from "@millrace/client-core";
+import { type ClusterClient, underSignal } from "@millrace/client-core";
 import type { AbortSignalLike } from "@millrace/runtime";
 
 const PREFETCH_BYTES = 4 * 2 ** 20;
@@ -42,9 +42,7 @@ export async function readToEnd(client: ClusterClient, options: ReadOptions): Pr
   await using consumer = new Consumer({ ...reading, maxPrefetchBytes: PREFETCH_BYTES });
   const until = [{ topic, partition, offset: end }];
   for await (const batch of consumer.batches({ signal, until })) {
-    throwIfAborted(signal);
     onBatch(batch, end, epochBefore(consumer, batch, batch.lastOffset + 1));
   }
-  throwIfAborted(signal);
   return consumer.position(topic, partition) ?? end;
 }

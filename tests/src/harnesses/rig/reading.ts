@@ -33,7 +33,6 @@ export async function readRecords(client: Millrace, topic: string): Promise<Text
       runAtMs: Number(textOf(record.headers.find(({ key }) => key === "__schedule.at")?.value)),
     });
   }
-  signal.throwIfAborted();
   return records;
 }
 

@@ -5,7 +5,7 @@ import type { Site } from "../../harnesses/sim/site.js";
 
 /** Writes the value to partition 0. Returns the function that commits or aborts the transaction. */
 export async function openTransaction(
-  { admin, client }: Site,
+  { admin, client }: Pick<Site, "admin" | "client">,
   topic: string,
   value: string,
 ): Promise<(isCommit: boolean) => Promise<unknown>> {

@@ -125,7 +125,7 @@ describe("a loop with until", () => {
   it.each([
     ["throws if a close cuts it short", 0, (client) => void client.close(), "CLOSED"],
     ["ends if a close meets its last record", 2, (client) => void client.close(), undefined],
-    ["ends if its own signal aborts", 0, (_, stop) => stop.abort(), undefined],
+    ["throws if its own signal aborts", 0, (_, stop) => stop.abort(), "ABORTED"],
   ])("%s", (_, lastOffset, end, code) =>
     Shop.run({ records: 3 }, async (shop) => {
       const client = new Millrace(shop.app().options);

@@ -71,7 +71,7 @@ describe("a loop with until", () => {
       expect(await read(client.consumer(earliest), { timestamp })).toBe("a c");
     }));
 
-  it("passes markers and aborted records, and stops before an open transaction", () =>
+  it("passes markers and aborted records, and waits for an open transaction", () =>
     simulated(async ({ client, connect, sleep }) => {
       await create(client, "", "");
       await client.admin().createTopic("small", { config: { "max.message.bytes": 200 } });
@@ -96,8 +96,7 @@ describe("a loop with until", () => {
       const open = slow.transaction((tx) => both("b").map((record) => tx.send(record)));
       await sleep(1_000);
       await write(client, "c");
-      expect(await read(consumer)).toBe("");
-      expect(await read(consumer, await all.endOffsets())).toBe("b b c");
+      expect(await read(consumer)).toBe("b b c");
       await open;
     }));
 
@@ -270,7 +269,7 @@ describe("a loop with until", () => {
       expect(await read(started)).toBe("");
     }));
 
-  it("ends by its signal while the broker is away, and reports the stall", () =>
+  it("throws at its signal while the broker is away, and reports the stall", () =>
     simulated(async ({ client, sleep, world }) => {
       await create(client, "a");
       const consumer = client.consumer(earliest);
@@ -281,7 +280,7 @@ describe("a loop with until", () => {
       await sleep(10_000);
       expect(consumer.health().stalledMs).toBeGreaterThan(0);
       stop.abort();
-      expect(await next).toMatchObject({ done: true });
+      await expect(next).rejects.toMatchObject({ code: "ABORTED" });
     }));
 
   it("refuses bad bounds, and stays usable", () =>

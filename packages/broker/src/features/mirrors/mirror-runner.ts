@@ -18,7 +18,7 @@ import { SchemaFollower } from "./schemas/schema-follower.js";
 import { KafkaCluster } from "./sources/kafka-cluster.js";
 import { openSource } from "./sources/open-source.js";
 import { missingKey } from "./sources/settings.js";
-import { matchingTopics, schemaScope, topicsOf } from "./topics.js";
+import { matchingTopics, partitionName, schemaScope, topicsOf } from "./topics.js";
 import { unknownLag } from "./workers/lag.js";
 import type { MirrorServices, Worker, WorkerContext } from "./workers/worker.js";
 
@@ -93,6 +93,15 @@ export class MirrorRunner {
       .map((partition) => this.#progressOf(partition, mirror));
     const { name, revision } = mirror;
     return { name, revision, partitions, problems: this.#problems(mirror) };
+  }
+
+  /** Returns the problem that most likely holds a partition up; undefined if the partition is current. */
+  problemOf(partition: Partition, mirror: Mirror): string | undefined {
+    const problems = this.#progressOf(partition, mirror).lagMs === 0 ? [] : this.#problems(mirror);
+    const topic =
+      this.#context.broker.controller.image.topicsById.get(partition.topicId)?.name ?? "";
+    const subjects = [partitionName({ topic, partition: partition.partition }), topic];
+    return (problems.find(({ subject }) => subjects.includes(subject)) ?? problems[0])?.message;
   }
 
   async stop(): Promise<void> {

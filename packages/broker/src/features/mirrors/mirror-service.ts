@@ -3,13 +3,14 @@
 import { mirrorsOf } from "@millrace/controller";
 import type { RequestOf, ResponseOf } from "@millrace/protocol";
 import type { MetricsText } from "../../monitoring/metrics-text.js";
+import type { Partition } from "../../partitions/partition.js";
 import type { Access } from "../../security/access.js";
 import type { Keyring } from "../../security/keyring.js";
 import { blockSource, describeSource } from "./as-source.js";
 import { SourceCuts } from "./cuts/source-cuts.js";
 import { fixedSettings, MirrorRunner } from "./mirror-runner.js";
 import { OwnCluster } from "./own-cluster.js";
-import { isInactive } from "./phases.js";
+import { entryOf, isInactive } from "./phases.js";
 import { alterMirror } from "./requests/alter-mirror.js";
 import { addMirrorMetrics, describeMirror } from "./requests/describe-mirrors.js";
 import { Resealer } from "./resealer.js";
@@ -17,6 +18,9 @@ import { MirrorSecrets } from "./secrets.js";
 import type { MirrorBroker } from "./services.js";
 import { CutStore } from "./stored-cuts/cut-store.js";
 import type { MirrorServices } from "./workers/worker.js";
+
+/** No transaction's timeout is longer, so a source with an older one is itself a copy that stands still. */
+const TRANSACTION_MINUTES_MAX = 16;
 
 export class MirrorService {
   readonly sourceCuts: SourceCuts;
@@ -71,6 +75,24 @@ export class MirrorService {
     return {
       mirrors: mirrors.flatMap((each) => this.#runners.get(each.name)?.progress(each) ?? []),
     };
+  }
+
+  /** As `Extensions.mirrorProblemOf`. */
+  problemOf(partition: Partition, sinceMs: number): string | undefined {
+    const { controller, runtime } = this.#services.broker;
+    const entry = entryOf(controller.image, partition.topicId);
+    const mirror = mirrorsOf(controller.image).get(entry.mirror);
+    if (entry.phase !== "copying" || mirror === undefined) {
+      return undefined;
+    }
+    const isOverdue = runtime.clock.nowMs() - sinceMs > TRANSACTION_MINUTES_MAX * 60_000;
+    const overdue = `its source has not ended the transaction for ${TRANSACTION_MINUTES_MAX} minutes`;
+    const reason =
+      mirror.state === "paused"
+        ? "it is paused"
+        : (this.#runners.get(mirror.name)?.problemOf(partition, mirror) ??
+          (isOverdue ? overdue : undefined));
+    return reason && `the mirror ${mirror.name} does not advance: ${reason}`;
   }
 
   addMetrics(text: MetricsText): void {

@@ -26,7 +26,7 @@ type Services = Needs<"leaderCheck" | "partitions" | "runtime">;
 type Wanted = RequestOf<"listOffsets">["partitions"][number];
 type Listed = ResponseOf<"listOffsets">["partitions"][number];
 
-export const listOffsets: NativeOperation<"listOffsets", Services> = {
+export const listOffsets: NativeOperation<"listOffsets", Services & Needs<"extensions">> = {
   authorize: { topic: "describe" },
   audit: "none",
   quota: "time",
@@ -39,8 +39,11 @@ export const listOffsets: NativeOperation<"listOffsets", Services> = {
       );
     }
     // One request at a time of each connection: more of them would only take the disk from others.
-    const work = (): Promise<Listed[]> => listAll(broker, { ...request, latest: visibleEnd }, call);
-    return { body: { partitions: await (lookups > 0 ? call.caller.inTurn(work) : work()) } };
+    const latest = request.isReadEnd ? readEnd : visibleEnd;
+    const work = (): Promise<Listed[]> => listAll(broker, { ...request, latest }, call);
+    const partitions = await (lookups > 0 ? call.caller.inTurn(work) : work());
+    const open = request.isReadEnd ? partitions.flatMap((it) => openTransactionIn(broker, it)) : [];
+    return { body: { partitions, ...(open.length > 0 && { openTransactions: open }) } };
   },
 };
 
@@ -59,6 +62,26 @@ const visibleEnd: Latest = (partition, isolation) => {
   const visible = Math.min(end, partition.log.producers.transactions.visibleEnd);
   return isolation === COMMITTED ? Math.max(visible, partition.logStartOffset) : end;
 };
+
+/** Acknowledged records may lie behind an open transaction, so a read to the end must get past it. */
+const readEnd: Latest = (partition) =>
+  partition.lastStableOffset < partition.highWatermark
+    ? partition.highWatermark
+    : visibleEnd(partition, COMMITTED);
+
+function openTransactionIn(
+  { extensions, partitions }: Needs<"extensions" | "partitions">,
+  { errorCode, partition, topicId }: Listed,
+): NonNullable<ResponseOf<"listOffsets">["openTransactions"]> {
+  const hosted = errorCode === 0 ? partitions.hosted(topicId, partition) : undefined;
+  const [oldest] = hosted?.log.producers.transactions.open ?? [];
+  if (hosted === undefined || oldest === undefined) {
+    return [];
+  }
+  const [producerId, { firstOffset, sinceMs }] = oldest;
+  const mirrorProblem = extensions.mirrorProblemOf?.(hosted, sinceMs) ?? null;
+  return [{ topicId, partition, producerId, firstOffset, mirrorProblem }];
+}
 
 interface OffsetsQuery extends RequestOf<"listOffsets"> {
   readonly latest: Latest;

@@ -220,7 +220,7 @@ export const consumeCommand: Definition = (command) =>
     .addOption(untilOption())
     .option(
       "--accept-unconfirmed-end",
-      "with --until-end, succeed even if the broker cannot confirm that it still leads",
+      "with --until-end, succeed even if a cut-off broker or a stalled mirror may lack records",
     )
     .option("--skip-corrupt", "leave out what cannot be read, instead of ending there")
     .option(

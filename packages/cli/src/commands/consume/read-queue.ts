@@ -2,7 +2,7 @@
 // written.
 
 import { Admin } from "@millrace/client-admin";
-import { QueueConsumer } from "@millrace/client-consumer";
+import { Consumer, QueueConsumer } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
 import { usageError } from "../../cli-error.js";
 import type { CommandContext } from "../../context.js";
@@ -31,11 +31,13 @@ export async function readQueue(
     from,
     isolation,
   });
-  waiting.watch(() => obstacleOf(worker));
+  const onUnconfirmedEnd = options.acceptUnconfirmedEnd ? "accept" : "fail";
+  await using tail = new Consumer({ client, topics, from: "latest", isolation, onUnconfirmedEnd });
+  waiting.watch(() => obstacleOf(worker) ?? obstacleOf(tail));
   const done = new AbortController();
   const signal = AbortSignal.any([context.signal, done.signal]);
   const watching = options.untilEnd
-    ? untilDrained(client, { group, topics, worker }, signal).finally(() => done.abort())
+    ? untilDrained(client, { group, tail, topics, worker }, signal).finally(() => done.abort())
     : undefined;
   // Its failure is reported below, unless the loop ends for a reason of its own.
   watching?.catch(() => undefined);
@@ -57,14 +59,25 @@ export async function readQueue(
   }
 }
 
+interface Draining {
+  readonly group: string;
+  readonly topics: readonly string[];
+  readonly worker: QueueConsumer;
+  /** A reader that begins where the readable records end. */
+  readonly tail: Consumer;
+}
+
 /** Resolves when no record of the topics waits for a worker. */
 async function untilDrained(
   client: ClusterClient,
-  { group, topics, worker }: { group: string; topics: readonly string[]; worker: QueueConsumer },
+  { group, tail, topics, worker }: Draining,
   signal: AbortSignal,
 ): Promise<void> {
   const admin = new Admin({ client });
   await worker.ready();
+  for await (const _ of tail.batches({ until: "end", signal })) {
+    // A queue counts the records behind an open transaction only after its end, for which this waits.
+  }
   for (;;) {
     const partitions = await admin.describeQueue(group, { signal });
     // A record that is locked may be on its way to this worker, so it is waited for too.

@@ -59,7 +59,6 @@ async function belongsToQueue(
     }
     isEmpty = false;
   }
-  signal.throwIfAborted();
   if (!isEmpty) {
     return true;
   }

@@ -1,4 +1,4 @@
-// Saves all matches of a search. The export reads the search's ranges itself, and keeps no records.
+// Saves all matches of a search. The export reads up to the topic's end at its own start, and keeps no records.
 
 import type { ConsumerRecord } from "millrace";
 import type { JSX } from "preact";
@@ -32,6 +32,8 @@ interface Progress {
   readonly matchCount: number;
   /** From 0 to 1. */
   readonly share: number;
+  /** Names the open transaction that the export waits for. */
+  readonly wait?: string;
 }
 
 async function saveAll(
@@ -39,7 +41,8 @@ async function saveAll(
   signal: AbortSignal,
   onProgress: (progress: Progress) => void,
 ): Promise<void> {
-  const { live, matches, scope = { ranges: [], failures: [] } } = records;
+  const { live, matches } = records;
+  const scope = (await records.wholeScope()) ?? { ranges: [], failures: [] };
   const ranges = scope.ranges.filter(({ from, to }) => from < to);
   const total = ranges.reduce((sum, { from, to }) => sum + to - from, 0);
   // The browser may keep a blob on disk.
@@ -54,11 +57,12 @@ async function saveAll(
     readCount += batch.length;
     onProgress({ matchCount, share: readCount / total });
   };
+  const onWait = (wait: string): void => onProgress({ matchCount, share: readCount / total, wait });
   write(live?.found ?? []);
   const { corruptRecords = 0, failures = [] } =
     ranges.length === 0
       ? {}
-      : await readRanges({ client, topic, ranges, signal, prepare: loadSchemas, onBatch });
+      : await readRanges({ client, topic, ranges, signal, prepare: loadSchemas, onBatch, onWait });
   signal.throwIfAborted();
   const gaps = [
     ...failureTexts([...scope.failures, ...failures]),
@@ -75,7 +79,10 @@ async function saveAll(
 
 /** The export runs while this is shown. */
 function Exporting({ onEnd, ...job }: Export & { readonly onEnd: () => void }): JSX.Element {
-  const [{ matchCount, share }, setProgress] = useState<Progress>({ matchCount: 0, share: 0 });
+  const [{ matchCount, share, wait }, setProgress] = useState<Progress>({
+    matchCount: 0,
+    share: 0,
+  });
   useHold();
   useEffect(() => {
     const stop = new AbortController();
@@ -90,7 +97,10 @@ function Exporting({ onEnd, ...job }: Export & { readonly onEnd: () => void }): 
   }, []);
   return (
     <>
-      <span>Exporting: {plural(matchCount, "record")}</span>
+      <span>
+        Exporting: {plural(matchCount, "record")}
+        {wait && `; ${wait}`}
+      </span>
       <progress value={share} aria-label="Exported so far" />
       <Button look="link" onClick={onEnd}>
         Cancel

@@ -61,12 +61,18 @@ export interface Ranges {
 
 const OFFSETS_TIMEOUT_MS = 6_000;
 
+export interface Stretch {
+  readonly from: From;
+  readonly untilMs?: number | undefined;
+  /** With "uncommitted", the ranges reach behind open transactions, for which their reader then waits. */
+  readonly isolation?: "committed" | "uncommitted";
+}
+
 /** Asks each leader separately, so that a dead broker costs only its own partitions. */
 export async function rangesOf(
   topic: string,
   partitions: readonly number[],
-  from: From,
-  untilMs?: number,
+  stretch: Stretch,
 ): Promise<Ranges> {
   const metadata = await cluster().metadata.topic(topic);
   const byLeader = new Map<number | undefined, number[]>();
@@ -79,7 +85,7 @@ export async function rangesOf(
   const failures: ReadFailure[] = [];
   const lists = await Promise.all(
     [...byLeader.values()].map((led) =>
-      askLeader(topic, led, from, untilMs).catch((error: unknown) => {
+      askLeader(topic, led, stretch).catch((error: unknown) => {
         failures.push(...led.map((partition) => ({ partition, reason: reason(error) })));
         return [];
       }),
@@ -91,11 +97,10 @@ export async function rangesOf(
 async function askLeader(
   topic: string,
   partitions: readonly number[],
-  from: From,
-  untilMs: number | undefined,
+  { from, isolation, untilMs }: Stretch,
 ): Promise<readonly Range[]> {
   const ask = (at: Parameters<typeof admin.listOffsets>[1]) =>
-    admin.listOffsets(topic, at, { partitions, timeoutMs: OFFSETS_TIMEOUT_MS });
+    admin.listOffsets(topic, at, { isolation, partitions, timeoutMs: OFFSETS_TIMEOUT_MS });
   const askTime = (atMs: number) => ask({ timestamp: Math.max(0, Math.round(atMs)) });
   const [starts, ends, times, bounds] = await Promise.all([
     ask("earliest"),

@@ -33,6 +33,8 @@ export interface ReadOptions {
   /** Awaited for each batch before its records are looked at. */
   readonly prepare?: ((records: Iterable<ConsumerRecord>) => Promise<void>) | undefined;
   readonly onBatch: (records: readonly ConsumerRecord[]) => void;
+  /** Called with the reason, while a range waits for an open transaction. */
+  readonly onWait?: (reason: string) => void;
 }
 
 /** Ranges up to this length are fetched in small responses. */
@@ -58,20 +60,24 @@ export async function readRanges(options: ReadOptions): Promise<RangeReading> {
   });
   const progress = new Progress(consumer, topic, ranges);
   const until = ranges.map(({ partition, to }) => ({ topic, partition, offset: to }));
-  const timer = setInterval(() => progress.check(), CHECK_INTERVAL_MS);
+  const timer = setInterval(() => progress.check(options.onWait), CHECK_INTERVAL_MS);
+  const stop = signal ? AbortSignal.any([signal, progress.signal]) : progress.signal;
   try {
-    const stop = signal ? AbortSignal.any([signal, progress.signal]) : progress.signal;
     for await (const batch of consumer.batches({ signal: stop, until })) {
       const records = [...batch];
       await options.prepare?.(records);
       onBatch(records);
       progress.lastBatchMs = Date.now();
     }
-    return progress;
+  } catch (error) {
+    if (!stop.aborted) {
+      throw error;
+    }
   } finally {
     clearInterval(timer);
     await consumer.close();
   }
+  return progress;
 }
 
 /** Counts corrupt records, and gives up the ranges that cannot be read. */
@@ -102,14 +108,17 @@ class Progress implements RangeReading {
     return this.#finished.signal;
   }
 
-  check(): void {
+  check(onWait: ReadOptions["onWait"]): void {
     for (const { offset, partition } of this.#consumer.positions()) {
       if (offset >= (this.#ends.get(partition) ?? 0)) {
         this.#ends.delete(partition);
       }
     }
     for (const health of this.#consumer.health().partitions) {
-      if (health.state === "stalled" && health.stalledMs >= STALLED_MS_MAX) {
+      if (health.state === "stalled" && health.code === "TRANSACTION_OPEN") {
+        this.lastBatchMs = Date.now();
+        onWait?.(health.reason);
+      } else if (health.state === "stalled" && health.stalledMs >= STALLED_MS_MAX) {
         this.#fail(
           health.partition === null ? this.#ends.keys() : [health.partition],
           health.reason,

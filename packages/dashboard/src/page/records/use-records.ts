@@ -6,7 +6,14 @@ import { usePolling } from "../data/polling.js";
 import { client } from "../data/records.js";
 import { loadSchemas, shownRecord } from "../schemas/decoded-records.js";
 import { type LiveState, type LiveWatch, watchLive } from "./live.js";
-import { type From, parseFrom, parseTime, type Ranges, rangesOf } from "./positions.js";
+import {
+  type From,
+  parseFrom,
+  parseTime,
+  type Ranges,
+  rangesOf,
+  type Stretch,
+} from "./positions.js";
 import { RecordSearch, type SearchState } from "./record-search.js";
 import { keyMatcherOf, matcherOf } from "./search.js";
 import type { RecordQuery } from "./toolbar.js";
@@ -31,6 +38,8 @@ export interface Records extends Filter {
   readonly search: SearchState | undefined;
   readonly live: LiveState | undefined;
   readonly error: unknown;
+  /** Looks up the ranges with every matching record that is acknowledged now; undefined for a live list. */
+  wholeScope(): Promise<Ranges | undefined>;
   /** Looks for more. */
   more(): void;
   stop(): void;
@@ -105,11 +114,12 @@ export function useRecords(
       : [Number(query.partition)];
   const [mistake] = [from, to].flatMap((each) => (each?.kind === "invalid" ? each.error : []));
   const live = useLive(topic, partitions, isLive ? filter : undefined);
-  const readScope = async (): Promise<Ranges | undefined> =>
-    isLive || mistake
-      ? undefined
-      : await rangesOf(topic, partitions, from, to?.kind === "time" ? to.atMs : undefined);
-  const present = usePolling(readScope, RANGES_EVERY_MS, name);
+  const untilMs = to?.kind === "time" ? to.atMs : undefined;
+  const readScope = async (
+    isolation: Stretch["isolation"] = "committed",
+  ): Promise<Ranges | undefined> =>
+    isLive || mistake ? undefined : await rangesOf(topic, partitions, { from, isolation, untilMs });
+  const present = usePolling(() => readScope(), RANGES_EVERY_MS, name);
   // Rows must not move under the reader, so the search keeps the ranges of its start.
   const [begun, setBegun] = useState<{ readonly filter: Filter; readonly scope: Ranges }>();
   const scope = begun?.filter === filter ? begun.scope : undefined;
@@ -159,6 +169,7 @@ export function useRecords(
     search,
     live,
     error: mistake ?? (live ?? search)?.error ?? (present.data ? undefined : present.error),
+    wholeScope: () => readScope("uncommitted"),
     more: () => void running.current?.find((search?.found.length ?? 0) + PAGE * 5),
     // The polling reports a failure.
     retry: () => readScope().then(begin, () => undefined),

@@ -4,6 +4,7 @@
 import {
   array,
   boolean,
+  type Infer,
   integer,
   map,
   nullable,
@@ -127,46 +128,69 @@ export const replicaProgressResponse = map({
   startAnew: array(topicIdPartition),
 });
 
-export const listOffsetsRequest = map({
-  /** 1: the latest offset is behind the last committed record; 0: it is the high watermark. */
-  isolationLevel: optional(integer(0, 1), 0),
-  /** A partition may occur several times. The response has one entry for each, in this order. */
-  partitions: array(
-    withOptional<"fromOffset">()(
-      tuple({
-        topicId,
-        partition: count,
-        /** Milliseconds, or -1 latest, -2 earliest, -3 largest timestamp, -1000 by `fromOffset`. */
-        timestamp: safeInteger,
-        currentLeaderEpoch: optional(int32, -1),
-        /** With the timestamp -1000: finds the first committed record from this offset on. */
-        fromOffset: sparse<number | undefined>(safeInteger, undefined),
-      }),
+export const listOffsetsRequest = withOptional<"isReadEnd">()(
+  map({
+    /**
+     * With the isolation level 0: the latest offset is the bound of a read of committed records. That is the
+     * high watermark while a transaction is open below it, and else the offset behind the last committed record.
+     */
+    isReadEnd: sparse<boolean | undefined>(boolean, undefined),
+    /** 1: the latest offset is behind the last committed record; 0: it is the high watermark. */
+    isolationLevel: optional(integer(0, 1), 0),
+    /** A partition may occur several times. The response has one entry for each, in this order. */
+    partitions: array(
+      withOptional<"fromOffset">()(
+        tuple({
+          topicId,
+          partition: count,
+          /** Milliseconds, or -1 latest, -2 earliest, -3 largest timestamp, -1000 by `fromOffset`. */
+          timestamp: safeInteger,
+          currentLeaderEpoch: optional(int32, -1),
+          /** With the timestamp -1000: finds the first committed record from this offset on. */
+          fromOffset: sparse<number | undefined>(safeInteger, undefined),
+        }),
+      ),
     ),
-  ),
+  }),
+);
+
+const openTransaction = map({
+  topicId,
+  partition: count,
+  producerId: integer(0),
+  firstOffset: integer(0),
+  /** The partition is a mirror's copy, and gets no records for this reason. */
+  mirrorProblem: nullable(text()),
 });
 
-export const listOffsetsResponse = map({
-  partitions: array(
-    withOptional<"isUnconfirmed" | "futureTimestamp">()(
-      tuple({
-        topicId,
-        partition: count,
-        errorCode: errorNumber,
-        /** The timestamp of the record found; -1 for none. */
-        timestamp: safeInteger,
-        /** -1 when no record is that young. */
-        offset: safeInteger,
-        leaderEpoch: int32,
-        errorMessage,
-        /** The broker cannot confirm that it still leads, so another one may have newer records. */
-        isUnconfirmed: sparse(boolean, false),
-        /** The log's newest timestamp, if that is ahead of the broker's clock. */
-        futureTimestamp: sparse<number | undefined>(safeInteger, undefined),
-      }),
+export const listOffsetsResponse = withOptional<"openTransactions">()(
+  map({
+    /** With `isReadEnd`: the oldest open transaction of each partition that has one. */
+    openTransactions: sparse<readonly Infer<typeof openTransaction>[] | undefined>(
+      array(openTransaction),
+      undefined,
     ),
-  ),
-});
+    partitions: array(
+      withOptional<"isUnconfirmed" | "futureTimestamp">()(
+        tuple({
+          topicId,
+          partition: count,
+          errorCode: errorNumber,
+          /** The timestamp of the record found; -1 for none. */
+          timestamp: safeInteger,
+          /** -1 when no record is that young. */
+          offset: safeInteger,
+          leaderEpoch: int32,
+          errorMessage,
+          /** The broker cannot confirm that it still leads, so another one may have newer records. */
+          isUnconfirmed: sparse(boolean, false),
+          /** The log's newest timestamp, if that is ahead of the broker's clock. */
+          futureTimestamp: sparse<number | undefined>(safeInteger, undefined),
+        }),
+      ),
+    ),
+  }),
+);
 
 export const deleteRecordsRequest = map({
   /** `beforeOffset` -1: up to the high watermark. Each partition at most once. */

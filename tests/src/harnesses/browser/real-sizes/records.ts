@@ -2,7 +2,9 @@
 
 import assert from "node:assert/strict";
 import { avro } from "millrace/avro";
+import { Client } from "millrace/internal";
 import { protobuf } from "millrace/protobuf";
+import { openTransaction } from "../../../integration/backups/open-transaction.js";
 import { until } from "../../../support/process/until.js";
 import { type Cases, times } from "./scene.js";
 
@@ -52,6 +54,25 @@ export const recordCases: Cases = {
     const lines = (await scene.download("JSON lines")).trimEnd().split("\n");
     assert.deepEqual([lines.length, new Set(lines).size], [120_000, 120_000]);
     await scene.sees("Saved 120,000 records");
+  },
+
+  async "an export waits for an open transaction, and names it"(scene) {
+    const client = await scene.start();
+    await client.admin().createTopic("orders", { partitions: 1 });
+    await client.producer().send({ topic: "orders", value: "before" });
+    const site = { admin: client.admin(), client: Client.clusterOf(client) };
+    const end = await openTransaction(site, "orders", "inside");
+    await client.producer().send({ topic: "orders", value: "behind" });
+    await scene.open("topics/orders");
+    await scene.sees("before");
+    const file = scene.download("JSON lines");
+    await scene.sees(/waits for the open transaction \d+ at offset 1/);
+    await end(true);
+    const values = (await file)
+      .trimEnd()
+      .split("\n")
+      .map((line) => JSON.parse(line).value);
+    assert.deepEqual(values, ["before", "inside", "behind"]);
   },
 
   async "a range of time means the same records in every zone"(scene) {

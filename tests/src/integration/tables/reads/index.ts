@@ -133,7 +133,6 @@ function viewOf({ view }: Reader, added: Values): Values {
 }
 
 const isLive = ({ view }: Reader): boolean => view === "live";
-const endsAtTransaction = (reader: Reader): boolean => !isLive(reader) && !reader.isByKey;
 
 const withSubjects = Scene.shared(Object.keys(subjects), async (scene) => {
   await scene.broker
@@ -153,9 +152,9 @@ const behindOwnTransaction = Scene.shared(["key"], async (scene) => {
   await scene.read(isLive);
   const transaction = await scene.openTransaction({ key: "key", value: "2" });
   await scene.send([{ key: "key", value: "3" }]);
-  const waiting = scene.read(({ isByKey }) => isByKey);
+  const waiting = scene.read(() => true);
   // The pause gives a reader that does not wait the time to show it.
-  await Promise.all([scene.read(endsAtTransaction), sleep(500)]);
+  await sleep(2_000);
   const early = [...scene.seen].filter(([, { hasEnded }]) => hasEnded).map(([reader]) => reader);
   await transaction.commit();
   await waiting;
@@ -166,9 +165,11 @@ const behindOtherTransaction = Scene.shared(["key"], async (scene) => {
   await scene.read(isLive);
   const transaction = await scene.openTransaction({ key: "other", value: "0" });
   await scene.send([{ key: "key", value: "2" }]);
-  await scene.read(() => true);
+  const waiting = scene.read(({ isByKey }) => !isByKey);
+  await Promise.all([scene.read(() => true), sleep(2_000)]);
   const early = [...scene.seen].filter(([, { hasEnded }]) => hasEnded).map(([reader]) => reader);
   await transaction.commit();
+  await waiting;
   return { scene: await scene.finish(), early };
 });
 
@@ -195,7 +196,7 @@ function transactionCell(
       const { early, scene } = await play(sdk);
       return { values: scene.valuesOf(reader, "key"), waits: !early.includes(reader) };
     },
-    expected: { values: viewOf(reader, endsAtTransaction(reader) ? [] : added), waits },
+    expected: { values: viewOf(reader, added), waits },
   };
 }
 
@@ -210,9 +211,9 @@ const columns: Record<string, (reader: Reader) => Cell> = {
     ]),
   ),
   "an open transaction of the key": (reader) =>
-    transactionCell(behindOwnTransaction, reader, ["2", "3"], !endsAtTransaction(reader)),
+    transactionCell(behindOwnTransaction, reader, ["2", "3"], true),
   "an open transaction of another key": (reader) =>
-    transactionCell(behindOtherTransaction, reader, ["2"], isLive(reader)),
+    transactionCell(behindOtherTransaction, reader, ["2"], isLive(reader) || !reader.isByKey),
   "a replaced cluster": (reader) => ({
     async run(sdk) {
       const { notes, values } = (await afterSwitchOver(sdk)).seenBy(reader);

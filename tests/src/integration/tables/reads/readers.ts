@@ -88,6 +88,8 @@ async function seePage(reading: Reading, path: string): Promise<void> {
   const response = await get(reading, path);
   const { records, ...rest } = (await response.json()) as {
     records: { key: string; value: unknown }[];
+    cursor?: string;
+    upToDate?: boolean;
   };
   if (response.status === 503) {
     return await seePage(reading, path);
@@ -95,6 +97,9 @@ async function seePage(reading: Reading, path: string): Promise<void> {
   reading.hear(JSON.stringify(rest));
   for (const { key, value } of records) {
     reading.see(key, value);
+  }
+  if (rest.upToDate === false && path.startsWith("?")) {
+    await seePage(reading, `?offset=${rest.cursor}`);
   }
 }
 

@@ -8,11 +8,12 @@ import {
   type NodeId,
   type Offset,
   plainFetch,
+  type RequestOf,
   type ResponseOf,
   type TopicId,
 } from "@millrace/protocol";
 import type { FetchedPartition } from "../../../fetching/fetch-session.js";
-import { COMMITTED } from "../../../partitions/partition.js";
+import { COMMITTED, UNCOMMITTED } from "../../../partitions/partition.js";
 import type { HttpApiBroker } from "../services.js";
 import type { Position } from "./cursor.js";
 import { unseenBefore } from "./cursor-witnesses.js";
@@ -103,7 +104,7 @@ export async function listAt(
   led: LedPartitions,
   timestamp: number,
 ): Promise<Position[]> {
-  const answers = await askOffsets(broker, led, timestamp);
+  const answers = await askOffsets(broker, led, timestamp, { isolationLevel: COMMITTED });
   return answers.map(({ errorCode, errorMessage, offset, partition }) => {
     if (errorCode !== 0) {
       throw new MillraceError(errorName(errorCode), errorMessage ?? undefined);
@@ -120,7 +121,8 @@ export async function confirmedEndsAt(
   broker: HttpApiBroker,
   led: LedPartitions,
 ): Promise<Map<number, Offset>> {
-  const answers = await askOffsets(broker, led, LATEST_TIMESTAMP);
+  const view = { isolationLevel: UNCOMMITTED, isReadEnd: true };
+  const answers = await askOffsets(broker, led, LATEST_TIMESTAMP, view);
   const confirmed = answers.filter((it) => it.errorCode === 0 && it.isUnconfirmed !== true);
   return new Map(confirmed.map(({ offset, partition }) => [partition, offset]));
 }
@@ -129,9 +131,10 @@ async function askOffsets(
   broker: HttpApiBroker,
   { leader, partitions, topicId }: LedPartitions,
   timestamp: number,
+  view: Omit<RequestOf<"listOffsets">, "partitions">,
 ): Promise<ResponseOf<"listOffsets">["partitions"]> {
   const request = {
-    isolationLevel: COMMITTED,
+    ...view,
     partitions: partitions.map((partition) => ({
       topicId,
       partition,

@@ -44,6 +44,8 @@ export interface PartitionRead {
   /** The position behind the records, and behind what no reader sees, such as markers. */
   readonly next: Position;
   readonly isAtEnd: boolean;
+  /** The reader is at the end only until an open transaction has ended. */
+  readonly isBlocked?: boolean;
   /** The reason why nothing can be read at `next`. */
   readonly error?: MillraceError;
   /** The offset at which the log stops being the one that the reader has read. */
@@ -254,7 +256,9 @@ export class SharedReads {
     } catch (error) {
       return failed(records, next, error);
     }
-    return { records, next, isAtEnd: next.offset >= answer.lastStableOffset };
+    const { highWatermark, lastStableOffset } = answer;
+    const isBlocked = lastStableOffset < highWatermark;
+    return { records, next, isAtEnd: next.offset >= lastStableOffset, isBlocked };
   }
 
   /** @throws MillraceError `BROKER_OVERLOADED`, `CORRUPT_MESSAGE` */

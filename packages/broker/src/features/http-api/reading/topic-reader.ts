@@ -244,18 +244,22 @@ export class TopicReader {
     }
   }
 
-  /** Whether the reads reach the confirmed ends. If not, the next step asks the leaders again. */
+  /**
+   * Whether the reads reach the confirmed ends. If not, the next step asks the leaders again, unless the
+   * reads only wait for transactions: later ones must not move the ends.
+   */
   async #reachEnds(reads: readonly PartitionRead[]): Promise<boolean> {
     const ends = await this.#ends;
-    const areReached =
-      ends === undefined ||
-      reads.every(
-        ({ next }) => next.offset >= (ends.get(next.partition) ?? Number.POSITIVE_INFINITY),
-      );
-    if (!areReached) {
+    if (ends === undefined) {
+      return true;
+    }
+    const short = reads.filter(
+      ({ next }) => next.offset < (ends.get(next.partition) ?? Number.POSITIVE_INFINITY),
+    );
+    if (short.some(({ isBlocked, next }) => isBlocked !== true || !ends.has(next.partition))) {
       this.#ends = undefined;
     }
-    return areReached;
+    return short.length === 0;
   }
 
   async #firstCursor(topic: TopicImage): Promise<Cursor> {
@@ -345,6 +349,7 @@ export class TopicReader {
       EARLIEST_TIMESTAMP,
     );
     const valid = new Cursor(cursor.topicId, cursor.isWholeTopic, cursor.witnessed, cursor.stamps);
+    valid.mayBeLong = cursor.mayBeLong;
     for (const position of earliest) {
       const { divergesAt = 0 } =
         stale.find(({ next }) => next.partition === position.partition) ?? {};
