@@ -59,9 +59,10 @@ it("says whom readers wait for, and ends it", async () => {
     expect((await run("transactions", "describe", producer)).stdout).toContain("invoices");
     expect((await run("transactions", "list")).stdout).toContain(producer);
     const read = ["consume", "orders", "--from", "earliest", "--until-end"];
-    expect((await run(...read)).stdout).toBe("");
+    const waiting = run(...read);
     expect((await run(...read, "--isolation", "uncommitted")).stdout).toBe("paid\n");
     expect((await run("transactions", "abort", producer)).code).toBe(0);
+    expect(await waiting).toMatchObject({ code: 0, stdout: "" });
     await expect
       .poll(async () => (await run("topics", "describe", "orders")).stdout)
       .not.toContain("readers wait");
