@@ -14,6 +14,7 @@ import { NodeChannel } from "./node-channel.js";
 import { NodeSearch } from "./node-search.js";
 import type { PendingRequest } from "./pending-request.js";
 import { QuietPings } from "./quiet-pings.js";
+import { SharedDials } from "./shared-dials.js";
 
 export interface ConnectionPoolOptions {
   readonly settings: ConnectionSettings;
@@ -58,11 +59,13 @@ export class ConnectionPool {
   #channels: NodeChannel[] = [];
   readonly #searches = new Map<string, NodeSearch>();
   readonly #quietPings = new Map<NodeId, QuietPings>();
+  readonly #dials: SharedDials;
 
   constructor(options: ConnectionPoolOptions) {
     this.#options = options;
     const { clock, logger } = options.settings.runtime;
     this.#log = new ConnectionLog(logger, clock, options.bootstrapUrls().join());
+    this.#dials = new SharedDials(clock, options.closing);
   }
 
   /** Shortens a wait so that it ends with others. They then share one wake-up of client and broker. */
@@ -173,6 +176,7 @@ export class ConnectionPool {
     const channel = new NodeChannel({
       nodeId,
       quietPings,
+      dials: this.#dials,
       channel: name,
       log: this.#log,
       ...this.#options,

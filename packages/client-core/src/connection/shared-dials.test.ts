@@ -1,0 +1,68 @@
+import { expect, it } from "vitest";
+import { codeOf, inWorld, type World } from "../test-support/world.js";
+import { DIALS_AT_ONCE } from "./shared-dials.js";
+
+const WORKERS = 90;
+
+/** Returns a client that counts its dials, and a request on a channel that is repeated until it succeeds. */
+function counting(world: World) {
+  const { network } = world.runtime();
+  const dials = { total: 0, running: 0, most: 0 };
+  const dial = (...given) => {
+    dials.total++;
+    dials.most = Math.max(dials.most, ++dials.running);
+    return network.dial(...given).finally(() => dials.running--);
+  };
+  const client = world.client({ runtime: world.runtime({ network: { ...network, dial } }) });
+  const ask = (channel: string) =>
+    client.retry(() => client.request({ nodeId: 1 }, "describeCluster", {}, { channel }));
+  const work = () => Array.from({ length: WORKERS }, (_, index) => ask(`queue-${index}`));
+  return { ask, client, dials, work };
+}
+
+it("dials a broker that is down about as often for many channels as for one, and all return", () =>
+  inWorld(async (world) => {
+    const broker = await world.broker("broker");
+    const { dials, work } = counting(world);
+    await Promise.all(work());
+    await broker.stop();
+    await world.simulation.sleep(100);
+    const returned = Promise.all(work());
+    await world.simulation.sleep(5_000);
+    dials.total = 0;
+    await world.simulation.sleep(60_000);
+    // One line of dials goes to the node, and one searches for metadata. Each pauses for at least 0.5 s.
+    expect(dials.total).toBeLessThan(250);
+    await world.broker("broker");
+    expect(await returned).toHaveLength(WORKERS);
+  }));
+
+it("opens a bounded number of connections at once, and that of the sends first", () =>
+  inWorld(async (world) => {
+    const broker = await world.broker("broker");
+    const { ask, client, dials, work } = counting(world);
+    await client.metadata.refresh([]);
+    broker.connections[0]?.terminate();
+    await world.simulation.sleep(2_000);
+    let returned = 0;
+    const workers = work().map((each) => each.then(() => returned++));
+    await ask("default");
+    expect(returned).toBeLessThan(2 * DIALS_AT_ONCE);
+    await Promise.all(workers);
+    expect(dials.most).toBeLessThanOrEqual(DIALS_AT_ONCE);
+  }));
+
+it("ends the channels that wait for a dial when the client closes", () =>
+  inWorld(async (world) => {
+    const broker = await world.broker("broker");
+    const { client, dials, work } = counting(world);
+    await client.metadata.refresh([]);
+    await broker.stop();
+    const codes = Promise.all(work().map(codeOf));
+    await world.simulation.sleep(5_000);
+    await client.close();
+    expect(new Set(await codes)).toEqual(new Set(["CLOSED"]));
+    const { total } = dials;
+    await world.simulation.sleep(5_000);
+    expect(dials.total).toBe(total);
+  }));
