@@ -166,7 +166,9 @@ export class TestBroker implements AsyncDisposable {
   records(topic: string): Promise<ConsumerRecord[]>;
   async records(topic: string | Topic<unknown, unknown, unknown, unknown>): Promise<unknown[]> {
     const client = this.#admission();
-    return await (typeof topic === "object" ? readTypedTopic(topic) : readTopic(client, topic));
+    return await (typeof topic === "object"
+      ? readTypedTopic(client, topic)
+      : readTopic(client, topic));
   }
 
   /**
@@ -192,7 +194,7 @@ export class TestBroker implements AsyncDisposable {
     // `ready()` would also set the limit, which the test may have changed.
     await client.queue(definition).counts();
     const topic = client.topic(definition.name, { value: definition.data });
-    return (await readTypedTopic(topic)).map(({ value }) => value);
+    return (await readTypedTopic(client, topic)).map(({ value }) => value);
   }
 
   /**

@@ -137,7 +137,9 @@ export class TestCluster implements AsyncDisposable {
   records(topic: string): Promise<ConsumerRecord[]>;
   async records(topic: string | Topic<unknown, unknown, unknown, unknown>): Promise<unknown[]> {
     const client = this.#own;
-    return await (typeof topic === "object" ? readTypedTopic(topic) : readTopic(client, topic));
+    return await (typeof topic === "object"
+      ? readTypedTopic(client, topic)
+      : readTopic(client, topic));
   }
 
   /**
