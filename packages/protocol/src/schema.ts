@@ -217,7 +217,7 @@ export type WithOptional<Body, Name extends keyof Body> = Omit<Body, Name> &
 
 /**
  * Lets a sender omit the fields that came after the first release of a message. Their names are
- * types, so that no bundle carries them.
+ * types, so that no bundle carries them. A bundler drops an unused schema only if the call is marked as pure.
  */
 // @__NO_SIDE_EFFECTS__
 export const withOptional =

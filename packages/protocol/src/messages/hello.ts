@@ -14,7 +14,7 @@ import {
 } from "../schema.js";
 import { count, int32, milliseconds } from "./fields.js";
 
-export const helloRequest = withOptional<"takesReceipts" | "wantsPieces">()(
+export const helloRequest = /* @__PURE__ */ withOptional<"takesReceipts" | "wantsPieces">()(
   map({
     /** Name and version of the client's software, for the broker's log. */
     software: text(249),
@@ -45,7 +45,9 @@ export const connectionLimits = map({
   idleTimeoutMs: milliseconds,
 });
 
-export const helloResponse = withOptional<"takesReceipts" | "idleWaitMs" | "maxMetadataVersion">()(
+export const helloResponse = /* @__PURE__ */ withOptional<
+  "takesReceipts" | "idleWaitMs" | "maxMetadataVersion"
+>()(
   map({
     software: text(249),
     softwareVersion: text(249),

@@ -30,7 +30,7 @@ const key = bytes(keyLimits.keyBytes);
 const version = text(64);
 const origin = text(7);
 
-export const readKeyRequest = withOptional<"last" | "before">()(
+export const readKeyRequest = /* @__PURE__ */ withOptional<"last" | "before">()(
   map({
     topicId,
     key,
@@ -47,7 +47,9 @@ export const readKeyRequest = withOptional<"last" | "before">()(
   }),
 );
 
-export const readKeyResponse = withOptional<"hasEarlier" | "mayBeOutdated" | "isReplaced">()(
+export const readKeyResponse = /* @__PURE__ */ withOptional<
+  "hasEarlier" | "mayBeOutdated" | "isReplaced"
+>()(
   map({
     partition: count,
     /** The topic's part of its records' versions. */
@@ -118,7 +120,7 @@ export const forwardAppendRequest = map({
 
 export const forwardAppendResponse = map({ response: appendKeysResponse });
 
-export const produceExpectingRequest = withOptional<"appendIds" | "isDryRun">()(
+export const produceExpectingRequest = /* @__PURE__ */ withOptional<"appendIds" | "isDryRun">()(
   map({
     topicId,
     partition: count,
@@ -143,7 +145,9 @@ const expectationIndexes = sparse<readonly number[] | undefined>(
   undefined,
 );
 
-export const produceExpectingResponse = withOptional<"refused" | "repeated" | "checksums">()(
+export const produceExpectingResponse = /* @__PURE__ */ withOptional<
+  "refused" | "repeated" | "checksums"
+>()(
   map({
     response: produceResponse,
     /** The indexes of the expectations that have caused the error. Absent if it has another cause. */

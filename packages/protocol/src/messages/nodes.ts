@@ -91,7 +91,7 @@ export const fetchSnapshotResponse = map({
   sizeBytes: safeInteger,
 });
 
-export const brokerHeartbeatRequest = withOptional<"condition" | "wantsMark">()(
+export const brokerHeartbeatRequest = /* @__PURE__ */ withOptional<"condition" | "wantsMark">()(
   map({
     nodeId: int32,
     /** As the controller answered the registration. */
@@ -105,7 +105,7 @@ export const brokerHeartbeatRequest = withOptional<"condition" | "wantsMark">()(
   }),
 );
 
-export const brokerHeartbeatResponse = withOptional<"fault">()(
+export const brokerHeartbeatResponse = /* @__PURE__ */ withOptional<"fault">()(
   map({
     /** It leads nothing, and is in sync nowhere. */
     isFenced: boolean,
@@ -121,7 +121,7 @@ const voter = tuple({ nodeId: int32, directoryId: uuid });
  * A message of Raft between the nodes that vote on the metadata log. Its response, if it has one, is a request in the other
  * direction. Which fields a kind has is in the package `raft`; those that it lacks are left out.
  */
-export const raftRequest = withOptional<"fromUrl" | "hasLogEnd">()(
+export const raftRequest = /* @__PURE__ */ withOptional<"fromUrl" | "hasLogEnd">()(
   map({
     from: voter,
     to: voter,
@@ -153,7 +153,7 @@ export const raftRequest = withOptional<"fromUrl" | "hasLogEnd">()(
 
 export const raftResponse = map({});
 
-export const reportStallsRequest = withOptional<"loading">()(
+export const reportStallsRequest = /* @__PURE__ */ withOptional<"loading">()(
   map({
     /** The sender. */
     nodeId: int32,

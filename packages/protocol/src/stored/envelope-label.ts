@@ -33,7 +33,7 @@ export type Recurrence = Infer<typeof recurrence>;
 /** The most periods without runs that a schedule remembers. */
 export const SKIPPED_PERIODS_MAX = 8;
 
-export const envelopeLabel = withOptional<"topicEnds" | "isDuplicate">()(
+export const envelopeLabel = /* @__PURE__ */ withOptional<"topicEnds" | "isDuplicate">()(
   map({
     /** Only a record and a run are delivered. Clients send only records and cancellations. */
     kind: oneOf("record", "cancellation", "receipt", "schedule", "run"),

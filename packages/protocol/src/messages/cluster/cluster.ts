@@ -16,7 +16,7 @@ import { count, int32, milliseconds, nullable, safeInteger } from "../fields.js"
 export const describeClusterRequest = map({});
 
 /** The metadata of one broker. */
-export const brokerDescription = withOptional<"fault">()(
+export const brokerDescription = /* @__PURE__ */ withOptional<"fault">()(
   tuple({
     nodeId: int32,
     /** Where clients reach it. */

@@ -20,7 +20,7 @@ const durationMs = integer(0);
 export const DISK_ERROR_BYTES_MAX = 32;
 const diskError = sparse<string | undefined>(text(DISK_ERROR_BYTES_MAX), undefined);
 
-export const diskCondition = withOptional<"error" | "isFull" | "isInDoubt">()(
+export const diskCondition = /* @__PURE__ */ withOptional<"error" | "isFull" | "isInDoubt">()(
   map({
     /** The age of the oldest operation that has not ended; 0 without one. */
     pendingMs: durationMs,
@@ -54,7 +54,7 @@ const brokerRoom = map({
 });
 export type BrokerRoom = Infer<typeof brokerRoom>;
 
-export const brokerCondition = withOptional<"room" | "wasFrozen">()(
+export const brokerCondition = /* @__PURE__ */ withOptional<"room" | "wasFrozen">()(
   map({
     disk: diskCondition,
     /** Whether the sender reaches each other broker. */
@@ -67,7 +67,7 @@ export const brokerCondition = withOptional<"room" | "wasFrozen">()(
 );
 export type BrokerCondition = Infer<typeof brokerCondition>;
 
-export const brokerFault = withOptional<"error">()(
+export const brokerFault = /* @__PURE__ */ withOptional<"error">()(
   map({
     /** `recovering`: the fault has ended, and the broker is a follower until it has proved steady. */
     kind: oneOf("stalled-disk", "slow-disk", "unreachable", "broken-link", "recovering"),
@@ -81,7 +81,7 @@ export type BrokerFault = Infer<typeof brokerFault>;
 
 const machineTime = sparse<number | undefined>(safeInteger, undefined);
 
-export const probeBrokerRequest = withOptional<"timeMs">()(
+export const probeBrokerRequest = /* @__PURE__ */ withOptional<"timeMs">()(
   map({
     /** The sender. */
     nodeId: int32,
@@ -92,7 +92,7 @@ export const probeBrokerRequest = withOptional<"timeMs">()(
   }),
 );
 
-export const probeBrokerResponse = withOptional<"timeMs">()(
+export const probeBrokerResponse = /* @__PURE__ */ withOptional<"timeMs">()(
   map({
     /** The receiver's disk. */
     disk: diskCondition,

@@ -31,7 +31,7 @@ export const holdKind = oneOf(
 
 export type HoldKind = Infer<typeof holdKind>;
 
-export const describeHoldsRequest = withOptional<"beside">()(
+export const describeHoldsRequest = /* @__PURE__ */ withOptional<"beside">()(
   map({
     partitions: array(tuple({ topicId, partition: count })),
     /** A group that is listed beside the lowest holders, and hides none of them. */

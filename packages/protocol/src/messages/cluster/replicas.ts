@@ -187,9 +187,11 @@ const lossFields = {
   leaderEpoch: sparse<number | undefined>(int32, undefined),
 };
 
-export const recordLoss = withOptional<"isSettled" | "leaderEpoch">()(map(lossFields));
+export const recordLoss = /* @__PURE__ */ withOptional<"isSettled" | "leaderEpoch">()(
+  map(lossFields),
+);
 
-const namedLoss = withOptional<"isSettled" | "leaderEpoch">()(
+const namedLoss = /* @__PURE__ */ withOptional<"isSettled" | "leaderEpoch">()(
   map({ ...lossFields, topic: topicName }),
 );
 

@@ -44,7 +44,7 @@ export const clientStats = tuple({
 });
 
 /** A group that this node coordinates. */
-export const groupStats = withOptional<"idleMs">()(
+export const groupStats = /* @__PURE__ */ withOptional<"idleMs">()(
   tuple({
     groupId: text(),
     state: text(64),
@@ -61,7 +61,7 @@ export const groupStats = withOptional<"idleMs">()(
  * This node's statistics of a topic: sums over the partitions that it leads, and counts since its
  * start.
  */
-export const topicStats = withOptional<"historyExpiresBy">()(
+export const topicStats = /* @__PURE__ */ withOptional<"historyExpiresBy">()(
   tuple({
     name: text(249),
     topicId: uuid,
@@ -96,7 +96,7 @@ const heldLog = tuple({ topic: text(249), partition: count, ...holdFields });
 
 const endedHold = tuple({ groupId: text(), message: text() });
 
-export const describeStatsResponse = withOptional<
+export const describeStatsResponse = /* @__PURE__ */ withOptional<
   | "estimatedTopics"
   | "undelivered"
   | "exceededRetention"

@@ -47,7 +47,7 @@ export const partitionMetadata = tuple({
   isr: array(int32),
 });
 
-export const topicMetadata = withOptional<
+export const topicMetadata = /* @__PURE__ */ withOptional<
   "deleteRetentionMs" | "partitionsAddedAtMs" | "hasKeyIndex" | "isReplaced" | "stamps"
 >()(
   map({
@@ -72,7 +72,7 @@ export const topicMetadata = withOptional<
   }),
 );
 
-export const metadataResponse = withOptional<"timeMs">()(
+export const metadataResponse = /* @__PURE__ */ withOptional<"timeMs">()(
   map({
     clusterId: text(249),
     /** The node that takes changes of topics and configurations; -1: none now. */
@@ -134,7 +134,7 @@ const retentionLimits = map({
   retentionBytes: integer(-1),
 });
 
-export const describeTopicsRequest = withOptional<"holdsBeside" | "retention">()(
+export const describeTopicsRequest = /* @__PURE__ */ withOptional<"holdsBeside" | "retention">()(
   map({
     /** null: all. */
     topics: nullable(array(topicName)),
@@ -148,7 +148,7 @@ export const describeTopicsRequest = withOptional<"holdsBeside" | "retention">()
 /** Where a configuration value comes from. */
 export const configSource = text(64);
 
-export const partitionDescription = withOptional<"hold">()(
+export const partitionDescription = /* @__PURE__ */ withOptional<"hold">()(
   tuple({
     partition: count,
     leaderId: int32,
@@ -257,7 +257,7 @@ export const topicDescription = map({
 
 export const describeTopicsResponse = map({ topics: array(topicDescription) });
 
-export const createPartitionsRequest = withOptional<"keepsOrder">()(
+export const createPartitionsRequest = /* @__PURE__ */ withOptional<"keepsOrder">()(
   map({
     /** `totalCount`: the new total number of partitions. */
     topics: array(map({ name: topicName, totalCount: integer(1, 1_000_000) }), NAMES_MAX),
@@ -270,7 +270,7 @@ export const createPartitionsRequest = withOptional<"keepsOrder">()(
 
 const topicWarning = tuple({ name: topicName, message: text() });
 
-export const createPartitionsResponse = withOptional<"keepsOrder" | "warnings">()(
+export const createPartitionsResponse = /* @__PURE__ */ withOptional<"keepsOrder" | "warnings">()(
   map({
     topics: array(topicResult),
     /** Repeats the request's field. Only an SDK of 0.11.0 reads it. */

@@ -41,7 +41,7 @@ export const offsetRecordKey = tuple({
   topicId: uuid,
   partition: count,
 });
-export const offsetRecord = withOptional<"firstCommittedAtMs">()(
+export const offsetRecord = /* @__PURE__ */ withOptional<"firstCommittedAtMs">()(
   tuple({
     /** The offset of the next record to process. It was committed at the record's timestamp. */
     offset: integer(0),

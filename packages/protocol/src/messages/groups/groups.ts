@@ -45,7 +45,7 @@ export const topicPartitions = tuple({ topicId, partitions: array(count) });
 export const ownedPartitions = tuple({ topicId, epoch: groupEpoch, partitions: array(count) });
 
 /** A member's subscription and settings. */
-export const memberSettings = withOptional<"claimsLocks">()(
+export const memberSettings = /* @__PURE__ */ withOptional<"claimsLocks">()(
   map({
     /** Read these, as soon as they exist, and those that match `pattern`. */
     topics: array(topicName, 10_000),
@@ -106,7 +106,7 @@ const memberWait = tuple({
   attempts: count,
 });
 
-export const consumerGroupHeartbeatRequest = withOptional<"held" | "waits">()(
+export const consumerGroupHeartbeatRequest = /* @__PURE__ */ withOptional<"held" | "waits">()(
   map({
     groupId,
     memberId,
@@ -170,7 +170,9 @@ export const leaveGroupResponse = map({
  * A consumer's progress in a partition beyond its committed offset. It travels and is stored as a
  * byte string that holds this as one CBOR item.
  */
-export const offsetProgress = withOptional<"firstPass" | "isList" | "leaderEpoch">()(
+export const offsetProgress = /* @__PURE__ */ withOptional<
+  "firstPass" | "isList" | "leaderEpoch"
+>()(
   map({
     /**
      * `[open, done]`: behind the committed offset, or behind the pair before, come `open` records that are not
@@ -198,7 +200,7 @@ export const offsetProgress = withOptional<"firstPass" | "isList" | "leaderEpoch
 
 export const offsetProgressBytes = optional(nullable(bytes(65536)), null);
 
-export const offsetCommitRequest = withOptional<"isOwn">()(
+export const offsetCommitRequest = /* @__PURE__ */ withOptional<"isOwn">()(
   map({
     groupId,
     /** null: not a member. That is refused while the group has members. */
@@ -229,7 +231,9 @@ export const offsetCommitResponse = map({
   partitions: array(tuple({ topicId, partition: count, errorCode: errorNumber, errorMessage })),
 });
 
-export const offsetFetchRequest = withOptional<"withEndedHolds" | "withStandstills">()(
+export const offsetFetchRequest = /* @__PURE__ */ withOptional<
+  "withEndedHolds" | "withStandstills"
+>()(
   map({
     groupId,
     /** null: every partition with a committed offset. */
@@ -270,7 +274,7 @@ export const queuePages = sparse<readonly QueuePage[] | undefined>(
   undefined,
 );
 
-const standstill = withOptional<"isList">()(
+const standstill = /* @__PURE__ */ withOptional<"isList">()(
   tuple({
     topicId,
     partition: count,
@@ -293,7 +297,7 @@ const statedWaits = tuple({
   memberForMs: integer(0),
 });
 
-const memberReport = withOptional<"stated">()(
+const memberReport = /* @__PURE__ */ withOptional<"stated">()(
   tuple({
     memberId,
     held: array(heldPartition),
@@ -323,7 +327,7 @@ const committedPosition = tuple({
   hasLoss: boolean,
 });
 
-export const offsetFetchResponse = withOptional<
+export const offsetFetchResponse = /* @__PURE__ */ withOptional<
   "endedHolds" | "queueDefaults" | "standstills" | "reports" | "committed"
 >()(
   map({
@@ -390,7 +394,7 @@ export const listGroupsResponse = map({
 
 export const consumerGroupDescribeRequest = map({ groupIds: array(groupId, NAMES_MAX) });
 
-export const groupMemberDescription = withOptional<"lastHeartbeat">()(
+export const groupMemberDescription = /* @__PURE__ */ withOptional<"lastHeartbeat">()(
   map({
     memberId,
     /** The name that the user gave the client; null: none, or not heard yet by this coordinator. */
@@ -425,7 +429,7 @@ export const consumerGroupDescribeResponse = map({
   ),
 });
 
-export const deleteGroupsRequest = withOptional<"keepTopic">()(
+export const deleteGroupsRequest = /* @__PURE__ */ withOptional<"keepTopic">()(
   map({
     groupIds: array(groupId, NAMES_MAX),
     /** True also deletes the group of a defined queue whose topic exists. */

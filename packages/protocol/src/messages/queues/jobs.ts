@@ -47,7 +47,9 @@ export const jobRun = tuple({
   finishedAt: safeInteger,
 });
 
-export const findJobRequest = withOptional<"withValue" | "withContent" | "isBefore">()(
+export const findJobRequest = /* @__PURE__ */ withOptional<
+  "withValue" | "withContent" | "isBefore"
+>()(
   map({
     groupId,
     topic: topicName,
@@ -70,7 +72,7 @@ export const findJobRequest = withOptional<"withValue" | "withContent" | "isBefo
   }),
 );
 
-export const findJobResponse = withOptional<"run" | "delayedValue" | "content">()(
+export const findJobResponse = /* @__PURE__ */ withOptional<"run" | "delayedValue" | "content">()(
   map({
     /** The job's own id. */
     jobId,
@@ -146,7 +148,7 @@ export const awaitJobsResponse = map({
   updated: array(jobWait, JOB_WAITS_MAX),
 });
 
-export const changeJobRequest = withOptional<
+export const changeJobRequest = /* @__PURE__ */ withOptional<
   "callId" | "requestId" | "isRepeat" | "attemptedAt" | "attemptAgeMs"
 >()(
   map({
@@ -169,7 +171,7 @@ export const changeJobRequest = withOptional<
   }),
 );
 
-export const changeJobResponse = withOptional<"isRecalled">()(
+export const changeJobResponse = /* @__PURE__ */ withOptional<"isRecalled">()(
   map({
     /** The jobs that have changed, also if an error has ended the work. */
     count: integer(0),
@@ -192,7 +194,7 @@ export const sweepCursor = tuple({
   rest: nullable(tuple({ from: safeInteger, end: safeInteger })),
 });
 
-export const sweepJobsRequest = withOptional<
+export const sweepJobsRequest = /* @__PURE__ */ withOptional<
   "requestId" | "isRepeat" | "attemptedAt" | "attemptAgeMs"
 >()(
   map({
@@ -217,7 +219,7 @@ export const sweepJobsRequest = withOptional<
   }),
 );
 
-export const sweepJobsResponse = withOptional<"isRecalled">()(
+export const sweepJobsResponse = /* @__PURE__ */ withOptional<"isRecalled">()(
   map({
     /** The jobs that have changed, also if an error has ended the work. */
     count: integer(0),
@@ -238,7 +240,7 @@ export const recallChangeResponse = map({
   sweepJobs: nullable(sweepJobsResponse),
 });
 
-export const countJobsRequest = withOptional<"withFailed">()(
+export const countJobsRequest = /* @__PURE__ */ withOptional<"withFailed">()(
   map({
     groupId,
     topic: topicName,
@@ -247,7 +249,9 @@ export const countJobsRequest = withOptional<"withFailed">()(
   }),
 );
 
-export const countJobsResponse = withOptional<"failed" | "unreadWaiting" | "unreadFailed">()(
+export const countJobsResponse = /* @__PURE__ */ withOptional<
+  "failed" | "unreadWaiting" | "unreadFailed"
+>()(
   map({
     delayed: integer(0),
     waiting: integer(0),
@@ -278,7 +282,7 @@ export const countLettersResponse = map({
   isExpiring: sparse(boolean, false),
 });
 
-export const readFailuresRequest = withOptional<"wantsCount">()(
+export const readFailuresRequest = /* @__PURE__ */ withOptional<"wantsCount">()(
   map({
     /** The name of the queue's topic and group. "": the letters of all groups count. */
     queue: text(249),
@@ -293,7 +297,7 @@ export const readFailuresRequest = withOptional<"wantsCount">()(
   }),
 );
 
-export const readFailuresResponse = withOptional<"count">()(
+export const readFailuresResponse = /* @__PURE__ */ withOptional<"count">()(
   map({
     /** For each failure with an open letter, a hash of its group and its record's place. */
     fingerprints: array(integer(0)),
@@ -305,7 +309,7 @@ export const readFailuresResponse = withOptional<"count">()(
 );
 
 /** A job as the leader of its partition sees it. */
-export const leaderJob = withOptional<"replayOf" | "content">()(
+export const leaderJob = /* @__PURE__ */ withOptional<"replayOf" | "content">()(
   map({
     job: listedJob,
     /** The job has ended, and the leader no longer knows how. Its `state` means nothing. */
@@ -327,7 +331,7 @@ export const leaderJob = withOptional<"replayOf" | "content">()(
   }),
 );
 
-export const readJobsRequest = withOptional<"withContent">()(
+export const readJobsRequest = /* @__PURE__ */ withOptional<"withContent">()(
   map({
     groupId,
     topicId,
@@ -355,7 +359,7 @@ export const readJobsResponse = map({
 });
 
 /** A done or failed job of a list. */
-export const endedJob = withOptional<"content" | "result" | "run" | "isDeleted">()(
+export const endedJob = /* @__PURE__ */ withOptional<"content" | "result" | "run" | "isDeleted">()(
   map({
     /** `[partition, offset, time]`: the letter, result or job's record from which the list has it. */
     source: tuple({ partition: count, offset, time: safeInteger }),

@@ -38,7 +38,7 @@ const jobId = text(RECORD_ID_BYTES_MAX);
 const letterPlace = tuple({ partition: count, from: offset, offset, timestamp: safeInteger });
 
 /** A letter is chosen if it is open and meets every field. */
-export const letterFilter = withOptional<
+export const letterFilter = /* @__PURE__ */ withOptional<
   | "cause"
   | "kind"
   | "group"
@@ -105,7 +105,7 @@ export const listLettersResponse = map({
   next: nullable(letterCursor),
 });
 
-export const settleLettersRequest = withOptional<
+export const settleLettersRequest = /* @__PURE__ */ withOptional<
   "jobId" | "to" | "allow" | "isForAll" | "withHeld" | "isDryRun" | "hasRetries" | "repeatAgeMs"
 >()(
   map({
@@ -138,7 +138,9 @@ export const settleLettersRequest = withOptional<
 );
 
 /** The letters that have met one fate for the same reasons. */
-export const letterOutcome = withOptional<"hold" | "doubt" | "isShared" | "error">()(
+export const letterOutcome = /* @__PURE__ */ withOptional<
+  "hold" | "doubt" | "isShared" | "error"
+>()(
   map({
     /** The readers that got their records, or else `dropped` or `open`. */
     fate: oneOf("group", "all", "dropped", "open"),
@@ -188,7 +190,9 @@ export const readBatchesResponse = map({
   leaderEpoch: int32,
 });
 
-export const findNamesRequest = withOptional<"jobIds" | "failedOffsets" | "places">()(
+export const findNamesRequest = /* @__PURE__ */ withOptional<
+  "jobIds" | "failedOffsets" | "places"
+>()(
   map({
     topicId,
     /** A partition that this node leads. */

@@ -69,7 +69,7 @@ export const describeQueueSettingsRequest = map({
   catchesUp: boolean,
 });
 
-export const describeQueueSettingsResponse = withOptional<
+export const describeQueueSettingsResponse = /* @__PURE__ */ withOptional<
   | "createdTopics"
   | "maxRunning"
   | "maxRunningPerKey"
@@ -107,7 +107,7 @@ export const describeQueueSettingsResponse = withOptional<
 /** -1 means no limit. */
 const retentionMs = integer(-1);
 
-export const claimQueueTopicRequest = withOptional<"retentionMs">()(
+export const claimQueueTopicRequest = /* @__PURE__ */ withOptional<"retentionMs">()(
   map({
     queue: topicName,
     /** The queue's own topic, or that of its results or dead letters. */
@@ -132,7 +132,7 @@ export const raiseRetentionResponse = map({
   outcome: oneOf("raised", "enough", "kept"),
 });
 
-export const limitQueueRequest = withOptional<
+export const limitQueueRequest = /* @__PURE__ */ withOptional<
   | "prioritized"
   | "keepUnfinished"
   | "expiresUnfinished"
@@ -164,7 +164,7 @@ export const limitQueueRequest = withOptional<
   }),
 );
 
-export const limitQueueResponse = withOptional<"isWhole">()(
+export const limitQueueResponse = /* @__PURE__ */ withOptional<"isWhole">()(
   map({
     /** Always true. Only an SDK of 0.11.0 reads it. */
     isWhole: ifAny(boolean),
@@ -196,7 +196,9 @@ export const jobContent = map({
   headers: array(tuple({ key: text(0x7fffffff), value: nullable(bytes(0x7fffffff)) })),
 });
 
-export const listQueueJobsRequest = withOptional<"search" | "withContent" | "withCopies">()(
+export const listQueueJobsRequest = /* @__PURE__ */ withOptional<
+  "search" | "withContent" | "withCopies"
+>()(
   map({
     groupId,
     topicId,
@@ -221,7 +223,7 @@ export const listQueueJobsRequest = withOptional<"search" | "withContent" | "wit
 );
 
 /** A job whose record is in its topic. */
-export const listedJob = withOptional<
+export const listedJob = /* @__PURE__ */ withOptional<
   | "token"
   | "first"
   | "isRemoved"
@@ -273,7 +275,7 @@ export const listedJob = withOptional<
   }),
 );
 
-export const listQueueJobsResponse = withOptional<"contents" | "copies">()(
+export const listQueueJobsResponse = /* @__PURE__ */ withOptional<"contents" | "copies">()(
   map({
     /** In the order of their offsets. A job whose state is unknown is left out. */
     jobs: array(listedJob, LISTED_JOBS_MAX),

@@ -13,7 +13,7 @@ import {
 const TOPICS_MAX = 8;
 
 /** An absent setting stays as it is, and null removes one. */
-const definedSettings = withOptional<
+const definedSettings = /* @__PURE__ */ withOptional<
   | "rateLimit"
   | "maxRunning"
   | "maxRunningPerKey"

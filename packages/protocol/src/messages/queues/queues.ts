@@ -60,7 +60,7 @@ export const JOB_NOTE_BYTES_MAX = 1_024;
 
 const noteText = nullable(text(JOB_NOTE_BYTES_MAX));
 
-export const queueHeartbeatRequest = withOptional<"isPaused">()(
+export const queueHeartbeatRequest = /* @__PURE__ */ withOptional<"isPaused">()(
   map({
     groupId,
     memberId,
@@ -85,7 +85,7 @@ export const queueHeartbeatResponse = map({
   topics: array(map({ name: topicName, topicId, partitions: array(count) })),
 });
 
-export const queueFetchRequest = withOptional<
+export const queueFetchRequest = /* @__PURE__ */ withOptional<
   "asksAgain" | "claimsLocks" | "holdsIn" | "confirmsSuspects" | "skipsSuspects" | "ranks"
 >()(
   map({
@@ -121,7 +121,7 @@ export const queueFetchRequest = withOptional<
   }),
 );
 
-export const queueFetchResponse = withOptional<"waitingRank">()(
+export const queueFetchResponse = /* @__PURE__ */ withOptional<"waitingRank">()(
   map({
     /** A lock ends this long after it was taken or renewed. */
     lockMs: milliseconds,
@@ -157,7 +157,7 @@ export const queueFetchResponse = withOptional<"waitingRank">()(
   }),
 );
 
-export const queueAcknowledgeRequest = withOptional<"maxWaitMs" | "keepsRemoved">()(
+export const queueAcknowledgeRequest = /* @__PURE__ */ withOptional<"maxWaitMs" | "keepsRemoved">()(
   map({
     groupId,
     memberId,
@@ -209,7 +209,7 @@ export const queueAcknowledgeRequest = withOptional<"maxWaitMs" | "keepsRemoved"
   }),
 );
 
-export const queueAcknowledgeResponse = withOptional<"lockMs">()(
+export const queueAcknowledgeResponse = /* @__PURE__ */ withOptional<"lockMs">()(
   map({
     /** A lock ends this long after it was renewed; 0 if the broker does not say. */
     lockMs: sparse(milliseconds, 0),
@@ -239,7 +239,7 @@ export const createQueueRequest = map({
 
 export const createQueueResponse = map({});
 
-export const describeQueueRequest = withOptional<"withActivity">()(
+export const describeQueueRequest = /* @__PURE__ */ withOptional<"withActivity">()(
   map({
     groupId,
     /**
@@ -322,7 +322,9 @@ export const pagedProgress = map({
  * The unfinished records of a queue's partition, beyond its start offset. It extends
  * `offset-progress`.
  */
-export const queueProgress = withOptional<"failures" | "paged" | "recent" | "removals">()(
+export const queueProgress = /* @__PURE__ */ withOptional<
+  "failures" | "paged" | "recent" | "removals"
+>()(
   map({
     /** As in `offset-progress`. */
     done: array(tuple({ open: count, done: offset })),
@@ -360,7 +362,7 @@ export const queueProgress = withOptional<"failures" | "paged" | "recent" | "rem
   }),
 );
 
-const queuePosition = withOptional<"pages">()(
+const queuePosition = /* @__PURE__ */ withOptional<"pages">()(
   map({
     offset,
     /** One `queue-progress` as CBOR. */
@@ -373,7 +375,9 @@ const queuePosition = withOptional<"pages">()(
 export const queueStateSteps = { read: 0, claim: 1, write: 2, replace: 3 } as const;
 
 /** A partition's leader reads or writes a queue's durable state at the group's coordinator. */
-export const queueStateRequest = withOptional<"defaults" | "withPages" | "freesSpace">()(
+export const queueStateRequest = /* @__PURE__ */ withOptional<
+  "defaults" | "withPages" | "freesSpace"
+>()(
   map({
     groupId,
     topicId,
@@ -396,7 +400,7 @@ export const queueStateRequest = withOptional<"defaults" | "withPages" | "freesS
   }),
 );
 
-export const queueStateResponse = withOptional<
+export const queueStateResponse = /* @__PURE__ */ withOptional<
   "claimants" | "arePagesFull" | "readsTopic" | "positionEpoch"
 >()(
   map({

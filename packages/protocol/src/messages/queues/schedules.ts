@@ -18,7 +18,7 @@ import { LISTED_SCHEDULED_MAX } from "./scheduling.js";
 
 const content = nullable(bytes(0x7fffffff));
 
-export const upsertScheduleRequest = withOptional<"isUnique" | "runsAtOnce">()(
+export const upsertScheduleRequest = /* @__PURE__ */ withOptional<"isUnique" | "runsAtOnce">()(
   map({
     id: envelopeName,
     topicId,
@@ -39,7 +39,7 @@ export const upsertScheduleResponse = map({
   nextAt: safeInteger,
 });
 
-export const listSchedulesRequest = withOptional<
+export const listSchedulesRequest = /* @__PURE__ */ withOptional<
   "limit" | "onlyAbbreviated" | "onlyUnique" | "topicId"
 >()(
   map({
@@ -56,7 +56,7 @@ export const listSchedulesRequest = withOptional<
   }),
 );
 
-const listedSchedule = withOptional<"isUnique">()(
+const listedSchedule = /* @__PURE__ */ withOptional<"isUnique">()(
   map({
     id: envelopeName,
     topic: topicName,

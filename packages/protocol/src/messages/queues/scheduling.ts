@@ -29,7 +29,7 @@ export const prepareScheduleResponse = map({
   requiresKey: boolean,
 });
 
-export const listScheduledRequest = withOptional<"countsStranded">()(
+export const listScheduledRequest = /* @__PURE__ */ withOptional<"countsStranded">()(
   map({
     /** A partition of `__millrace_scheduled` that this node leads. */
     partition: count,
@@ -43,7 +43,7 @@ export const listScheduledRequest = withOptional<"countsStranded">()(
   }),
 );
 
-const scheduledRecord = withOptional<"priority">()(
+const scheduledRecord = /* @__PURE__ */ withOptional<"priority">()(
   map({
     /** The envelope's offset. */
     offset: integer(0),
@@ -63,7 +63,7 @@ const scheduledRecord = withOptional<"priority">()(
   }),
 );
 
-export const listScheduledResponse = withOptional<"stranded">()(
+export const listScheduledResponse = /* @__PURE__ */ withOptional<"stranded">()(
   map({
     /** The number of waiting records, by topic. */
     topics: array(tuple({ topic: topicName, records: count })),
@@ -74,7 +74,7 @@ export const listScheduledResponse = withOptional<"stranded">()(
   }),
 );
 
-export const findScheduledRequest = withOptional<"id" | "withValue">()(
+export const findScheduledRequest = /* @__PURE__ */ withOptional<"id" | "withValue">()(
   map({
     topicId,
     recordId: envelopeName,
@@ -85,7 +85,9 @@ export const findScheduledRequest = withOptional<"id" | "withValue">()(
   }),
 );
 
-export const findScheduledResponse = withOptional<"follows" | "topicEnds" | "value">()(
+export const findScheduledResponse = /* @__PURE__ */ withOptional<
+  "follows" | "topicEnds" | "value"
+>()(
   map({
     /** null: no record waits under this id. */
     record: nullable(scheduledRecord),
@@ -102,7 +104,7 @@ export const findScheduledResponse = withOptional<"follows" | "topicEnds" | "val
   }),
 );
 
-export const confirmScheduledRequest = withOptional<"offsets">()(
+export const confirmScheduledRequest = /* @__PURE__ */ withOptional<"offsets">()(
   map({
     /** The partition of `__millrace_scheduled` that has acknowledged the envelopes. */
     partition: count,
@@ -113,7 +115,7 @@ export const confirmScheduledRequest = withOptional<"offsets">()(
   }),
 );
 
-export const confirmScheduledResponse = withOptional<"isUnchecked">()(
+export const confirmScheduledResponse = /* @__PURE__ */ withOptional<"isUnchecked">()(
   map({
     /** For each id, the first envelope of the record that has it, with the checksum of its key and value; null if the id is free. `deliverAt` is -1 if that record was not delayed, or is hidden from the caller. */
     holders: array(
@@ -132,7 +134,9 @@ export const confirmScheduledResponse = withOptional<"isUnchecked">()(
   }),
 );
 
-export const changeScheduledRequest = withOptional<"isRemoval" | "callId" | "attemptedAt">()(
+export const changeScheduledRequest = /* @__PURE__ */ withOptional<
+  "isRemoval" | "callId" | "attemptedAt"
+>()(
   map({
     /** A partition of `__millrace_scheduled` that this node leads. */
     partition: count,

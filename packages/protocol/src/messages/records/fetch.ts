@@ -25,7 +25,7 @@ import {
   topicIdPartition,
 } from "../fields.js";
 
-export const fetchRequest = withOptional<"takesPushes">()(
+export const fetchRequest = /* @__PURE__ */ withOptional<"takesPushes">()(
   map({
     /** -1: a consumer; else the node id of a follower. */
     replicaId: optional(int32, -1),
@@ -128,7 +128,7 @@ export const replicaProgressResponse = map({
   startAnew: array(topicIdPartition),
 });
 
-export const listOffsetsRequest = withOptional<"isReadEnd">()(
+export const listOffsetsRequest = /* @__PURE__ */ withOptional<"isReadEnd">()(
   map({
     /**
      * With the isolation level 0: the latest offset is the bound of a read of committed records. That is the
@@ -163,7 +163,7 @@ const openTransaction = map({
   mirrorProblem: nullable(text()),
 });
 
-export const listOffsetsResponse = withOptional<"openTransactions">()(
+export const listOffsetsResponse = /* @__PURE__ */ withOptional<"openTransactions">()(
   map({
     /** With `isReadEnd`: the oldest open transaction of each partition that has one. */
     openTransactions: sparse<readonly Infer<typeof openTransaction>[] | undefined>(

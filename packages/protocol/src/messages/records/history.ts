@@ -37,7 +37,7 @@ export const topicHistory = map({
 
 const witness = tuple({ offset: safeInteger, timestamp: safeInteger, latest: safeInteger });
 
-export const checkPositionsRequest = withOptional<"witnesses">()(
+export const checkPositionsRequest = /* @__PURE__ */ withOptional<"witnesses">()(
   map({
     topicId,
     /** Partitions that this broker leads. */

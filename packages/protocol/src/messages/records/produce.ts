@@ -40,7 +40,7 @@ export const initProducerIdRequest = map({
 
 export const initProducerIdResponse = map({ producerId: safeInteger, producerEpoch: int32 });
 
-export const produceRequest = withOptional<"deduplicate">()(
+export const produceRequest = /* @__PURE__ */ withOptional<"deduplicate">()(
   map({
     /** 0: answered at once, nothing promised; 1: durable on the leader; -1: durable on every in-sync replica. */
     acks: integer(-1, 1),

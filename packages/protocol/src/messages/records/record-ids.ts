@@ -30,7 +30,7 @@ export const findRecordResponse = map({
   timestamp: safeInteger,
 });
 
-export const findDuplicatesRequest = withOptional<"wantsRests">()(
+export const findDuplicatesRequest = /* @__PURE__ */ withOptional<"wantsRests">()(
   map({
     topicId,
     /** The partition that is about to store the ids. */
@@ -53,7 +53,7 @@ export const findDuplicatesRequest = withOptional<"wantsRests">()(
   }),
 );
 
-export const findDuplicatesResponse = withOptional<"restsMs">()(
+export const findDuplicatesResponse = /* @__PURE__ */ withOptional<"restsMs">()(
   map({
     /** As in `produce`, with indexes into `recordIds`. */
     duplicates: bytes(DUPLICATES_BYTES_MAX),

@@ -44,7 +44,7 @@ export type TokenRight = Omit<WireRight, "keyPrefix"> & Partial<Pick<WireRight, 
 /** null: whatever its owner may do. An empty list: nothing. */
 const rights = sparse(nullable(array(tokenRight, RIGHTS_MAX)), null);
 
-export const createTokenRequest = withOptional<"endsWithPassword">()(
+export const createTokenRequest = /* @__PURE__ */ withOptional<"endsWithPassword">()(
   map({
     /** `mrt_` and 16 hexadecimal digits. */
     tokenId,
@@ -60,7 +60,7 @@ export const createTokenRequest = withOptional<"endsWithPassword">()(
   }),
 );
 
-export const createTokenResponse = withOptional<"endsWithPassword">()(
+export const createTokenResponse = /* @__PURE__ */ withOptional<"endsWithPassword">()(
   map({
     owner: text(249),
     /** When it ends, by the controller's clock. */
