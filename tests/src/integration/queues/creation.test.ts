@@ -59,18 +59,13 @@ it("leaves no setting behind a deleted queue", () =>
     expect(await admin.queues.settings("reports")).toEqual({ paused: false, rateLimit: null });
   }));
 
-it("deletes no queue while a broker of the previous release may be the controller", () =>
+it("deletes a queue beside brokers of the previous release", () =>
   simulated(
     async ({ client }) => {
       await client.queue(defineQueue("mails")).ready();
       const request = { queue: "mails", topics: ["mails"] };
-      await expect(deleteDefinedQueue(Client.clusterOf(client), request, {})).rejects.toMatchObject(
-        {
-          code: "UNSUPPORTED_VERSION",
-          message: expect.stringContaining("first upgrade broker"),
-        },
-      );
-      expect(await client.admin().listTopics()).toMatchObject([{ name: "mails" }]);
+      await deleteDefinedQueue(Client.clusterOf(client), request, {});
+      expect(await client.admin().listTopics()).toEqual([]);
     },
     { planted: new OldRelease().plant({}) },
   ));
