@@ -136,5 +136,13 @@ function isPlainObject(value: unknown): value is Record<string, unknown> {
     return false;
   }
   const prototype = Object.getPrototypeOf(value);
-  return prototype === null || Object.getPrototypeOf(prototype) === null;
+  return prototype === null || Object.getPrototypeOf(prototype) === null || hasDefaults(prototype);
 }
+
+/** Whether this is the prototype of a Protobuf message. Its defaults are no content, because they are not set. */
+const hasDefaults = (prototype: object): boolean =>
+  !Object.hasOwn(prototype, "constructor") &&
+  isPlainObject(prototype) &&
+  Object.values(Object.getOwnPropertyDescriptors(prototype)).every(
+    (property) => "value" in property && !property.enumerable,
+  );

@@ -116,6 +116,25 @@ describe("a stream application", () => {
     expect(await client.schemas.versions("out-key")).toEqual([1]);
   });
 
+  it("passes a Protobuf message with declared defaults through keyBy and a state, and sets no field", async () => {
+    const value = protobuf(
+      'syntax = "proto2"; message M { optional string id = 1; optional bool isNew = 2 [default = true]; }',
+    );
+    await client
+      .topic("in", { key: text(), value, register })
+      .send({ key: "k", value: { id: "a" } });
+    const app = newApp();
+    app
+      .stream("in", { value })
+      .filter((record) => record.value.isNew)
+      .process("latest", (record, { state }) => [state.set(record.value)].map(() => record.value))
+      .keyBy("by-id", (record) => record.value.id)
+      .to("out", { value, register });
+    await runUntil(app, 1);
+    const [{ value: read }] = await broker.records(client.topic("out", { value }));
+    expect([Object.keys(read), read.isNew]).toEqual([["id"], true]);
+  });
+
   it("dead-letters a record with an unknown schema id, and continues", async () => {
     await client.producer().send({ topic: "in", value: Uint8Array.of(0, 0, 0, 0, 99, 2) });
     await client.topic("in", { value: OrderV1, register }).send({ value: { amount: 3 } });
