@@ -33,15 +33,27 @@ export function fieldOrdersOf(key: unknown, path = "key"): FieldOrder[] {
 const idOf = (topic: string, path: string, names: readonly string[]): string =>
   `${topic}\n${path}\n${names.join("\n")}`;
 
+const isSame = (one: readonly string[], other: readonly string[]): boolean =>
+  one.length === other.length && one.every((name, index) => name === other[index]);
+
 export class KeyOrders {
   /** By topic, path and sorted names. */
   readonly #first = new Map<string, readonly string[]>();
+  /** The orders of each topic's last key. The next one mostly has the same, and then needs no look-up. */
+  readonly #last = new Map<string, readonly FieldOrder[]>();
 
   /** Remembers the orders of a key that is written. */
   note(topic: string, orders: readonly FieldOrder[]): void {
+    const last = this.#last.get(topic);
+    const isKnown = ({ names, path }: FieldOrder, index: number): boolean =>
+      last?.[index]?.path === path && isSame(last[index].names, names);
+    if (orders.every(isKnown) || this.#first.size >= ORDERS_MAX) {
+      return;
+    }
+    this.#last.set(topic, orders);
     for (const { names, path } of orders) {
       const id = idOf(topic, path, names.toSorted());
-      if (!this.#first.has(id) && this.#first.size < ORDERS_MAX) {
+      if (!this.#first.has(id)) {
         this.#first.set(id, names);
       }
     }
@@ -51,9 +63,9 @@ export class KeyOrders {
   demand(topic: string, orders: readonly FieldOrder[]): void {
     for (const { names, path } of orders) {
       const first = this.#first.get(idOf(topic, path, names.toSorted()));
-      if (first?.some((name, index) => name !== names[index])) {
+      if (first !== undefined && !isSame(first, names)) {
         throw refusal(
-          `${path}: this client has written keys of ${topic} with the fields in the order ${first.join(", ")}, so the order ${names.join(", ")} would be another key. Use one order. To reach a key that is stored with this one, pass JSON.stringify(key) as a text() key`,
+          `${path}: this client has written keys of ${topic} with the fields in the order ${first.join(", ")}, so the order ${names.join(", ")} would be another key. Use one order. To reach a JSON key that is stored with this one, pass JSON.stringify(key) as a text() key`,
         );
       }
     }
