@@ -2,6 +2,7 @@
 
 import { describeError, hidesContent, kindOf } from "@millrace/client-core";
 import { createCborX } from "@millrace/protocol";
+import { coercionIn } from "./large-integers.js";
 import { InvalidDataError, present, type Serde, validate, validateAsRead } from "./serde.js";
 import type { StandardSchema } from "./standard-schema.js";
 
@@ -13,6 +14,9 @@ const OPTIONS = {
   tagUint8Array: false,
   copyBuffers: true,
 };
+
+/** The first bytes of 64-bit integers and of bignums. Without one of them, a value has no `bigint`. */
+const BIGINT_HEADS = [0x1b, 0x3b, 0xc2, 0xc3];
 
 /**
  * CBOR, trusted to be a `T`. Unlike JSON it keeps `Date`, `Map`, `Set`, `BigInt`, bytes,
@@ -37,6 +41,15 @@ export function cbor(schema?: StandardSchema): Serde<unknown> {
   // cbor-x leaves a property on its input, so it gets a view of its own.
   const read = (bytes: Uint8Array): unknown =>
     convert(() => codec.decode(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)));
+  // A validator may change its input, so the comparison reads the bytes again.
+  const unrounded = (output: unknown, bytes: Uint8Array): unknown => {
+    const mayHaveBigint = BIGINT_HEADS.some((head) => bytes.includes(head));
+    const issue = mayHaveBigint ? coercionIn(output, read(bytes)) : undefined;
+    if (issue !== undefined) {
+      throw new InvalidDataError([issue]);
+    }
+    return output;
+  };
   return {
     encoding: "cbor",
     serialize(data) {
@@ -44,13 +57,14 @@ export function cbor(schema?: StandardSchema): Serde<unknown> {
       const bytes = convert(() => new Uint8Array(codec.encode(checked(data))));
       if (schema !== undefined) {
         validate(schema, data);
-        validateAsRead(schema, read(bytes), "after the conversion to CBOR");
+        unrounded(validateAsRead(schema, read(bytes), "after the conversion to CBOR"), bytes);
       }
       return bytes;
     },
-    deserialize(bytes) {
-      const value = read(present(bytes));
-      return schema === undefined ? value : validate(schema, value);
+    deserialize(content) {
+      const bytes = present(content);
+      const value = read(bytes);
+      return schema === undefined ? value : unrounded(validate(schema, value), bytes);
     },
   };
 }

@@ -190,6 +190,25 @@ describe("reading JSON", () => {
     }
   });
 
+  it.each([
+    ["beside the integer that it would become", 2 ** 53, (list) => list],
+    ["in a set", 1, (list) => new Set(list)],
+  ])("refuses a rounded integer %s", (_, first, convert) => {
+    const schema = z.array(z.coerce.number()).transform(convert);
+    expect(refusalOf(() => read(schema, `[${first},${ID}]`)).issues).toMatchObject([{ path: [1] }]);
+  });
+
+  it("refuses a rounded integer in CBOR too, and no other", () => {
+    const serde = cbor(z.object({ id: z.bigint(), at: z.coerce.number() }));
+    const read = (at) => serde.deserialize(cbor().serialize({ id: ID + 4n, at }));
+    for (const refused of [() => read(ID), () => serde.serialize({ id: 1n, at: ID })]) {
+      expect(refusalOf(refused).issues).toMatchObject([{ path: ["at"] }]);
+    }
+    for (const exact of [1_800_000_000_000n, 2n ** 53n]) {
+      expect(read(exact)).toEqual({ id: ID + 4n, at: Number(exact) });
+    }
+  });
+
   it("refuses to send an integer that its readers would round", () => {
     const { issues } = refusalOf(() => toSerde(z.coerce.number()).serialize(ID));
     expect(issues).toMatchObject([{ path: [] }]);

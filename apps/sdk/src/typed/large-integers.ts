@@ -1,6 +1,6 @@
 // Lets a validator decide the type of each integer beyond 2^53 in JSON. It is first offered the exact
 // `bigint`, and only the integers that its refusal names, or that it would drop, become numbers.
-// An integer whose digits that would change is refused.
+// An integer is refused if that would change its digits.
 
 import { exactInteger, parseJson } from "@millrace/client-core";
 import type { Issue } from "./standard-schema.js";
@@ -92,20 +92,38 @@ interface Offered {
 /** @throws the error of `refuse` if an integer has become a number with other digits */
 function assertExact(output: unknown, offered: Offered, refuse: (issue: Issue) => Error): void {
   const { all, indexes, numbers, text } = offered;
-  const lossy = [...all.keys()].filter((index) => isLossy(all[index]));
-  if (lossy.length === 0) {
-    return;
-  }
-  // A coercion accepts the `bigint`, and makes the number itself.
-  const [made, sent] = [new Set(leavesOf(output)), new Set(leavesOf(parseJson(text)))];
-  const isMade = (number: number): boolean => made.has(number) && !sent.has(number);
-  const rounded = lossy.find((index) => numbers.has(index) || isMade(Number(all[index])));
+  const rounded = [...numbers].find((index) => isLossy(all[index]));
   if (rounded !== undefined) {
-    throw refuse({
-      message: `a number would round the integer ${all[rounded]}; let the schema take a bigint, as z.coerce.bigint() does`,
-      path: pathTo(BigInt(rounded), indexes) ?? [],
-    });
+    throw refuse(rounding(all[rounded], pathTo(BigInt(rounded), indexes)));
   }
+  const issue = all.some(isLossy) ? coercionIn(output, parseJson(text)) : undefined;
+  if (issue !== undefined) {
+    throw refuse(issue);
+  }
+}
+
+const rounding = (integer: unknown, path: PropertyKey[] = []): Issue => ({
+  message: `a number would round the integer ${integer}; let the schema take a bigint, as z.coerce.bigint() does`,
+  path,
+});
+
+/** Returns the issue of a `bigint` that a validator has accepted, and has itself made a number with other digits. */
+export function coercionIn(output: unknown, input: unknown): Issue | undefined {
+  const losesDigits = (leaf: unknown): leaf is bigint =>
+    typeof leaf === "bigint" && isLossy(String(leaf));
+  const given = leavesOf(input);
+  const lossy = given.filter(losesDigits);
+  if (lossy.length === 0) {
+    return undefined;
+  }
+  // The input may also have the rounded number itself, so only a further one counts.
+  const byValue = (leaves: readonly unknown[]): Map<unknown, unknown[]> =>
+    Map.groupBy(leaves, (it) => (typeof it === "bigint" && !losesDigits(it) ? Number(it) : it));
+  const [made, sent] = [byValue(leavesOf(output)), byValue(given)];
+  const isMade = (number: number): boolean =>
+    (made.get(number)?.length ?? 0) > (sent.get(number)?.length ?? 0);
+  const rounded = lossy.find((integer) => isMade(Number(integer)));
+  return rounded === undefined ? undefined : rounding(rounded, pathTo(rounded, input));
 }
 
 function pathTo(leaf: bigint, tree: unknown): PropertyKey[] | undefined {
@@ -162,10 +180,11 @@ function partsOf(group: readonly number[], refused: readonly unknown[]): (readon
 }
 
 function leavesOf(value: unknown, seen = new Set<unknown>()): unknown[] {
-  if (typeof value !== "object" || value === null) {
+  if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) {
     return [value];
   }
-  const members = seen.has(value) ? [] : Object.values(value);
+  const isCollection = value instanceof Map || value instanceof Set;
+  const members = seen.has(value) ? [] : isCollection ? [...value] : Object.values(value);
   seen.add(value);
   return members.flatMap((member) => leavesOf(member, seen));
 }
