@@ -6,7 +6,12 @@ import { isMillraceError } from "@millrace/protocol";
 import type { ClusterPort } from "../cluster-port.js";
 import type { ConsumerConfig } from "../consumer-config.js";
 import type { Gap } from "../consumer-events.js";
-import { type OffsetQuery, type OffsetResponse, queryOffsets } from "./offset-query.js";
+import {
+  forReadEnds,
+  type OffsetQuery,
+  type OffsetResponse,
+  queryOffsets,
+} from "./offset-query.js";
 import { resume } from "./out-of-range.js";
 import type { PartitionState } from "./partition-state.js";
 import { splitStamp } from "./read-batches.js";
@@ -49,12 +54,16 @@ export class StartFinder {
       if (queries.length === 0) {
         return;
       }
-      await queryOffsets(client, config, queries, ({ state, lookup }, answer) => {
-        // Sent elsewhere meanwhile, if they differ.
-        if (state.lookup === lookup) {
-          this.#take(state, lookup, answer);
-        }
-      });
+      // A time can lie behind an open transaction, and the records in between are too early.
+      for (const [isTime, own] of Map.groupBy(queries, startsAtTime)) {
+        const options = isTime ? forReadEnds(config) : config;
+        await queryOffsets(client, options, own, ({ state, lookup }, answer) => {
+          // Sent elsewhere meanwhile, if they differ.
+          if (state.lookup === lookup) {
+            this.#take(state, lookup, answer);
+          }
+        });
+      }
     }
   }
 
@@ -171,6 +180,9 @@ export class StartFinder {
     }
   }
 }
+
+const startsAtTime = ({ lookup: { start } }: StartQuery): boolean =>
+  typeof start === "object" && "timestamp" in start;
 
 function queryOf(state: PartitionState): StartQuery | undefined {
   const { lookup, leaderId } = state;

@@ -100,6 +100,25 @@ it.each(Object.keys(readers))("%s waits for an open transaction, and for no late
   }),
 );
 
+it("a read from a time gets no earlier record that lies behind an open transaction", () =>
+  behindTransaction(async ({ client, sleep, world }, commit) => {
+    const desk = world.simulation.node("desk");
+    const url = `${world.prod.host.urls[0].replace("ws", "http")}/v1/topics/${topic}`;
+    const get = async (offset) =>
+      JSON.parse(String((await desk.request(`${url}?offset=${offset}`)).body));
+    await sleep(1_000);
+    const timestamp = new Date(desk.runtime().clock.nowMs());
+    const read = () => keysOf(client.consumer({ topics: topic, from: { timestamp } }));
+    const beforeAny = read();
+    await sleep(1_000);
+    await client.producer().send(row("d"));
+    const afterOne = read();
+    const { cursor } = await get(timestamp.toISOString());
+    await commit();
+    expect([await beforeAny, await afterOne]).toEqual([[], ["d"]]);
+    expect((await get(cursor)).records).toMatchObject([{ key: "d" }]);
+  }));
+
 it("names a transaction that lasts, once, and ends the wait at the caller's signal", () =>
   behindTransaction(async ({ client, sleep, warnings }) => {
     const stop = new AbortController();

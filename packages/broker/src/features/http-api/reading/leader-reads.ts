@@ -95,16 +95,21 @@ type LedPartitions = Omit<LeaderPositions, "positions"> & {
   readonly partitions: readonly number[];
 };
 
+/** The view of a reader that waits for the open transactions. */
+const PAST_TRANSACTIONS = { isolationLevel: UNCOMMITTED, isReadEnd: true } as const;
+
 /**
- * Returns the earliest or the latest position of each partition.
+ * Returns the earliest or the latest position of each partition, or that at a time.
  * @throws MillraceError the error of the first partition that has one
  */
 export async function listAt(
   broker: HttpApiBroker,
   led: LedPartitions,
   timestamp: number,
+  passesTransactions: boolean,
 ): Promise<Position[]> {
-  const answers = await askOffsets(broker, led, timestamp, { isolationLevel: COMMITTED });
+  const view = passesTransactions ? PAST_TRANSACTIONS : { isolationLevel: COMMITTED };
+  const answers = await askOffsets(broker, led, timestamp, view);
   return answers.map(({ errorCode, errorMessage, offset, partition }) => {
     if (errorCode !== 0) {
       throw new MillraceError(errorName(errorCode), errorMessage ?? undefined);
@@ -121,8 +126,7 @@ export async function confirmedEndsAt(
   broker: HttpApiBroker,
   led: LedPartitions,
 ): Promise<Map<number, Offset>> {
-  const view = { isolationLevel: UNCOMMITTED, isReadEnd: true };
-  const answers = await askOffsets(broker, led, LATEST_TIMESTAMP, view);
+  const answers = await askOffsets(broker, led, LATEST_TIMESTAMP, PAST_TRANSACTIONS);
   const confirmed = answers.filter((it) => it.errorCode === 0 && it.isUnconfirmed !== true);
   return new Map(confirmed.map(({ offset, partition }) => [partition, offset]));
 }

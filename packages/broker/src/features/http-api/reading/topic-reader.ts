@@ -269,8 +269,10 @@ export class TopicReader {
       return start;
     }
     const chosen = selection(topic, partitions);
+    // A time can lie behind an open transaction, and the records in between are too early.
+    const isTime = typeof start === "object" && "timestamp" in start;
     const positions = await startPositions(start, chosen, (timestamp) =>
-      this.#list(topic, chosen, timestamp),
+      this.#list(topic, chosen, timestamp, isTime),
     );
     return await new CursorHistory(this.#broker, topic).begin(partitions === undefined, positions);
   }
@@ -279,6 +281,7 @@ export class TopicReader {
     topic: TopicImage,
     partitions: readonly number[],
     timestamp: number,
+    passesTransactions = false,
   ): Promise<Position[]> {
     const groups = byLeader(
       topic,
@@ -293,7 +296,7 @@ export class TopicReader {
         topicId: topic.topicId,
         partitions: led.map(({ partition }) => partition),
       };
-      return await listAt(this.#broker, place, timestamp);
+      return await listAt(this.#broker, place, timestamp, passesTransactions);
     });
     return (await Promise.all(lists)).flat().sort((a, b) => a.partition - b.partition);
   }
