@@ -1,3 +1,11 @@
+import {
+  AclOperationTypes,
+  AclPermissionTypes,
+  AclResourceTypes,
+  Kafka,
+  logLevel,
+  ResourcePatternTypes,
+} from "kafkajs";
 import { expect, it } from "vitest";
 import { millrace } from "../../support/cli/millrace.js";
 import { alice, clientOf, outcome, PASSWORD, start, startWithAlice, useScene } from "./scene.js";
@@ -77,6 +85,37 @@ it("in an undecided cluster, a user cannot get around their own denial", async (
   expect(await outcome(bob.tokens.create({}))).toBe("served");
   await admin.acls.add([{ ...superuser, principal: "bob" }]);
   expect(await outcome(bob.acls.remove([denial]))).toBe("served");
+});
+
+it("in an undecided cluster, Kafka's tools do not lift a user's denial either", async () => {
+  const server = await startWithAlice();
+  const admin = clientOf(server, { auth: alice }).admin();
+  await admin.users.create("bob", PASSWORD);
+  await admin.acls.add([denial]);
+  const tool = new Kafka({
+    brokers: [`127.0.0.1:${server.port}`],
+    logLevel: logLevel.NOTHING,
+    retry: { retries: 0 },
+    sasl: { mechanism: "scram-sha-256", username: "bob", password: PASSWORD },
+  }).admin();
+  await tool.connect();
+  await using _ = { [Symbol.asyncDispose]: () => tool.disconnect() };
+  const rule = {
+    resourceType: AclResourceTypes.TOPIC,
+    resourceName: "orders",
+    resourcePatternType: ResourcePatternTypes.LITERAL,
+    principal: "User:bob",
+    host: "*",
+    operation: AclOperationTypes.ALL,
+  };
+  const refused = { type: "CLUSTER_AUTHORIZATION_FAILED" };
+  await expect(
+    tool.deleteAcls({ filters: [{ ...rule, permissionType: AclPermissionTypes.DENY }] }),
+  ).rejects.toMatchObject(refused);
+  await expect(
+    tool.createAcls({ acl: [{ ...rule, permissionType: AclPermissionTypes.ALLOW }] }),
+  ).rejects.toMatchObject(refused);
+  expect((await admin.acls.list()).rules).toEqual([denial]);
 });
 
 it("an undecided cluster applies denials, and is unhealthy until the operator decides", async () => {
