@@ -27,6 +27,13 @@ export type BatchAdmission = (
 
 type QueuePosition = NonNullable<RequestOf<"queueState">["position"]>;
 
+export interface ReorderCheck {
+  /** False: only a compacted topic with records is refused. */
+  readonly checksGroups: boolean;
+  /** Whether the caller may learn a group's name. */
+  readonly showsGroup: (groupId: string) => boolean;
+}
+
 /** The chunks that the object store keeps for a partition's holders. */
 export interface StoreHold {
   readonly heldBytes: number;
@@ -108,10 +115,10 @@ export interface Extensions extends PartitionExtensions {
   readonly groupHolds?: GroupHolds;
   /** Resolves to the reason why a topic of one partition gets no second one, if any. */
   readonly partitionObstacle?: (topic: TopicImage) => Promise<MillraceError | undefined>;
-  /** Resolves to the refusal of more partitions, if they could reorder a key for a group. */
+  /** Resolves to the refusal of more partitions, if they could reorder a key for a group or in a compacted topic. */
   readonly reorderObstacle?: (
     topic: TopicImage,
-    showsGroup: (groupId: string) => boolean,
+    check: ReorderCheck,
   ) => Promise<MillraceError | undefined>;
   /** Returns why a mirror's copy does not get the end of the transaction that is open since `sinceMs`. */
   readonly mirrorProblemOf?: (partition: Partition, sinceMs: number) => string | undefined;

@@ -1,5 +1,7 @@
 // Added partitions must not let a key's new records overtake its old ones.
 
+import { createTestBroker } from "@millrace/testing";
+import { Kafka, logLevel } from "kafkajs";
 import { defineQueue } from "millrace";
 import { expect, it } from "vitest";
 import { simulated } from "../sdk/sdk-world.js";
@@ -62,6 +64,25 @@ it.each(["compact", "compact,delete"])(
       { nodes: 3 },
     ),
 );
+
+it("refuses Kafka's tools only a compacted topic with records", async () => {
+  await using broker = await createTestBroker();
+  const client = broker.client();
+  const tool = new Kafka({ brokers: [broker.kafka], logLevel: logLevel.NOTHING }).admin();
+  await tool.connect();
+  await using _ = { [Symbol.asyncDispose]: () => tool.disconnect() };
+  const grow = (topic, count) => tool.createPartitions({ topicPartitions: [{ topic, count }] });
+  await broker.createTopic("orders", { partitions: 1 });
+  await broker.createTopic("profiles", { partitions: 1, config: { "cleanup.policy": "compact" } });
+  await grow("profiles", 2);
+  await client
+    .producer()
+    .send(["orders", "profiles"].map((topic) => ({ topic, key: "a", value: "v" })));
+  await catchUp(client);
+  await grow("orders", 3);
+  await expect(grow("profiles", 3)).rejects.toMatchObject({ type: "POLICY_VIOLATION" });
+  expect((await client.admin().describeTopic("profiles")).partitions).toHaveLength(2);
+});
 
 it("lets a queue grow, whose jobs have no order", () =>
   simulated(async ({ client }) => {

@@ -28,7 +28,7 @@ export function keys(broker: FeatureContext): RunningFeature<keyof typeof operat
     kafkaOperations: {},
     extensions: {
       keyCheckProblem: (topic) => checks.problemOf(topic),
-      reorderObstacle: (topic, showsGroup) => reorderObstacle(broker, topic, showsGroup),
+      reorderObstacle: (topic, check) => reorderObstacle(broker, topic, check),
     },
     timers: [{ name: "keys", intervalMs: MAINTENANCE_INTERVAL_MS, run: maintain }],
     metrics(text) {

@@ -14,6 +14,7 @@ import {
 import { printable } from "@millrace/runtime";
 import { isCompacted } from "@millrace/storage";
 import type { Needs } from "../../broker-services.js";
+import type { ReorderCheck } from "../../extensions.js";
 import { inParallel } from "../../partitions/in-parallel.js";
 import { type ClusterBroker, ClusterRequests } from "../cluster-requests.js";
 
@@ -27,7 +28,7 @@ const REMEDY =
   "Stop the producers for a minute and let the groups catch up, or accept that with allowReordering (--allow-reordering)";
 
 const COMPACTED_REMEDY =
-  "Copy the records to a new topic with more partitions, or accept that with allowReordering (--allow-reordering)";
+  "Copy the records to a new topic with more partitions, or accept that with allowReordering (millrace topics add-partitions --allow-reordering)";
 
 interface Reader {
   readonly groupId: string;
@@ -35,11 +36,11 @@ interface Reader {
   readonly offsets: ReadonlyMap<number, Offset>;
 }
 
-/** Resolves to the refusal of more partitions, if they could reorder a key for a group or a table. Never rejects. */
+/** As `Extensions.reorderObstacle`. Never rejects. */
 export async function reorderObstacle(
   broker: ClusterBroker & Needs<"partitions">,
   topic: TopicImage,
-  showsGroup: (groupId: string) => boolean,
+  { checksGroups, showsGroup }: ReorderCheck,
 ): Promise<MillraceError | undefined> {
   try {
     const check = new KeyOrderCheck(broker, topic);
@@ -47,7 +48,7 @@ export async function reorderObstacle(
       const message = `the compacted topic ${topic.name} has records. With more partitions, a key that moves keeps its old value in its former partition, and returns after its deletion. ${COMPACTED_REMEDY}`;
       return new MillraceError("POLICY_VIOLATION", message);
     }
-    const found = await check.findRisk();
+    const found = checksGroups ? await check.findRisk() : undefined;
     if (found === undefined) {
       return undefined;
     }

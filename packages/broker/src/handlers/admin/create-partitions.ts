@@ -20,6 +20,8 @@ type Services = Needs<"config" | "controller" | "extensions" | "partitions" | "r
 type Request = CreatePartitionsRequest & {
   readonly timeoutMs: number;
   readonly keepsOrder?: boolean | undefined;
+  /** False for Kafka's tools, which add partitions under running producers and cannot allow reordering. */
+  readonly checksGroups?: boolean | undefined;
 };
 
 export const createPartitions: NativeOperation<"createPartitions", Services> = {
@@ -73,7 +75,7 @@ function isSingleQueue({ controller: { image } }: Services, name: string): boole
 
 async function obstaclesOf(
   { controller, extensions }: Services,
-  { keepsOrder, topics }: Request,
+  { checksGroups = true, keepsOrder, topics }: Request,
   access: Access,
 ): Promise<Map<string, MillraceError | undefined>> {
   const obstacles = new Map<string, MillraceError | undefined>();
@@ -89,10 +91,11 @@ async function obstaclesOf(
         topics: [wanted],
         validateOnly: true,
       });
-      const shows = (groupId: string): boolean => access.shows("group", groupId);
+      const showsGroup = (groupId: string): boolean => access.shows("group", groupId);
+      const check = { checksGroups, showsGroup };
       obstacles.set(
         name,
-        trial?.error === "NONE" ? await extensions.reorderObstacle?.(topic, shows) : undefined,
+        trial?.error === "NONE" ? await extensions.reorderObstacle?.(topic, check) : undefined,
       );
     }
   });

@@ -195,6 +195,8 @@ export const createPartitions: KafkaOperation<"createPartitions", Services> = {
       })),
       validateOnly,
       timeoutMs,
+      keepsOrder: true,
+      checksGroups: false,
     };
     const { topics: extended } = await ask(broker, "createPartitions", request, call);
     return {
