@@ -1,5 +1,6 @@
 // A job that adds the next job of its own id keeps its retries.
 
+import { SCHEDULED_TOPIC } from "@millrace/protocol";
 import { defineQueue, json } from "millrace";
 import { expect, it } from "vitest";
 import { simulated } from "../sdk/sdk-world.js";
@@ -9,7 +10,7 @@ const NONE = { delayed: 0, retrying: 0, running: 0, waiting: 0 };
 const next = { id: "import", delayMs: 100, replace: true };
 const retry = { attempts: 3, backoffMs: 5_000 };
 
-/** Pages 1 to 3. Each adds the next as `PAGE.ATTEMPT`, and then fails if `fails` says so. */
+/** Pages 1 to 3. Each adds the next as `PAGE.Number(process.env.AT)TEMPT`, and then fails if `fails` says so. */
 async function startImport(scene, { fails, add = {}, options = {}, workMs = 500 }) {
   const definition = defineQueue("imports", { retry, ...options });
   const queue = scene.client.queue(definition);
@@ -60,6 +61,60 @@ it("a failover takes no retry away", () =>
       expect(starts).toEqual(["1", "2.1", "2.1", "2.1", "3.3"]);
     },
     { nodes: 3 },
+  ));
+
+it("no successor takes its own entry in the delay log for a later one", () =>
+  simulated(
+    async ({ client, sleep }) => {
+      const queue = client.queue(defineQueue("polls", { partitions: 1 }));
+      let starts = 0;
+      const handler = async ({ data, id }) => {
+        starts += 1;
+        await (data < 10 && queue.add(data + 1, { ...next, id }));
+      };
+      void queue.work(handler, { concurrency: 20 });
+      await Promise.all(Array.from({ length: 20 }, (_, at) => queue.add(1, { id: `${at}` })));
+      await sleep(60_000);
+      expect(starts).toBe(200);
+    },
+    { nodes: 3 },
+  ));
+
+it("an outdated successor waits for a silent delay log, and other jobs pass it", () =>
+  simulated(
+    async ({ client, sleep, world }) => {
+      const queue = client.queue(defineQueue("polls", { retry, partitions: 1 }));
+      const ids = Array.from({ length: 12 }, (_, at) => `${at}`);
+      const starts = { first: 0, other: 0, outdated: 0, latest: 0 };
+      const end = Promise.withResolvers<void>();
+      const handler = async ({ attempt, data, id }) => {
+        starts[data] += 1;
+        if (data === "first" && attempt === 1) {
+          await queue.add("outdated", { ...next, id });
+          throw new Error("the provider is down");
+        }
+        if (data === "first") {
+          await queue.add("latest", { ...next, id, delayMs: 100_000 });
+          await end.promise;
+        }
+      };
+      void queue.work(handler, { concurrency: 20 });
+      await Promise.all(ids.map((id) => queue.add("first", { id })));
+      await sleep(15_000);
+      const { replicas } = await stateOf(world, "polls");
+      const { partitions } = await world.prod.admin.describeTopic(SCHEDULED_TOPIC);
+      const { leaderId } = partitions.find((it) => !replicas.includes(it.leaderId)) ?? {};
+      hostOf(world, leaderId).crash({ powerLoss: true, isSilent: true }, 60_000);
+      end.resolve();
+      await sleep(100);
+      await queue.add("other");
+      await sleep(3_000);
+      expect(starts).toEqual({ first: 24, other: 1, outdated: 0, latest: 0 });
+      await sleep(180_000);
+      expect(starts).toEqual({ first: 24, other: 1, outdated: 0, latest: 12 });
+      expect(await queue.counts()).toMatchObject(NONE);
+    },
+    { nodes: 5 },
   ));
 
 it.each([

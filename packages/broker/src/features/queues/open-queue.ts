@@ -1,6 +1,6 @@
 // The state that the parts of a loaded queue share: its deliveries, its locks and its parking.
 
-import type { Offset, TopicId } from "@millrace/protocol";
+import type { Offset, Successor, TopicId } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
 import type { Isolation, Partition } from "../../partitions/partition.js";
 import type { AttemptHistory } from "./jobs/attempt-history.js";
@@ -25,11 +25,11 @@ export const noCounts = {
 };
 export type QueueCounts = typeof noCounts;
 
-/** Resolves to the delayed record that has the id, if any. A successor names the job that it follows. */
+/** Resolves to the delayed record that has the id, if any. */
 export type FindDelayed = (
   topicId: TopicId,
   recordId: string,
-) => Promise<{ readonly follows?: string | undefined } | undefined>;
+) => Promise<{ readonly successor?: Successor | undefined } | undefined>;
 
 export interface QueueResources {
   readonly findDelayed: FindDelayed;

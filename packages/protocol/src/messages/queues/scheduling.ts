@@ -4,6 +4,7 @@ import {
   array,
   boolean,
   bytes,
+  type Infer,
   integer,
   map,
   nullable,
@@ -85,8 +86,15 @@ export const findScheduledRequest = /* @__PURE__ */ withOptional<"id" | "withVal
   }),
 );
 
+const successor = /* @__PURE__ */ map({
+  /** The generated id of the job that it follows. */
+  follows: text(64),
+  /** A hash of its header `__send.id`, by which it is recognized in its topic. */
+  sendHash: text(16),
+});
+
 export const findScheduledResponse = /* @__PURE__ */ withOptional<
-  "follows" | "topicEnds" | "value"
+  "successor" | "topicEnds" | "value"
 >()(
   map({
     /** null: no record waits under this id. */
@@ -97,8 +105,8 @@ export const findScheduledResponse = /* @__PURE__ */ withOptional<
     jobToken: sparse(text(16), ""),
     /** The end of each partition of the topic at that removal, or -1 where it is unknown. Empty if none is known. */
     topicEnds: sparse(array(integer(-1)), []),
-    /** For a successor: the generated id of the job that it follows. */
-    follows: sparse<string | undefined>(text(64), undefined),
+    /** Present if the record is a successor. */
+    successor: sparse<Infer<typeof successor> | undefined>(successor, undefined),
     /** The record's whole value. */
     value: sparse<Uint8Array | null | undefined>(nullable(bytes(0x7fffffff)), undefined),
   }),

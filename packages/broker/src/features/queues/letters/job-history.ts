@@ -63,7 +63,7 @@ async function findDelayed(
     await inParallel(jobIds, async (recordId) => {
       const found = await delayedJobOf(broker, topic.topicId, recordId);
       if (found !== undefined) {
-        delayed.set(recordId, found.follows !== undefined);
+        delayed.set(recordId, found.successor !== undefined);
       }
     });
   }

@@ -87,7 +87,7 @@ export async function namedJobOf(
   // The id's present job may be a successor, which supersedes no failure.
   const { delayed, jobs } = await jobsOfId(reader, { jobId, isThorough: true });
   const isFollowed = delayed
-    ? (await delayedJobOf(broker, reader.topic.topicId, jobId))?.follows !== undefined
+    ? (await delayedJobOf(broker, reader.topic.topicId, jobId))?.successor !== undefined
     : jobs.some(({ isSuccessor }) => isSuccessor);
   const failed = isFollowed ? failedBeforeSuccessors(jobs) : undefined;
   return { failed: failed ? placeOf(failed) : null, isRetried: false };

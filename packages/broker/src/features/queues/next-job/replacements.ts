@@ -18,13 +18,14 @@
 import {
   type DecodedRecord,
   EXPIRY_HEADER,
-  followedJobIn,
   jobIdAt,
   nameKinds,
   type Offset,
   RecordWalker,
   readIdMark,
   readRecordId,
+  type Successor,
+  successorIn,
 } from "@millrace/protocol";
 import { Budget, decodeUtf8, jobClock } from "@millrace/runtime";
 import type { OpenBatch } from "../../../partitions/batch-cursor.js";
@@ -35,14 +36,14 @@ import { changeJobs, changeReleased } from "../jobs/transitions.js";
 import type { OpenQueue } from "../open-queue.js";
 import { findHashes, isCopy, KINDS, unfinishedJobs } from "./jobs-by-id.js";
 
-interface Succession {
+interface Succession extends Successor {
   readonly id: Uint8Array;
-  /** The generated id of the job whose handler has added it. */
-  readonly follows: string;
   /** The older jobs that it only waits for. */
   readonly spared: readonly Offset[];
-  /** Whether that job has added another successor. It is undefined until the job has ended. */
+  /** Whether the job that it follows has added another successor. That is asked when the job has ended. */
   isOutdated?: boolean;
+  /** The search for that answer. It never rejects. */
+  search?: Promise<void> | undefined;
 }
 
 interface Replacement {
@@ -59,8 +60,10 @@ interface Replacement {
 /** Further successors wait by a delay, so that they can be parked, and do not fill the window. */
 const WAITING_MAX = new Budget("queue.waiting.successors", 256);
 const REST_MS = { min: 1_000, max: 60_000 };
-/** If the delay log does not respond within this time, an outdated successor runs too. */
+/** A fetch waits this long for the delay log. The successor then rests, and other jobs pass it. */
 const DELAYED_WAIT_MS = 1_000;
+/** For this long after a missing answer, fetches do not wait for the delay log at all. */
+const SILENCE_MS = 10_000;
 /** The look-ups that are kept. A forgotten one is repeated. */
 const KNOWN_MAX = 8_192;
 /** A look-up searches at most about this many finished offsets. */
@@ -98,6 +101,7 @@ export class Replacements {
   #storedStart: Offset;
   /** The window's revision at the last `resume`. */
   #revision = Number.NEGATIVE_INFINITY;
+  #silentUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(queue: OpenQueue) {
     this.#queue = queue;
@@ -116,16 +120,13 @@ export class Replacements {
       return this.#lookUp(batch, offset);
     }
     const succession = known?.succession;
-    if (known && succession && succession.isOutdated === undefined && !this.#mustWait(known)) {
-      return this.#hasLaterSuccessor(offset, succession).then((isOutdated) => {
-        succession.isOutdated = isOutdated;
-      });
-    }
+    const answer =
+      succession && this.#needsAnswer(known) ? this.#ask(offset, succession) : undefined;
     const mayRemove =
       (known?.older.length ?? 0) > 0 ||
       this.#replacers.has(offset) ||
       succession?.isOutdated === true;
-    return mayRemove && this.#needsRoom ? this.store() : undefined;
+    return answer ?? (mayRemove && this.#needsRoom ? this.store() : undefined);
   }
 
   /** Whether the job can be locked together with the one before it. */
@@ -150,6 +151,10 @@ export class Replacements {
       // Only a job in the window can be removed.
       changeJobs(window, one(offset), { event: "awaitReplaced", untilMs: AFTER_ANOTHER_JOB });
       this.#remove(offset);
+      return true;
+    }
+    if (own !== undefined && this.#needsAnswer(own)) {
+      this.#rest(offset, this.#queue.nowMs() + REST_MS.min);
       return true;
     }
     if (own === undefined || !this.#mustWait(own) || !this.#willRun(own)) {
@@ -218,19 +223,30 @@ export class Replacements {
     );
   }
 
+  #needsAnswer(own: Replacement): boolean {
+    return (
+      own.succession !== undefined &&
+      own.succession.isOutdated === undefined &&
+      !this.#mustWait(own)
+    );
+  }
+
   #wait(own: Replacement): void {
     const { window } = this.#queue;
-    let untilMs = AFTER_ANOTHER_JOB;
     if (own.succession === undefined || this.#waiting.size < WAITING_MAX.limit) {
       this.#waiting.add(own);
+      changeJobs(window, one(own.offset), { event: "awaitReplaced", untilMs: AFTER_ANOTHER_JOB });
     } else {
       const nowMs = this.#queue.nowMs();
       const spared = own.succession.spared.map((each) => window.findAnywhere(each));
       const dueMs = Math.max(nowMs, ...spared.map((job) => (job && !job.holder ? job.untilMs : 0)));
-      untilMs = Math.min(dueMs + REST_MS.min, nowMs + REST_MS.max);
-      this.#queue.wakeAt(untilMs);
+      this.#rest(own.offset, Math.min(dueMs + REST_MS.min, nowMs + REST_MS.max));
     }
-    changeJobs(window, one(own.offset), { event: "awaitReplaced", untilMs });
+  }
+
+  #rest(offset: Offset, untilMs: number): void {
+    this.#queue.wakeAt(untilMs);
+    changeJobs(this.#queue.window, one(offset), { event: "awaitReplaced", untilMs });
   }
 
   #isRunning(offset: Offset): boolean {
@@ -319,43 +335,61 @@ export class Replacements {
     }
   }
 
-  #followedBy({ headers }: DecodedRecord): string | undefined {
-    const followed = followedJobIn(headers, this.#queue.partition.topic);
-    return followed && jobIdAt(followed);
-  }
-
   #successionOf(
     record: DecodedRecord,
     id: Uint8Array,
     older: readonly DecodedRecord[],
   ): Succession | undefined {
-    const follows = this.#followedBy(record);
-    if (follows === undefined) {
+    const { partition, topic } = this.#queue.partition;
+    const successor = successorIn(record.headers, topic);
+    if (successor === undefined) {
       return undefined;
     }
-    const { partition, topic } = this.#queue.partition;
+    const { follows } = successor;
     const spared = older.filter(
       (job) =>
         isCopy(job) ||
         jobIdAt({ topic, partition, offset: job.offset, timestamp: job.timestamp }) === follows,
     );
-    return { id, follows, spared: spared.map(({ offset }) => offset) };
+    return { ...successor, id, spared: spared.map(({ offset }) => offset) };
   }
 
-  /** A job moves from the delay log to its topic, so this order cannot miss it. */
-  async #hasLaterSuccessor(offset: Offset, { follows, id }: Succession): Promise<boolean> {
+  /** Finds out whether the successor is outdated. Returns a promise if a fetch should wait for that. */
+  #ask(offset: Offset, succession: Succession): Promise<void> | undefined {
     const queue = this.#queue;
-    const { partition, runtime } = queue;
-    const search = queue.findDelayed(partition.topicId, decodeUtf8(id, 0, id.length));
-    const delayed = await within(runtime.clock, DELAYED_WAIT_MS, search).catch(() => undefined);
-    if (delayed?.follows === follows) {
+    const noteSilence = (): void => {
+      this.#silentUntilMs = queue.nowMs() + SILENCE_MS;
+    };
+    succession.search ??= this.#hasLaterSuccessor(offset, succession).then(
+      (isOutdated) => {
+        succession.isOutdated = isOutdated;
+      },
+      () => {
+        succession.search = undefined;
+        noteSilence();
+      },
+    );
+    return queue.nowMs() < this.#silentUntilMs
+      ? undefined
+      : within(queue.runtime.clock, DELAYED_WAIT_MS, succession.search).catch(noteSilence);
+  }
+
+  /** A job moves from the delay log to its topic, so this order cannot miss it. For a moment it is in both. */
+  async #hasLaterSuccessor(
+    offset: Offset,
+    { follows, id, sendHash }: Succession,
+  ): Promise<boolean> {
+    const queue = this.#queue;
+    const { partition } = queue;
+    const delayed = await queue.findDelayed(partition.topicId, decodeUtf8(id, 0, id.length));
+    if (delayed?.successor?.follows === follows && delayed.successor.sendHash !== sendHash) {
       return true;
     }
     const hash = partition.names.hashOf(id, nameKinds.id);
     const page = (await findHashes(queue, [hash], offset + 1)).get(0) ?? [];
     const end = partition.readableEnd(queue.isolation());
     for await (const job of unfinishedJobs(queue, { hash, id, end }, page)) {
-      if (!isCopy(job) && this.#followedBy(job) === follows) {
+      if (!isCopy(job) && successorIn(job.headers, partition.topic)?.follows === follows) {
         return true;
       }
     }

@@ -85,7 +85,7 @@ export async function delayedJobOf(
   broker: PeerServices,
   topicId: TopicId,
   recordId: string,
-): Promise<Pick<ResponseOf<"findScheduled">, "follows"> | undefined> {
+): Promise<Pick<ResponseOf<"findScheduled">, "successor"> | undefined> {
   const schedule = delayLogTopic(broker);
   if (schedule === undefined) {
     return undefined;
