@@ -71,12 +71,15 @@ describe("writing JSON", () => {
       Object.assign(new TypeError("declined"), { code: "E_CARD", request: { token: "secret" } }),
       runInNewContext('new Error("elsewhere")'),
       new DOMException("too slow", "TimeoutError"),
+      // As the errors of axios do, it prints its request.
+      Object.assign(new Error("refused"), { toJSON: () => ({ headers: { token: "secret" } }) }),
     ];
     const serde = toOutcomeSerde(like);
     expect(read(serde, serde.serialize([...errors, ID]))).toEqual([
       { name: "TypeError", message: "declined", code: "E_CARD" },
       { name: "Error", message: "elsewhere" },
       { name: "TimeoutError", message: "too slow", code: 23 },
+      { name: "Error", message: "refused" },
       ID,
     ]);
     const withBytes = [errors[0], Uint8Array.of(1)];

@@ -94,10 +94,13 @@ export function errorFields(error: unknown): ErrorFields {
   };
 }
 
-const storeErrors: Check = (holder, key, value) =>
-  typeof value === "object" && (value instanceof Error || tagOf(value) === "Error")
-    ? errorFields(value)
-    : refuseLoss(holder, key, value);
+const isError = (value: unknown): boolean => value instanceof Error || tagOf(value) === "Error";
+
+/** An error's own `toJSON` can print its request, so the member counts as it was before that. */
+const storeErrors: Check = (holder, key, value) => {
+  const error = typeof value === "object" ? [holder[key], value].find(isError) : undefined;
+  return error === undefined ? refuseLoss(holder, key, value) : errorFields(error);
+};
 
 /** `undefined` and functions have no content. An object leaves them out, and a list has null for them. */
 function refuseLoss(holder: Holder, key: string, value: unknown): unknown {
