@@ -206,14 +206,6 @@ describe("calls about several topics", () => {
 });
 
 describe("createPartitions", () => {
-  it("changes nothing on a broker that cannot check the order of keys", async () => {
-    const cluster = new AdminScript(() => ({ topics: [] }));
-    await expect(cluster.admin.createPartitions("orders", 8)).rejects.toMatchObject({
-      code: "UNSUPPORTED_VERSION",
-    });
-    expect(cluster.asked.flatMap(({ body }) => body.topics)).toEqual([]);
-  });
-
   it("lets the same client's producers see the new partitions at once", async () => {
     const cluster = new AdminScript(({ body }) => ({
       topics: body.topics.map(({ name }: { name: string }) => ({

@@ -33,8 +33,8 @@ export async function followHolds(pass: Pass, view: SourceView): Promise<void> {
  * would otherwise show that the group has moved on.
  */
 export async function renewHoldEnds({ broker }: Pass, lost: readonly HoldEnd[]): Promise<void> {
-  const copiedAtMs = Math.floor(broker.runtime.clock.nowMs()) + 1;
   if (lost.length > 0) {
+    const copiedAtMs = Math.floor(broker.runtime.clock.nowMs()) + 1;
     await broker.controller.submit("endHolds", { ends: lost.map((it) => ({ ...it, copiedAtMs })) });
   }
 }
