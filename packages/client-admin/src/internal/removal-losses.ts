@@ -12,7 +12,7 @@ import { userGroups } from "./cluster-figures.js";
 export interface RemovalPlan {
   /** Stored records would go, or that cannot be ruled out. A person should confirm the action. */
   readonly losesRecords: boolean;
-  /** Records would go that retention keeps for a holder. A script must confirm that too. */
+  /** Records would go that retention keeps for a holder, or that cannot be ruled out. A script must confirm that too. */
   readonly releasesHeld?: boolean;
   /** Whole sentences. Names in them are not escaped. */
   readonly lines: readonly string[];

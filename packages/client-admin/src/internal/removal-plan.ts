@@ -160,7 +160,7 @@ function planOf(planner: Planner, removal: Removal): Promise<RemovalPlan> {
 
 /**
  * Returns what the action would remove, as far as the caller may describe it. A plan that cannot be
- * made says so, and counts as a loss.
+ * made says so, and counts as a loss, also of held records if the action can release them.
  * @throws MillraceError only `ABORTED`
  */
 export async function planRemoval(
@@ -177,6 +177,7 @@ export async function planRemoval(
   const plan = await planOf({ admin: new Admin({ client }), client, options }, removal).catch(
     (error: unknown) => ({
       losesRecords: true,
+      releasesHeld: removal.kind === "settings" || removal.kind === "releaseHolds",
       lines: [`What this deletes could not be counted: ${reasonOf(error)}`],
     }),
   );
