@@ -56,7 +56,7 @@ export const recordCases: Cases = {
     await scene.sees("Saved 120,000 records");
   },
 
-  async "an export waits for an open transaction, and names it"(scene) {
+  async "the list says that an open transaction hides records, and an export waits for it"(scene) {
     const client = await scene.start();
     await client.admin().createTopic("orders", { partitions: 1 });
     await client.producer().send({ topic: "orders", value: "before" });
@@ -65,6 +65,7 @@ export const recordCases: Cases = {
     await client.producer().send({ topic: "orders", value: "behind" });
     await scene.open("topics/orders");
     await scene.sees("before");
+    await scene.sees("An open transaction hides the newest records of partition 0");
     const file = scene.download("JSON lines");
     await scene.sees(/waits for the open transaction \d+ at offset 1/);
     await end(true);

@@ -9,6 +9,7 @@ import { ago, bytes, count, fullTime, plural } from "../../data/format.js";
 import { usePolling } from "../../data/polling.js";
 import { go, link } from "../../data/router.js";
 import { pasteable } from "../../data/shared.js";
+import { partitionList } from "../../records/coverage.js";
 import { findRecord } from "../../records/find-record.js";
 import { RecordPanel } from "../../records/record-panel.js";
 import { RecordsView } from "../../records/records.js";
@@ -116,13 +117,32 @@ function Tab({
       return <ConfigTable resource={{ topic: topic.name }} />;
     default:
       return (
-        <RecordsView
-          topic={topic.name}
-          partitionCount={topic.partitions.length}
-          canSend={topic.readOnlyReason === undefined}
-        />
+        <>
+          <HiddenRecords partitions={topic.partitions} />
+          <RecordsView
+            topic={topic.name}
+            partitionCount={topic.partitions.length}
+            canSend={topic.readOnlyReason === undefined}
+          />
+        </>
       );
   }
+}
+
+/** Most transactions end sooner, and the search then offers to read again. */
+const LASTING_TRANSACTION_MS = 3_000;
+
+/** A search ends in front of an open transaction, so "no record matches" needs this note. */
+function HiddenRecords({ partitions }: Pick<TopicDescription, "partitions">): JSX.Element | null {
+  const blocked = partitions.flatMap(({ openTransaction: open, partition }) =>
+    open && Date.now() - open.sinceMs >= LASTING_TRANSACTION_MS ? partition : [],
+  );
+  return blocked.length === 0 ? null : (
+    <p role="status">
+      An open transaction hides the newest records of {partitionList(blocked)}. The list and the
+      search lack them until it ends.
+    </p>
+  );
 }
 
 /** A user who may not read the statistics gets the offsets, which include transaction markers. */
