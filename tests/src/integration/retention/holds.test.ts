@@ -170,7 +170,7 @@ describe("a group", () => {
       expect((await prod.records("joined")).map(({ value }) => value)).toEqual(['"none"']);
     }));
 
-  it("fails after its offsets have expired for lack of memory, until it is deleted", () => {
+  it("fails after its offsets have expired for lack of memory, also on a mirror, until it is deleted", () => {
     const changeBroker = ({ config, ...parts }) => ({
       ...parts,
       config: { ...config, groups: { ...config.groups, stateBytesMax: 60_000 } },
@@ -192,6 +192,15 @@ describe("a group", () => {
         const left = await groups();
         const group = before.find((groupId) => !left.includes(groupId));
         await expect(exported(client, { group, from: "latest" })).rejects.toThrow("expired on");
+        const mirror = await Site.start(scene.world.simulation, "dr");
+        await mirror.admin.mirrors.create("orders", { from: scene.prod.address });
+        await mirror.caughtUp();
+        await sleep(30_000);
+        await using copy = new Millrace({
+          bootstrap: mirror.host.urls,
+          runtime: mirror.client.runtime,
+        });
+        await expect(exported(copy, { group, from: "latest" })).rejects.toThrow("expired on");
         await expect(admin.deleteGroup(group)).rejects.toThrow("no group");
         expect(await exported(client, { group })).toEqual(["a"]);
       },

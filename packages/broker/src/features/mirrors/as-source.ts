@@ -4,6 +4,7 @@ import type { MetadataImage, TopicImage } from "@millrace/controller";
 import {
   configuredGroups,
   endedHolds,
+  expiredGroups,
   groupConfig,
   hasDefinedRetention,
   type Mirror,
@@ -70,6 +71,7 @@ export async function describeSource(
         : schemasLog.highWatermark,
     groupConfigs: withGroups ? groupConfigs(image, access) : undefined,
     queues: withGroups ? queuesOf(image, access) : undefined,
+    expiredGroups: withGroups ? expiriesOf(image, access) : undefined,
     keptRetention: kept.size > 0 ? Object.fromEntries(keptRetention) : undefined,
     topics: topics.map((topic) =>
       kept.has(topic) ? { ...topic, config: { ...topic.config, [RETENTION_KEY]: "-1" } } : topic,
@@ -90,6 +92,11 @@ const groupConfigs = (image: MetadataImage, access: Access): Description["groupC
       groupId,
       config: Object.fromEntries(groupConfig(image, groupId) ?? []),
     }));
+
+const expiriesOf = (image: MetadataImage, access: Access): Description["expiredGroups"] =>
+  [...expiredGroups.all(image)]
+    .filter(([groupId]) => access.shows("group", groupId))
+    .map(([groupId, atMs]) => ({ groupId, atMs }));
 
 const queuesOf = (image: MetadataImage, access: Access): Description["queues"] =>
   [...queueObjects.all(image)]

@@ -60,9 +60,15 @@ export const alterHoldRefusals = (
     }),
   );
 
+interface Expiries {
+  readonly groupIds: readonly string[];
+  /** The time of each at a mirror's source. Default: now. */
+  readonly timesMs?: readonly number[];
+}
+
 export function noteExpiredGroups(
   image: MetadataImage,
-  { groupIds }: { readonly groupIds: readonly string[] },
+  { groupIds, timesMs }: Expiries,
   { nowMs }: CommandContext,
 ): Done {
   const added = groupIds.slice(0, EXPIRED_GROUPS_MAX);
@@ -71,7 +77,9 @@ export function noteExpiredGroups(
     .slice(EXPIRED_GROUPS_MAX - added.length);
   return done([
     ...forgotten.map(([groupId]) => expiredGroups.record(groupId, null)),
-    ...added.map((groupId) => expiredGroups.record(groupId, Math.floor(nowMs))),
+    ...added.map((groupId, at) =>
+      expiredGroups.record(groupId, timesMs?.[at] ?? Math.floor(nowMs)),
+    ),
   ]);
 }
 

@@ -174,6 +174,8 @@ const queueObject = map({
   expiresUnfinished: optional(boolean, false),
 });
 
+const expiredGroup = map({ groupId, atMs: integer(0) });
+
 const endedHold = map({
   partition: count,
   /** A group before this offset has missed records or tombstones. */
@@ -183,7 +185,7 @@ const endedHold = map({
 });
 
 export const describeMirrorSourceResponse = /* @__PURE__ */ withOptional<
-  "keptRetention" | "queues"
+  "expiredGroups" | "keptRetention" | "queues"
 >()(
   map({
     /** With `withGroups`: the queues that the caller may describe. */
@@ -194,6 +196,11 @@ export const describeMirrorSourceResponse = /* @__PURE__ */ withOptional<
     /** The settings of the groups that have some, and that the caller may describe. */
     groupConfigs: sparse<readonly Infer<typeof groupConfig>[] | undefined>(
       array(groupConfig),
+      undefined,
+    ),
+    /** With `withGroups`: the groups whose offsets have expired for lack of memory, and that the caller may describe. */
+    expiredGroups: sparse<readonly Infer<typeof expiredGroup>[] | undefined>(
+      array(expiredGroup),
       undefined,
     ),
     /**

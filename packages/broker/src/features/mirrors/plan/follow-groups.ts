@@ -21,7 +21,7 @@ import {
 import type { Source, SourceGroup, SourceOffset, SourceView } from "../sources/source.js";
 import { partitionName } from "../topics.js";
 import { isCompared, type Pass } from "../workers/pass.js";
-import { renewHoldEnds, sourceHoldEnds } from "./follow-holds.js";
+import { ExpiryFollower, renewHoldEnds, sourceHoldEnds } from "./follow-holds.js";
 import { explained, type Settings, SettingsFollower } from "./follow-settings.js";
 
 /** Unchanged offsets are committed again after this time, because they would expire here. */
@@ -76,6 +76,7 @@ export class GroupFollower {
   /** The last copied position by group, topic id and partition. */
   readonly #copied = new Map<string, string>();
   readonly #settings = new SettingsFollower();
+  readonly #expiries = new ExpiryFollower();
   /** The groups whose last copy was refused, because they had members here. */
   readonly #busy = new Set<string>();
   /** The positions to copy again unless their group has reached them here, by the keys of `#copied`. */
@@ -106,17 +107,23 @@ export class GroupFollower {
         .map(({ topic }) => [topic.name, topic.topicId]),
     );
     const groups = await this.#source.groups();
-    const { groupConfigs = [], queues = [] } = (await this.#source.groupMetadata?.()) ?? {};
+    const {
+      expiredGroups = [],
+      groupConfigs = [],
+      queues = [],
+    } = (await this.#source.groupMetadata?.()) ?? {};
     const configs = new Map<string, Settings>(groupConfigs.map((it) => [it.groupId, it.config]));
     const holdEnds = Map.groupBy(sourceHoldEnds(pass, view), ({ topicId }) => topicId);
     const followed = new Set<string>();
     // Settings can precede their group's first position, and name no topic.
     const unplaced = new Set(configs.keys());
+    const expired = new Map(expiredGroups.map((it) => [it.groupId, it]));
     try {
       await inParallel(groups, async (group) => {
         const positions = await group.offsets(view);
         if (positions.length > 0) {
           unplaced.delete(group.groupId);
+          expired.delete(group.groupId);
         }
         const offsets = positions.flatMap((there) => {
           const topicId = there.topic === undefined ? undefined : topicIds.get(there.topic);
@@ -145,6 +152,7 @@ export class GroupFollower {
         pass.notes.push(`group ${groupId} has members here, so it keeps its own offsets`);
       }
     }
+    await this.#expiries.follow(pass, [...expired.values()]);
     await this.#settings.follow(pass, { configs, followed, unplaced });
     await inParallel(
       queues.filter(({ groupId }) => followed.has(groupId)),

@@ -1,6 +1,6 @@
 // Copies the ends of holds, so that a group learns after a promotion what retention has deleted before it.
 
-import { endedHolds, type HoldEnd } from "@millrace/controller";
+import { endedHolds, expiredGroups, type HoldEnd } from "@millrace/controller";
 import type { SourceView } from "../sources/source.js";
 import type { Pass } from "../workers/pass.js";
 
@@ -36,5 +36,27 @@ export async function renewHoldEnds({ broker }: Pass, lost: readonly HoldEnd[]):
   if (lost.length > 0) {
     const copiedAtMs = Math.floor(broker.runtime.clock.nowMs()) + 1;
     await broker.controller.submit("endHolds", { ends: lost.map((it) => ({ ...it, copiedAtMs })) });
+  }
+}
+
+/** Copies the expiries of groups. A group without offsets would otherwise start like a new one here. */
+export class ExpiryFollower {
+  /** The table is bounded, so a row that it has dropped must not be copied again in each pass. */
+  #copied = new Set<string>();
+
+  async follow(
+    { broker, image }: Pass,
+    expired: readonly { readonly groupId: string; readonly atMs: number }[],
+  ): Promise<void> {
+    const added = expired.filter(
+      ({ groupId }) => !this.#copied.has(groupId) && !expiredGroups.has(image, groupId),
+    );
+    if (added.length > 0) {
+      await broker.controller.submit("noteExpiredGroups", {
+        groupIds: added.map(({ groupId }) => groupId),
+        timesMs: added.map(({ atMs }) => atMs),
+      });
+    }
+    this.#copied = new Set(expired.map(({ groupId }) => groupId));
   }
 }

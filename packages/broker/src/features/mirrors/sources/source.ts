@@ -90,8 +90,10 @@ export interface Source {
   ): Promise<void>;
   /** Takes a cut of the mirror's topics. The caller must release it. */
   takeCut?(): Promise<RemoteCut>;
-  /** Returns the settings of the groups that have some, and the objects of the queues. */
-  groupMetadata?(): Promise<Pick<ResponseOf<"describeMirrorSource">, "groupConfigs" | "queues">>;
+  /** Returns the settings of the groups that have some, the objects of the queues, and the groups that have expired. */
+  groupMetadata?(): Promise<
+    Pick<ResponseOf<"describeMirrorSource">, "expiredGroups" | "groupConfigs" | "queues">
+  >;
   readonly registry?: SourceRegistry;
   close(): Promise<void>;
 }
