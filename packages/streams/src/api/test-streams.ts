@@ -20,6 +20,7 @@ import {
 import { resolveTopic } from "millrace/internal";
 import { defaultKey, defaultValue } from "../operators/topics.js";
 import { memoryStore } from "../state/memory-store.js";
+import { Placement } from "../task/placement.js";
 import { type Counters, Task } from "../task/task.js";
 import { Warnings } from "../task/warnings.js";
 import type { Graph, StreamRecord, Untyped } from "../topology/graph.js";
@@ -73,6 +74,7 @@ export class StreamsTester {
       mustYield: () => false,
       inContext: (work) => work(),
       warnings,
+      placement: new Placement(graph),
       config,
       graph,
       counters: this.#counters,

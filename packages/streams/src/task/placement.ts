@@ -1,7 +1,7 @@
 // Checks that all records of a key reach the same task.
 //
-// A task sees only its own partition, so it cannot compare its keys with those of another. Instead it
-// demands that one partitioner explains all keys of a store: murmur2, or librdkafka's CRC-32.
+// A task sees only its own partition, so it cannot compare its keys with those of another. Instead one
+// partitioner must explain the keys of a store in all tasks: murmur2, or librdkafka's CRC-32.
 
 import { partitionForKey } from "@millrace/protocol";
 import { FatalError } from "../state/fatal-error.js";
@@ -47,25 +47,56 @@ export function ruleOut(misfits: Misfits, key: Uint8Array, place: Place): boolea
   return missesMurmur || missesCrc;
 }
 
-/** @throws FatalError if the inputs whose keys address one store have ruled out both partitioners */
-export function assertOnePartitioner(
-  graph: Graph,
-  partition: number,
-  misfits: ReadonlyMap<string, Misfits>,
-): void {
-  for (const owner of graph.nodes) {
-    const store = owner.store?.name;
-    const users = graph.nodes.filter((node) => node === owner || node.table === owner);
-    const topics = store === undefined ? [] : [...new Set(users.flatMap(topicsOf))];
-    const outsideMurmur = topics.find((topic) => misfits.get(topic)?.isMisplaced);
-    const outsideCrc = topics.find((topic) => misfits.get(topic)?.isOutsideCrc32);
-    if (outsideMurmur !== undefined && outsideCrc !== undefined) {
-      const names = [...new Set([outsideMurmur, outsideCrc])].join(" and ");
-      throw new FatalError(
-        "INVALID_CONFIG_VALUE",
-        `${graph.name} would give a wrong result in "${store}": the keys in partition ${partition} of ${names} fit neither murmur2 alone nor CRC-32 alone, so a key can be in several partitions. Senders with different partitioners cause that, and so do added partitions. Read a table with { repartition: true } and put keyBy() behind a stream, which needs \`millrace streams reset\`. If all senders share a custom partitioner, set checkPartitioning: false`,
-        { details: { store, partitions: [partition] } },
-      );
+/** The misfits of all tasks that a process knows of. */
+export class Placement {
+  readonly #graph: Graph;
+  /** For each partitioner, the inputs that have ruled it out, each with the first such partition. */
+  readonly #outsideMurmur = new Map<string, number>();
+  readonly #outsideCrc32 = new Map<string, number>();
+  readonly #firstOutsideMurmur = Promise.withResolvers<void>();
+  #isChecked = true;
+
+  constructor(graph: Graph) {
+    this.#graph = graph;
+  }
+
+  get whenOutsideMurmur(): Promise<void> {
+    return this.#firstOutsideMurmur.promise;
+  }
+
+  add(topic: string, partition: number, { isMisplaced, isOutsideCrc32 }: Misfits): void {
+    if (isMisplaced && !this.#outsideMurmur.has(topic)) {
+      this.#outsideMurmur.set(topic, partition);
+      this.#firstOutsideMurmur.resolve();
+      this.#isChecked = false;
     }
+    if (isOutsideCrc32 && !this.#outsideCrc32.has(topic)) {
+      this.#outsideCrc32.set(topic, partition);
+      this.#isChecked = false;
+    }
+  }
+
+  /** @throws FatalError if the inputs whose keys address one store have ruled out both partitioners */
+  check(): void {
+    if (this.#isChecked) {
+      return;
+    }
+    const { name, nodes } = this.#graph;
+    for (const owner of nodes) {
+      const store = owner.store?.name;
+      const users = nodes.filter((node) => node === owner || node.table === owner);
+      const topics = store === undefined ? [] : users.flatMap(topicsOf);
+      const isUsed = ([topic]: readonly [string, number]): boolean => topics.includes(topic);
+      const murmur = this.#outsideMurmur.entries().find(isUsed);
+      const crc = this.#outsideCrc32.entries().find(isUsed);
+      if (murmur !== undefined && crc !== undefined) {
+        throw new FatalError(
+          "INVALID_CONFIG_VALUE",
+          `${name} would give a wrong result in "${store}": ${murmur.join("-")} has a key that murmur2 would put elsewhere, and ${crc.join("-")} one that CRC-32 would, so a key can be in several partitions. Senders with different partitioners cause that, and so do added partitions. Read a table with { repartition: true } and put keyBy() behind a stream, which needs \`millrace streams reset\`. If all senders share a custom partitioner, set checkPartitioning: false`,
+          { details: { store, partitions: [...new Set([murmur[1], crc[1]])] } },
+        );
+      }
+    }
+    this.#isChecked = true;
   }
 }

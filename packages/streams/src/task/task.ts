@@ -25,7 +25,7 @@ import {
 import { type FailureListener, Failures, type TaskRuntime } from "./failures.js";
 import { PendingWork, type PendingWorkOptions } from "./pending-work.js";
 import { createPipeline, type Stage } from "./pipeline.js";
-import { assertOnePartitioner, type Misfits, ruleOut } from "./placement.js";
+import { type Misfits, type Placement, ruleOut } from "./placement.js";
 import { TaskInput } from "./task-input.js";
 import { tornState } from "./torn-state.js";
 import type { Warnings } from "./warnings.js";
@@ -59,6 +59,7 @@ export interface TaskOptions extends PendingWorkOptions {
   readonly isEarly?: (timestamp: number) => boolean;
   readonly runtime: TaskRuntime;
   readonly counters: Counters;
+  readonly placement: Placement;
   readonly warnings: Warnings;
   readonly partition: number;
   /** Returns whether the event loop needs a turn. The worker then calls `process` again. */
@@ -103,8 +104,6 @@ export class Task {
   readonly #timedByWatermarks: readonly OperatorState[];
   /** The record in the operators, until its partition has been checked. */
   #current: { readonly input: TaskInput; readonly source: ConsumerRecord } | undefined;
-  /** False until the inputs' misfits have been compared, and after each new one. */
-  #isPlacementChecked = false;
   /** The late records of the current step. They count once the step is kept. */
   #late: Lateness[] = [];
   #sequence: number;
@@ -173,6 +172,9 @@ export class Task {
     this.inputs = [...this.#entrances.keys()].sort((a, b) => Number(b.isTable) - Number(a.isTable));
     for (const { definition, misfits } of this.inputs) {
       Object.assign(misfits, options.storedMisfits?.get(definition.topic));
+      if (options.config.checkPartitioning) {
+        options.placement.add(definition.topic, options.partition, misfits);
+      }
     }
   }
 
@@ -397,7 +399,7 @@ export class Task {
   }
 
   #checkKey(): void {
-    const { config, graph, layout, partition } = this.#options;
+    const { config, layout, partition, placement } = this.#options;
     if (!config.checkPartitioning) {
       return;
     }
@@ -410,14 +412,10 @@ export class Task {
         source.key &&
         ruleOut(input.misfits, source.key, { partition, partitions })
       ) {
-        this.#isPlacementChecked = false;
+        placement.add(source.topic, partition, input.misfits);
       }
     }
-    if (!this.#isPlacementChecked) {
-      const misfits = new Map(this.inputs.map((it) => [it.definition.topic, it.misfits]));
-      assertOnePartitioner(graph, partition, misfits);
-      this.#isPlacementChecked = true;
-    }
+    placement.check();
   }
 
   #takeWatermark(input: TaskInput, watermark: Watermark | Link): void {

@@ -61,6 +61,7 @@ export interface WorkerParts
     | "mustYield"
     | "onFailed"
     | "onLate"
+    | "placement"
     | "registry"
     | "warnings"
   > {

@@ -14,9 +14,11 @@ import type { AbortSignalLike } from "@millrace/runtime";
 import { Budget, contextsOf, Mutex } from "@millrace/runtime";
 import type { Millrace } from "millrace";
 import { changeRefusal } from "../application/manifest.js";
+import { Placement } from "../task/placement.js";
 import { tornState } from "../task/torn-state.js";
 import { Committer } from "./committer.js";
 import { earlyTest } from "./early-times.js";
+import { watchForeignKeys } from "./foreign-keys.js";
 import type { TaskHealth } from "./health.js";
 import { LateLog } from "./late-log.js";
 import { OutputTopics } from "./output-topics.js";
@@ -50,6 +52,7 @@ export interface WorkerOptions
     | "mustYield"
     | "onError"
     | "onLate"
+    | "placement"
     | "registry"
     | "schemas"
   > {
@@ -143,6 +146,7 @@ export class Worker {
       isEarly: earlyTest(client),
       registry,
       schemas: sdk.schemas,
+      placement: new Placement(options.graph),
       idleTime: { isWanted: false },
       mustYield: () => this.#mustYield(),
       inContext: contextsOf(client.runtime).capture(),
@@ -179,6 +183,7 @@ export class Worker {
     this.#inBackground(purgeKeyByTopics(this.#parts, this.#tasks, this.#stopping.signal));
     this.#inBackground(renewStamps(this.#parts, this.#tasks, this.#stopping.signal));
     this.#inBackground(watchWakeTimes(this.#parts, this.#stopping.signal));
+    this.#inBackground(watchForeignKeys(this.#parts, this.#stopping.signal));
     this.#inBackground(watchInputs(this.#parts, this.#stopping.signal));
     await this.#read().catch((error: unknown) => this.#failUnlessStopping(this.#explain(error)));
     stopListening();

@@ -1,6 +1,7 @@
 // Keys that another partitioner or added partitions have put into other partitions than murmur2's.
 
 import { crc32 } from "node:zlib";
+import { partitionForKey } from "@millrace/protocol";
 import { session, tumbling } from "@millrace/streams";
 import { resetApplication } from "@millrace/streams/internal";
 import { describe, expect, it } from "vitest";
@@ -102,6 +103,38 @@ it("stops in processes that have one task each", () =>
     const errors = await Promise.all(runs.map(({ stop }) => stop()));
     expect(errors).toMatchObject(runs.map(() => wrongResult));
   }));
+
+// Each of the two tasks that get this key fits one partitioner.
+const [lone] = keys.filter((key) => partitionForKey(Buffer.from(key), 4) !== byCrc(key));
+
+it.each([
+  ["count", count, "a"],
+  ["join", tableJoin(), "b"],
+])("stops a %s of a single key that two senders place differently", (_, build, topic) =>
+  SimulatedApps.run(topics, async (apps) => {
+    await send(apps, topic, byCrc, 1, [lone]);
+    await send(apps, "a", byMurmur, 1, [lone]);
+    expect((await apps.runOnce(build)).error).toMatchObject(wrongResult);
+  }),
+);
+
+it.each([
+  ["murmur2", byMurmur, byCrc],
+  ["CRC-32", byCrc, byMurmur],
+])("stops if that key is in two processes, first by %s", (_, first, second) =>
+  SimulatedApps.run(topics, async (apps) => {
+    const runs = [0, 1, 2, 3].map(() => apps.start(count));
+    const errors = () => runs.flatMap(({ app }) => app.health().error ?? []);
+    await apps.simulation.sleep(30_000);
+    await send(apps, "a", first, 1, [lone]);
+    await apps.simulation.sleep(30_000);
+    expect(errors()).toEqual([]);
+    await send(apps, "a", second, 1, [lone]);
+    await apps.simulation.sleep(2_000);
+    expect(errors()).toContainEqual(wrongResult.message);
+    await Promise.all(runs.map(({ stop }) => stop()));
+  }),
+);
 
 // The keys of windows are not checked in a restore, so only the checkpoint knows them.
 it.each([
