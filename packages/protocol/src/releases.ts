@@ -33,5 +33,7 @@ export interface Gate {
  * its broker knows that version. A test fails for a gate that the previous release passes.
  */
 export const gates = {
+  /** An older controller takes its own version for the newest. */
+  clusterUpgrade: { version: 21, subject: "metadata.version 21" },
   longCursors: { version: 21, subject: "a cursor of more than 128 partitions" },
 } as const satisfies Record<string, Gate>;

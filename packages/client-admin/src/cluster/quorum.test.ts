@@ -1,3 +1,4 @@
+import { MillraceError } from "@millrace/protocol";
 import { describe, expect, it } from "vitest";
 import { AdminScript } from "../test-support/scripted-cluster.js";
 
@@ -13,6 +14,15 @@ describe("who decides", () => {
     const { endOffset, voters } = await cluster.admin.quorum.describe();
     expect([endOffset, voters[0]?.flushedOffset]).toEqual([42, 40]);
     expect(cluster.asked.map(({ target }) => target)).toEqual(["any", { nodeId: 2 }]);
+  });
+
+  it("is named as older if it does not know the newest version", async () => {
+    const described = () => ({ ...answer, endOffset: 42, voters: [voter(2, 42)] });
+    const refuse = () => {
+      throw new MillraceError("UNSUPPORTED_VERSION");
+    };
+    const cluster = new AdminScript(refuse, described, described);
+    expect(await cluster.admin.quorum.upgrade()).toEqual({ from: 3, to: 3, olderBrokers: [2] });
   });
 
   it("is changed, and upgraded", async () => {
