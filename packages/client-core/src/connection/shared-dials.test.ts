@@ -11,11 +11,23 @@ function counting(world: World) {
   const dial = (...given) => {
     dials.total++;
     dials.most = Math.max(dials.most, ++dials.running);
-    return network.dial(...given).finally(() => dials.running--);
+    // After a quick refusal, the channels would share the failed request for metadata, and not dial.
+    const refuseSlowly = (error) => world.simulation.sleep(1_500).then(() => Promise.reject(error));
+    return network
+      .dial(...given)
+      .catch(refuseSlowly)
+      .finally(() => dials.running--);
   };
   const client = world.client({ runtime: world.runtime({ network: { ...network, dial } }) });
+  // `client.retry` would wait for metadata, and so dial less often than a worker does.
   const ask = (channel: string) =>
-    client.retry(() => client.request({ nodeId: 1 }, "describeCluster", {}, { channel }));
+    client.request({ nodeId: 1 }, "describeCluster", {}, { channel }).catch(async (error) => {
+      if (error.code === "CLOSED") {
+        throw error;
+      }
+      await world.simulation.sleep(100);
+      return ask(channel);
+    });
   const work = () => Array.from({ length: WORKERS }, (_, index) => ask(`queue-${index}`));
   return { ask, client, dials, work };
 }
