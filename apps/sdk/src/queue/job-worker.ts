@@ -287,7 +287,7 @@ export class JobWorker<Data, Result = unknown> {
     };
     // V8 would allocate a function that is assigned straight to a property as an old object.
     const accept = (value: unknown): unknown => {
-      held.checkAccept();
+      held.beginAccept();
       const result = noteResult(value);
       return results === undefined ? held.record.accept() : results.accept(held, result);
     };

@@ -62,9 +62,9 @@ export class JobSections {
     return this.#caller?.kind === "transaction";
   }
 
-  /** Whether a step will still store its outcome. */
+  /** Whether a step runs, or its outcome is being stored. */
   get hasOpenStep(): boolean {
-    return [...this.#open].some(({ isGivenUp, kind }) => kind === "step" && !isGivenUp);
+    return [...this.#open].some(({ kind }) => kind === "step");
   }
 
   /** Lets the handler's own calls be told from those of its steps. */
@@ -107,14 +107,17 @@ export class JobSections {
     return caller ?? steps[0];
   }
 
-  /** Notes that the caller gives the job back, or rejects it. */
-  giveUp(): void {
+  /** Notes that the caller gives the job back, or rejects it. Returns whether that is a step. */
+  giveUp(): boolean {
     const caller = this.#caller;
+    let isStep = false;
     for (const first of caller ? [caller] : [...this.#open].filter((it) => it.isWorking)) {
       for (let section: Section | undefined = first; section; section = section.parent) {
         section.isGivenUp = true;
+        isStep ||= section.kind === "step";
       }
     }
+    return isStep;
   }
 
   /** @throws MillraceError while a transaction is open */

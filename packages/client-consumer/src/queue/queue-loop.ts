@@ -38,7 +38,8 @@ export class QueueLoop implements JobSink {
         this.#onBodyEnded = resolve;
       });
       job.turns = this.#context.supervisor.slicer;
-      job.judge = ({ error, kind }) => {
+      job.judge = ([failure]) => {
+        const { error, kind } = failure ?? {};
         if (kind === "rejected" && error !== undefined) {
           reportJob(this.#context, job, error, { kind: "dead", cause: error });
         }

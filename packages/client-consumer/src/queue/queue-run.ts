@@ -32,13 +32,14 @@ import {
 } from "../processing/fate.js";
 import { type RunConfig, type RunOptions, readRunOptions } from "../processing/run-options.js";
 import { failedRecords } from "./failed-records.js";
+import type { FailureByHand } from "./held-outcomes.js";
 import { jobIdOf } from "./job-names.js";
 import { errorNote } from "./job-notes.js";
 import { type RetryChooser, retryOfJob } from "./job-retry.js";
 import type { JobSink, QueueFetcher } from "./queue-fetcher.js";
 import type { QueueLink } from "./queue-link.js";
 import type { QueueLocks } from "./queue-locks.js";
-import type { FailureByHand, Job, QueueRecord } from "./queue-record.js";
+import type { Job, QueueRecord } from "./queue-record.js";
 
 /**
  * Called for each record of a queue. The record is accepted when it returns, unless it is settled.
@@ -311,7 +312,7 @@ export class QueueRun implements JobSink {
     } catch (error) {
       await this.#failed(job, error);
     }
-    job.sendDeferred();
+    job.sendHeld();
     if (job.burial !== undefined) {
       // The handler need not have awaited it, and the run must not end before it.
       await job.burial;
@@ -363,22 +364,32 @@ export class QueueRun implements JobSink {
 
   async #failed(job: Job, error: unknown): Promise<void> {
     const { deadLetter, retry } = this.#config;
-    const { chargedAttempts, record } = job;
+    const { chargedAttempts, held, record } = job;
     if (error instanceof AttemptStopped) {
       job.giveBack();
       return;
     }
     const outcome = { kind: "threw", error, isUnfit: isUnfit(error, record) } as const;
-    // A handler that has settled its job by hand has chosen its fate.
-    const fate: Fate = job.isSettled
-      ? { kind: "done" }
-      : this.#calls.inContext(() =>
-          fateOf(
-            job.hasFailedFinally ? { kind: "rejected", error } : outcome,
-            chargedAttempts,
-            this.#policyOf(job),
-          ),
-        );
+    // A handler that has settled its job by hand has chosen its fate. A step speaks only for itself.
+    const joinsHeld = held !== undefined && (job.hasFailedFinally || !held.coversErrors);
+    const fate: Fate =
+      job.isSettled && !joinsHeld
+        ? { kind: "done" }
+        : this.#calls.inContext(() =>
+            fateOf(
+              job.hasFailedFinally ? { kind: "rejected", error } : outcome,
+              chargedAttempts,
+              this.#policyOf(job),
+            ),
+          );
+    if (joinsHeld) {
+      const delayMs = fate.kind === "retry" ? Math.ceil(fate.delayMs) : 0;
+      held.add(
+        delayMs,
+        fate.kind === "retry" ? { kind: "released", delayMs, error } : { kind: "rejected", error },
+      );
+      return;
+    }
     reportJob(this.#context, job, error, fate);
     if (fate.kind === "retry") {
       job.settle(queueActions.release, Math.ceil(fate.delayMs));
@@ -392,13 +403,16 @@ export class QueueRun implements JobSink {
   }
 
   /** Returns the action for a job that its handler has released or rejected. See `Job.judge`. */
-  #judge(job: Job, failure: FailureByHand): number | Promise<number> {
+  #judge(job: Job, failures: readonly FailureByHand[]): number | Promise<number> {
     const hasDeadLetters = this.#config.deadLetter !== undefined;
-    const isRelease = failure.kind === "released";
+    const isRelease = failures.every(({ kind }) => kind === "released");
     if (isRelease && (job.isLost || !hasDeadLetters)) {
       return queueActions.release;
     }
-    const fate = fateOf(failure, job.chargedAttempts, this.#policyOf(job));
+    const policy = this.#policyOf(job);
+    const { failure, fate } = failures
+      .map((failure) => ({ failure, fate: fateOf(failure, job.chargedAttempts, policy) }))
+      .reduce((first, it) => (first.fate.kind !== "dead" && it.fate.kind === "dead" ? it : first));
     const { dropsFailed = false } = this.#context;
     // Without a letter, the report is the only trace of a rejection.
     const error = (isRelease || dropsFailed) && fate.kind === "dead" ? fate.cause : failure.error;

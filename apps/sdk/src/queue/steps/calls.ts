@@ -14,8 +14,8 @@ export interface CallHost {
   readonly place: string;
   readonly log: RunLog;
   readonly job: HeldJob;
-  /** A user has ended the job's wait, which also ends the backoffs of its steps. */
-  readonly isHurried: boolean;
+  /** The backoffs up to this time are over, because the job has come for them, or a user has ended its wait. */
+  readonly hurriedUntilMs: number;
   nowMs(): number;
   /** Aborts the controller when the handler's signal aborts, or the handler returns. */
   watch(controller: AbortControllerLike): void;
@@ -59,10 +59,9 @@ export class Step implements Call {
   }
 
   dueAtMs(): number {
-    const { isHurried, log, place } = this.#host;
-    return isHurried && !this.#hasTried
-      ? 0
-      : (log.history.triesOf(this.name, place).at(-1)?.untilMs ?? 0);
+    const { hurriedUntilMs, log, place } = this.#host;
+    const untilMs = log.history.triesOf(this.name, place).at(-1)?.untilMs ?? 0;
+    return !this.#hasTried && untilMs <= hurriedUntilMs ? 0 : untilMs;
   }
 
   act(): Promise<void> {

@@ -74,6 +74,11 @@ function firstCalls(due: readonly { readonly pending: Pending; readonly atMs: nu
   return { first, isCut: cutAt >= 0 };
 }
 
+function waitOf(call: Call): JobWait {
+  const untilMs = call.dueAtMs();
+  return { name: call.name, kind: call.kind, untilMs: Number.isFinite(untilMs) ? untilMs : null };
+}
+
 export class Delivery {
   readonly #host: DeliveryHost;
   readonly #names = new Set<string>();
@@ -255,12 +260,17 @@ export class Delivery {
     }
   }
 
-  /** A lost lock, a timeout and a closing worker all end the delivery before its next step. */
+  /** An outcome by hand, a lost lock, a timeout and a closing worker all end the delivery before its next step. */
   #mustStop(): boolean {
     const { job } = this.#host;
     const timeout = job.attempt?.timeout;
     if (timeout !== undefined) {
       this.#end = { error: timeout };
+    } else if (job.held !== undefined) {
+      this.#end = { value: undefined };
+      this.#do(() => this.#suspendWaits());
+    } else if (job.isAccepted) {
+      this.#end = { value: undefined };
     } else if (
       job.isLost ||
       job.isSettled ||
@@ -296,7 +306,7 @@ export class Delivery {
   }
 
   #goOn(): void {
-    const { clock, log, nowMs } = this.#host;
+    const { clock, job, log, nowMs } = this.#host;
     const caught = this.#uncaught
       .splice(0)
       .filter((name) => !log.history.calls.get(name)?.isCaught);
@@ -315,7 +325,10 @@ export class Delivery {
     };
     const leading = isCut ? first.filter(({ call }) => call.kind !== "step") : [];
     for (const pending of first.filter(({ call }) => !isCut || call.kind === "step")) {
-      this.#do(() => start(pending));
+      // A step may accept the job before the next one starts. Any other outcome is held until both have ended.
+      if (!job.isAccepted) {
+        this.#do(() => start(pending));
+      }
     }
     if (isCut) {
       this.#hold(() => Promise.all(leading.map(start)));
@@ -358,15 +371,7 @@ export class Delivery {
   /** Stores the waits before the job is postponed, so a note either causes a conflict, or finds them. */
   async #leave(): Promise<void> {
     const { clock, log, nowMs, place } = this.#host;
-    const current = (): JobWait[] =>
-      Array.from(this.#idle, ({ call }) => {
-        const untilMs = call.dueAtMs();
-        return {
-          name: call.name,
-          kind: call.kind,
-          untilMs: Number.isFinite(untilMs) ? untilMs : null,
-        };
-      });
+    const current = (): JobWait[] => Array.from(this.#idle, ({ call }) => waitOf(call));
     const isDue = (waits: readonly JobWait[]): boolean =>
       waits.some(({ untilMs }) => untilMs !== null && untilMs <= nowMs());
     const isStored = (waits: readonly JobWait[]): boolean =>
@@ -387,6 +392,23 @@ export class Delivery {
       );
       this.#leftAtMs = clock.monotonicMs();
       this.#giveBack(Math.ceil(untilMs - nowMs()));
+    }
+  }
+
+  /**
+   * Stores the deadlines of new waits, which would otherwise begin anew in each delivery. The run is left
+   * without waits, so that no note ends the delay of its outcome by hand.
+   */
+  async #suspendWaits(): Promise<void> {
+    const { log } = this.#host;
+    const waits = [...this.#idle]
+      .filter(({ call }) => call instanceof Wait && !log.history.calls.get(call.name)?.begun)
+      .map(({ call }) => waitOf(call));
+    if (waits.length > 0 || log.history.waits.length > 0) {
+      await Promise.all([
+        log.append(() => (waits.length > 0 ? { type: "wait", waits } : undefined)),
+        log.append(() => ({ type: "wait", waits: [] })),
+      ]);
     }
   }
 

@@ -88,19 +88,20 @@ function lazy<T>(begin: () => Promise<T>): Promise<T> {
   };
 }
 
-/** Whether the job has come before its time without a note, as after `retryNow`. */
-function isHurried({ last, needsWaking, waits }: RunHistory, nowMs: number): boolean {
-  const isOther = ({ kind, untilMs }: RunHistory["waits"][number]): boolean =>
-    kind !== "step" && untilMs !== null && untilMs < nowMs + SKEW_MS;
-  return (
+/** Returns up to which time the backoffs are over. `retryNow` ends all of them, and no note or deadline ends any. */
+function hurriedUntilMs({ last, needsWaking, waits }: RunHistory, nowMs: number): number {
+  const due = waits.filter(({ untilMs }) => untilMs !== null && untilMs < nowMs + SKEW_MS);
+  const isHurried =
     waits.length > 0 &&
     !needsWaking &&
-    !waits.some(isOther) &&
-    nowMs + SKEW_MS < (last?.atMs ?? 0) + POSTPONEMENT_MS_MAX
-  );
+    due.every(({ kind }) => kind === "step") &&
+    nowMs + SKEW_MS < (last?.atMs ?? 0) + POSTPONEMENT_MS_MAX;
+  return isHurried
+    ? due.reduce((least, it) => Math.min(least, it.untilMs ?? least), Number.POSITIVE_INFINITY)
+    : 0;
 }
 
-type Host = ChildHost & DeliveryHost & { isHurried: boolean; isInStep: boolean };
+type Host = ChildHost & DeliveryHost & { hurriedUntilMs: number; isInStep: boolean };
 
 export interface StepOptions {
   readonly runs: QueueRuns;
@@ -143,7 +144,7 @@ export function runWithSteps(
     job: held,
     clock,
     nowMs,
-    isHurried: false,
+    hurriedUntilMs: 0,
     isInStep: false,
     watch(controller) {
       controllers.push(controller);
@@ -181,7 +182,7 @@ export function runWithSteps(
   const delivery = new Delivery(host);
   Object.assign(job, stepsOf(host, delivery, childJobs));
   return delivery.run(() => {
-    host.isHurried = isHurried(log.history, nowMs());
+    host.hurriedUntilMs = hurriedUntilMs(log.history, nowMs());
     return held.sections.runHandler(handler);
   });
 }
