@@ -415,6 +415,23 @@ describe("a notification", () => {
     expect(answers).toEqual([false, false, true]);
   });
 
+  it("reaches a wait that has lost a race, if the handler awaits that again", async () => {
+    const { jobId, queue, result } = await start(async (job, step) => {
+      const answer = job.waitFor("approval");
+      await Promise.race([answer, job.sleep("patience", "1d")]);
+      await step("remind");
+      await job.sleep("grace", "3d");
+      return await answer;
+    });
+    await drain();
+    await broker.advance("2d");
+    await drain();
+    expect(await queue.notify(jobId, "approval", "yes")).toBe(true);
+    await drain();
+    await broker.advance("4d");
+    expect(await result()).toBe("yes");
+  });
+
   it("is refused if it would leave the job no room for its steps", async () => {
     const { jobId, queue, result } = await start((job, step) =>
       approval(job).then(() => step("pay", () => "x".repeat(500_000)).then(() => "paid")),
