@@ -22,10 +22,12 @@ it("keeps the stored form of identities", () => {
     identityOf({ ...record, headers }),
     chosenIdentityOf("orders", "17"),
     stepIdentityOf(identityOf(record), "save"),
+    stepIdentityOf(identityOf(record), null),
   ]).toEqual([
     "be6547650db30f2866b28d274499575c",
     "789ead1e94b56e678f2c64238f2ca74f",
     "7f6cfe245127360a79d11ff4958bccf2",
     "be6547650db30f2866b28d274499575ce6603b3b91138aeb80af2d7f95e406bc",
+    "be6547650db30f2866b28d274499575c45c04e339740c73c7e0959c8a5fa41ff",
   ]);
 });

@@ -31,5 +31,9 @@ export function identityOf(record: ConsumerRecord): string {
 
 export const chosenIdentityOf = (topic: string, id: string): string => hashOf([topic, id]);
 
-/** The identity of a step's call begins with its job's, so a statement can tell which rows belong together. */
-export const stepIdentityOf = (ofJob: string, step: string): string => ofJob + hashOf([step]);
+/**
+ * The identity of a step's call begins with its job's, so a statement can tell which rows belong together.
+ * @param step null for the handler outside its steps
+ */
+export const stepIdentityOf = (ofJob: string, step: string | null): string =>
+  ofJob + hashOf([step]);

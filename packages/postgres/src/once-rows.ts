@@ -1,9 +1,9 @@
 // The rows that one call of `once` claims in `millrace_once`.
 //
-// A call outside a step has one row, with its record's identity. A call within a step has the row of that step.
-// The job's first such call also stores the job's row, which keeps a worker that knows no steps' rows from
-// repeating the write. Both have the same `done_at`. A job's row without such a twin was stored for the whole
-// job, by any of its steps, so it counts for all of them.
+// A record, or a job without steps, has one row with its identity. In a job with steps, each step has a row, and
+// so has the handler outside its steps. The job's first call also stores the job's row, which keeps a worker that
+// knows no other from repeating the write. Both have the same `done_at`. A job's row without such a twin was stored
+// for the whole job, by any of its calls, so it counts for all of them.
 
 import { bytesOf, resultsOf } from "./database.js";
 import { HASH_BYTES, stepIdentityOf } from "./identity.js";
@@ -14,7 +14,8 @@ export interface RowNames {
   readonly name: string;
   readonly identity: string;
   readonly keepMs: number;
-  readonly step: string | undefined;
+  /** Null outside the steps of a job with steps, and undefined for any other record. */
+  readonly step: string | null | undefined;
 }
 
 /** The call is the first of its identity. */
@@ -26,7 +27,7 @@ export interface Claimed {
 
 /** An earlier call has done the work. */
 export interface Found {
-  /** The row is that of the whole job, although this call lies in a step. */
+  /** The row is that of the whole job, although this call would have its own. */
   readonly isOfWholeJob: boolean;
   result(): Promise<Uint8Array | null>;
 }

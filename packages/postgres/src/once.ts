@@ -67,7 +67,9 @@ const COMMIT_FAILURES: Readonly<Record<string, string>> = {
 };
 
 const WHOLE_JOB =
-  "once has skipped a step's write, because the job has a row from a worker of an earlier release or from a call outside a step; if the job calls once in several steps, check that each has written";
+  "once has skipped a write, because the job has a row from a worker of an earlier release or without steps; if the job calls once in several places, check that each has written";
+const SECOND_CALL =
+  "once has skipped a second call within one step, or a second one outside the steps; give each write its own step";
 
 const recordOf = (item: Handled): ConsumerRecord =>
   ("untyped" in item ? item.untyped : item) as ConsumerRecord;
@@ -128,7 +130,11 @@ async function inSection<T>(
   }
   const { sections } = QueueRecord.jobOf(record);
   const parent = sections.callerOf(identity);
-  const result = await sections.open({ kind: "transaction", parent, step: parent?.step }, use);
+  const scope = parent?.scope;
+  const result = await sections.open({ kind: "transaction", parent, scope }, use);
+  if (parent?.identities.has(identity) === true) {
+    scope?.warn(SECOND_CALL);
+  }
   parent?.identities.add(identity);
   return result;
 }
@@ -186,7 +192,7 @@ function sweeper(pool: PgPool, name: string, keepMs: number): () => Promise<void
 /**
  * Returns a handler for `consumer.run` or `queue.work` whose writes through `tx` happen once for each record,
  * also after a crash, a replay or a restore. It commits when `handler` returns, and rolls back when that throws.
- * A repeated record is skipped, and a repeated job gets its first result. In a job with steps, each step that calls it writes once.
+ * A repeated record is skipped, and a repeated job gets its first result. In a job with steps, each step that calls it writes once, and so does a call outside the steps.
  * @param name separates handlers that get the same records; the group's name serves
  * @example
  * ```ts
@@ -219,13 +225,13 @@ export function once<Item extends Handled, Result, Tx extends PgClient>(
           () => end().then(() => pool.query(CANCEL, [transactionId])),
           work,
         );
-      const step = section?.step;
+      const scope = section?.scope;
       const rows = await inTime(() =>
-        claimRows(tx, { name, identity, keepMs, step: step?.name }, GUARD),
+        claimRows(tx, { name, identity, keepMs, step: scope?.step }, GUARD),
       );
       if ("isOfWholeJob" in rows) {
         if (rows.isOfWholeJob) {
-          step?.warn(WHOLE_JOB);
+          scope?.warn(WHOLE_JOB);
         }
         return codec?.decode(await rows.result());
       }

@@ -6,11 +6,18 @@
 
 import { type HandledJob, handledJob, refusal } from "@millrace/client-core";
 
-export interface StepOfSection {
-  readonly name: string;
+/** A part of a job with steps that writes once through each handler of `once`. */
+export interface WriteScope {
+  /** The step's name; null for the handler outside its steps. */
+  readonly step: string | null;
   /** Logs a warning that names the job and the step. */
   warn(message: string): void;
+  /** Logs a warning about the program, which each job would repeat, once in a while. */
+  advise(message: string): void;
 }
+
+const NO_CONTEXT =
+  "the async context does not tell who has called once, so the call counts as that of the running step; a call from outside that step can then be skipped or repeated, so put a limiter or a pool's callback around job.step, and not around the call of once";
 
 export type SectionKind = "handler" | "step" | "transaction";
 
@@ -18,8 +25,8 @@ export class Section implements HandledJob {
   readonly record: HandledJob["record"];
   readonly kind: SectionKind;
   readonly parent: Section | undefined;
-  /** The step that it is, or lies in. */
-  readonly step: StepOfSection | undefined;
+  /** Undefined in a job without steps. */
+  readonly scope: WriteScope | undefined;
   /** The identities of the transactions that have ended in it. */
   readonly identities: Set<string> = new Set();
   /** Its function has not settled yet. */
@@ -31,12 +38,12 @@ export class Section implements HandledJob {
     kind,
     parent,
     record,
-    step,
-  }: Pick<Section, "kind" | "parent" | "record" | "step">) {
+    scope,
+  }: Pick<Section, "kind" | "parent" | "record" | "scope">) {
     this.record = record;
     this.kind = kind;
     this.parent = parent;
-    this.step = step;
+    this.scope = scope;
   }
 
   async run<T>(work: () => T): Promise<Awaited<T>> {
@@ -53,6 +60,7 @@ export class JobSections {
   readonly #record: HandledJob["record"];
   /** The sections that work, or whose outcome is being stored. */
   readonly #open = new Set<Section>();
+  #handler: Section | undefined;
 
   constructor(record: HandledJob["record"]) {
     this.#record = record;
@@ -68,17 +76,15 @@ export class JobSections {
   }
 
   /** Lets the handler's own calls be told from those of its steps. */
-  runHandler<T>(work: () => T): T {
+  runHandler<T>(scope: WriteScope, work: () => T): T {
     const record = this.#record;
-    return handledJob.run(
-      new Section({ kind: "handler", parent: undefined, record, step: undefined }),
-      work,
-    );
+    this.#handler = new Section({ kind: "handler", parent: undefined, record, scope });
+    return handledJob.run(this.#handler, work);
   }
 
   /** Calls `use` with a section, which is open until that has settled. */
   async open<T>(
-    fields: Pick<Section, "kind" | "parent" | "step">,
+    fields: Pick<Section, "kind" | "parent" | "scope">,
     use: (section: Section) => Promise<T>,
   ): Promise<T> {
     const section = new Section({ ...fields, record: this.#record });
@@ -104,7 +110,10 @@ export class JobSections {
         "once: several steps are running, and the async context does not tell which one has made this call; call it once in each step, and put a limiter or a pool's callback around job.step",
       );
     }
-    return caller ?? steps[0];
+    if (caller === undefined) {
+      steps[0]?.scope?.advise(NO_CONTEXT);
+    }
+    return caller ?? steps[0] ?? this.#handler;
   }
 
   /** Notes that the caller gives the job back, or rejects it. Returns whether that is a step. */

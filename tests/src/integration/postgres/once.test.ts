@@ -1,5 +1,6 @@
 // `once` on a real PostgreSQL. The records of disasters come from simulated clusters, and are handled afterwards.
 
+import { AsyncLocalStorage } from "node:async_hooks";
 import { once } from "@millrace/postgres";
 import { silentLogger } from "@millrace/runtime";
 import { createTestBroker } from "@millrace/testing";
@@ -324,6 +325,12 @@ describe.skipIf(lacksPostgres())("once", () => {
       const result = await queue.result((await queue.add({})).jobId, { timeoutMs: 20_000 });
       return { result, applied: await appliedIn(pool), warnings };
     }
+    /** A record that is no job has the one row that the previous release stores and reads for a job. */
+    function saveForWholeJob(pool, { untyped }, text) {
+      const { headers, key, offset, partition, timestamp, topic, value } = untyped;
+      const record = { headers, key, offset, partition, timestamp, topic, value, step: true };
+      return once(pool, "lines", (_, tx) => apply(tx, text).then(() => text))(record);
+    }
     const lines = ["milk", "rice", "tea"];
     const each = (job, work) => Promise.all(lines.map((it) => job.step(it, () => work(it))));
 
@@ -339,26 +346,54 @@ describe.skipIf(lacksPostgres())("once", () => {
       },
     );
 
-    // A call outside a step stores and reads the same row as every call of the previous release.
-    it("also stores the row of the whole job, with the first value", async () => {
-      const handler = async (job, save) => [
-        await job.step("first", () => save("milk")),
-        await job.step("second", () => save("rice")),
-        await save("tea"),
-      ];
-      expect(await run(handler)).toEqual({
-        result: ["milk", "rice", "milk"],
-        applied: ["milk", "rice"],
-        warnings: [],
+    it.each([0, 1, 2])("writes once outside a step too, as call %i of three", async (outside) => {
+      const { applied, result, warnings } = await run(async (job, save) => {
+        const values = [];
+        for (const [at, line] of lines.entries()) {
+          values.push(await (at === outside ? save(line) : job.step(line, () => save(line))));
+        }
+        await job.sleep("pause", 200);
+        return values;
       });
+      expect([result, applied, warnings]).toEqual([lines, lines, []]);
     });
 
-    it("takes a row of the whole job for every step, and logs that", async () => {
-      const { applied, result, warnings } = await run((job, save) =>
-        save("earlier").then(() => each(job, save)),
-      );
-      expect([result, applied]).toEqual([Array(3).fill("earlier"), ["earlier"]]);
-      expect(warnings.map(({ step }) => step).sort()).toEqual(lines);
+    it.each(["within", "outside"])(
+      "stores the row of the whole job %s a step, so that the previous release repeats no write",
+      async (where) => {
+        const { applied } = await run(async (job, save, pool) => {
+          await (where === "within" ? job.step("first", () => save("milk")) : save("milk"));
+          return await saveForWholeJob(pool, job, "milk");
+        });
+        expect(applied).toEqual(["milk"]);
+      },
+    );
+
+    it("takes a row of the whole job for every call, and logs that", async () => {
+      const { applied, result, warnings } = await run(async (job, save, pool) => {
+        await saveForWholeJob(pool, job, "earlier");
+        return [...(await each(job, save)), await save("salt")];
+      });
+      expect([result, applied]).toEqual([Array(4).fill("earlier"), ["earlier"]]);
+      expect(warnings.map(({ step }) => step).sort()).toEqual([...lines, undefined]);
+    });
+
+    it("logs a second call in one step, and a second one outside the steps", async () => {
+      const { applied, result, warnings } = await run(async (job, save) => [
+        await job.step("first", () => save("milk").then(() => save("salt"))),
+        await save("rice").then(() => save("tea")),
+      ]);
+      expect([result, applied]).toEqual(Array(2).fill(["milk", "rice"]));
+      expect(warnings.map(({ step }) => step)).toEqual(["first", undefined]);
+    });
+
+    it("logs a call that it gives to the running step for lack of an async context", async () => {
+      const elsewhere = AsyncLocalStorage.snapshot();
+      const { applied, warnings } = await run(async (job, save) => [
+        await job.step("first", () => elsewhere(() => save("milk"))),
+        await elsewhere(() => save("rice")),
+      ]);
+      expect([applied, warnings]).toEqual([["milk", "rice"], [{ queue: "orders" }]]);
     });
 
     it("writes after a sweep that has deleted only the first step's row", async () => {

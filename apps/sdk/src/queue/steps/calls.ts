@@ -1,6 +1,6 @@
 // The four kinds of calls. Each tells its delivery what to do next, by the history alone, until an outcome is stored.
 
-import type { HeldJob, Section } from "@millrace/client-consumer";
+import type { HeldJob, Section, WriteScope } from "@millrace/client-consumer";
 import { type AbortControllerLike, createAbortController } from "@millrace/runtime";
 import type { Outcome } from "./history.js";
 import type { Decision, RunLog } from "./run-log.js";
@@ -19,8 +19,7 @@ export interface CallHost {
   nowMs(): number;
   /** Aborts the controller when the handler's signal aborts, or the handler returns. */
   watch(controller: AbortControllerLike): void;
-  /** Logs a warning that names the job and the step. */
-  warnOfStep(step: string, message: string): void;
+  scopeOf(step: string | null): WriteScope;
   trace<T>(name: string, attempt: number, work: () => T | PromiseLike<T>): T | PromiseLike<T>;
 }
 
@@ -65,9 +64,8 @@ export class Step implements Call {
   }
 
   act(): Promise<void> {
-    const { name } = this;
-    const step = { name, warn: (message: string) => this.#host.warnOfStep(name, message) };
-    return this.#host.job.sections.open({ kind: "step", parent: undefined, step }, (section) =>
+    const scope = this.#host.scopeOf(this.name);
+    return this.#host.job.sections.open({ kind: "step", parent: undefined, scope }, (section) =>
       this.#try(section),
     );
   }

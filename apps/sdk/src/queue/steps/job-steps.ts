@@ -177,13 +177,18 @@ export function runWithSteps(
         : undefined,
     wake: () => runs.wake(runId),
     warn: (message, error) => runs.warn(message, error),
-    warnOfStep: (step, message) => runs.logger.warn({ queue: topic, jobId, step }, message),
+    scopeOf: (step) => ({
+      step,
+      warn: (message) =>
+        runs.logger.warn({ queue: topic, jobId, ...(step !== null && { step }) }, message),
+      advise: host.warn,
+    }),
   };
   const delivery = new Delivery(host);
   Object.assign(job, stepsOf(host, delivery, childJobs));
   return delivery.run(() => {
     host.hurriedUntilMs = hurriedUntilMs(log.history, nowMs());
-    return held.sections.runHandler(handler);
+    return held.sections.runHandler(host.scopeOf(null), handler);
   });
 }
 
