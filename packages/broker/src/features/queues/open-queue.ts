@@ -1,6 +1,6 @@
 // The state that the parts of a loaded queue share: its deliveries, its locks and its parking.
 
-import type { Offset, Successor, TopicId } from "@millrace/protocol";
+import type { Offset, ResponseOf, TopicId } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
 import type { Isolation, Partition } from "../../partitions/partition.js";
 import type { AttemptHistory } from "./jobs/attempt-history.js";
@@ -29,7 +29,7 @@ export type QueueCounts = typeof noCounts;
 export type FindDelayed = (
   topicId: TopicId,
   recordId: string,
-) => Promise<{ readonly successor?: Successor | undefined } | undefined>;
+) => Promise<ResponseOf<"findScheduled"> | undefined>;
 
 export interface QueueResources {
   readonly findDelayed: FindDelayed;

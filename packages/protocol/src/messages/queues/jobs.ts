@@ -309,7 +309,9 @@ export const readFailuresResponse = /* @__PURE__ */ withOptional<"count">()(
 );
 
 /** A job as the leader of its partition sees it. */
-export const leaderJob = /* @__PURE__ */ withOptional<"replayOf" | "content">()(
+export const leaderJob = /* @__PURE__ */ withOptional<
+  "replayOf" | "content" | "followedOffset" | "isNewVersion"
+>()(
   map({
     job: listedJob,
     /** The job has ended, and the leader no longer knows how. Its `state` means nothing. */
@@ -322,6 +324,10 @@ export const leaderJob = /* @__PURE__ */ withOptional<"replayOf" | "content">()(
     isReplay: boolean,
     /** The handler of an earlier job of its id has added it. */
     isSuccessor: sparse<boolean | undefined>(boolean, undefined),
+    /** The offset of that job, if it is in the same partition and this one is no retry. */
+    followedOffset: sparse<number | undefined>(integer(0), undefined),
+    /** The record is a replacement, but no successor and no retry. */
+    isNewVersion: sparse<boolean | undefined>(boolean, undefined),
     /** With `isThorough`: the checksum of the key and the value. */
     checksum: integer(0),
     /** The place of the failed record that this one says it replays, as `PARTITION@OFFSET`. */

@@ -94,7 +94,7 @@ const successor = /* @__PURE__ */ map({
 });
 
 export const findScheduledResponse = /* @__PURE__ */ withOptional<
-  "successor" | "topicEnds" | "value"
+  "isNewVersion" | "successor" | "topicEnds" | "value"
 >()(
   map({
     /** null: no record waits under this id. */
@@ -107,6 +107,8 @@ export const findScheduledResponse = /* @__PURE__ */ withOptional<
     topicEnds: sparse(array(integer(-1)), []),
     /** Present if the record is a successor. */
     successor: sparse<Infer<typeof successor> | undefined>(successor, undefined),
+    /** The record is a replacement, and no successor. */
+    isNewVersion: sparse<boolean | undefined>(boolean, undefined),
     /** The record's whole value. */
     value: sparse<Uint8Array | null | undefined>(nullable(bytes(0x7fffffff)), undefined),
   }),

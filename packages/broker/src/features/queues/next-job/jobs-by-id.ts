@@ -1,7 +1,8 @@
-// Finds the unfinished jobs of an id in a queue's partition, by the partition's index of names.
+// Finds the jobs of an id in a queue's partition, by the partition's index of names.
 
 import {
   type DecodedRecord,
+  isNewVersion,
   isSealed,
   nameKinds,
   type Offset,
@@ -43,6 +44,30 @@ export function findHashes(
   const query = { from: Math.max(from, logStartOffset), sinceMs: 0, limit: PAGE_OFFSETS.limit };
   names.expectLookUps();
   return within(runtime.clock, INDEX_WAIT_MS, names.index.find(hashes, query));
+}
+
+/** Resolves to whether a new version of the id lies between two offsets, be it finished or not. */
+export async function hasVersionBetween(
+  queue: OpenQueue,
+  id: Uint8Array,
+  after: Offset,
+  end: Offset,
+): Promise<boolean> {
+  const { partition, runtime } = queue;
+  const hash = partition.names.hashOf(id, nameKinds.id);
+  const cursor = new BatchCursor(partition, runtime.compute, "one batch");
+  for (let from = after + 1; from < end;) {
+    const page = (await findHashes(queue, [hash], from)).get(0) ?? [];
+    for (const offset of page.filter((each) => each < end)) {
+      const record = (await cursor.getIfStored(offset, queue.isolation()))?.record(offset);
+      const { topic } = partition;
+      if (record && isJobOf(record, id, topic) && isNewVersion(record.headers, topic)) {
+        return true;
+      }
+    }
+    from = (page[PAGE_OFFSETS.limit - 1] ?? end) + 1;
+  }
+  return false;
 }
 
 /** Reads each unfinished candidate before `end`, because hashes collide. It skips the finished ones page by page. */

@@ -7,7 +7,8 @@
 //
 // A *successor* is a replacement that the handler of a job has added under that job's id. It spares that
 // job, and the retries of the id's failed jobs: they keep their attempts, and it waits until they have ended.
-// If a later attempt has added a successor too, only that one runs.
+// If a later attempt has added a successor too, only that one runs. It is also *outdated* by any other
+// replacement that comes after that job, a *new version*. It then replaces nothing, and is removed.
 //
 // Invariants:
 //   1. A replacement is locked only when every older job of its id is finished.
@@ -18,6 +19,9 @@
 import {
   type DecodedRecord,
   EXPIRY_HEADER,
+  followedJobIn,
+  isNewVersion,
+  type JobRecord,
   jobIdAt,
   nameKinds,
   type Offset,
@@ -34,14 +38,15 @@ import { within } from "../../../util/within.js";
 import { AFTER_ANOTHER_JOB, one, type Span } from "../jobs/queue-window.js";
 import { changeJobs, changeReleased } from "../jobs/transitions.js";
 import type { OpenQueue } from "../open-queue.js";
-import { findHashes, isCopy, KINDS, unfinishedJobs } from "./jobs-by-id.js";
+import { findHashes, hasVersionBetween, isCopy, KINDS, unfinishedJobs } from "./jobs-by-id.js";
 
 interface Succession extends Successor {
   readonly id: Uint8Array;
+  readonly followed: JobRecord;
   /** The older jobs that it only waits for. */
   readonly spared: readonly Offset[];
-  /** Whether the job that it follows has added another successor. That is asked when the job has ended. */
-  isOutdated?: boolean;
+  /** The look-up finds an earlier new version. Later records are searched when the followed job has ended. */
+  isOutdated: boolean | undefined;
   /** The search for that answer. It never rejects. */
   search?: Promise<void> | undefined;
 }
@@ -325,7 +330,7 @@ export class Replacements {
       }
       const record = batch.record(offset) as DecodedRecord;
       const expiresAtMs = Number(headerText(record.headers, EXPIRY_HEADER));
-      const succession = this.#successionOf(record, id, [...jobs.values()]);
+      const succession = await this.#successionOf(record, id, [...jobs.values()]);
       const older = [...jobs.keys()].filter((each) => !succession?.spared.includes(each));
       found.push({ offset, older, succession, needsWrite, expiresAtMs });
     }
@@ -335,14 +340,15 @@ export class Replacements {
     }
   }
 
-  #successionOf(
+  async #successionOf(
     record: DecodedRecord,
     id: Uint8Array,
     older: readonly DecodedRecord[],
-  ): Succession | undefined {
+  ): Promise<Succession | undefined> {
     const { partition, topic } = this.#queue.partition;
     const successor = successorIn(record.headers, topic);
-    if (successor === undefined) {
+    const followed = followedJobIn(record.headers, topic);
+    if (successor === undefined || followed === undefined) {
       return undefined;
     }
     const { follows } = successor;
@@ -351,7 +357,16 @@ export class Replacements {
         isCopy(job) ||
         jobIdAt({ topic, partition, offset: job.offset, timestamp: job.timestamp }) === follows,
     );
-    return { ...successor, id, spared: spared.map(({ offset }) => offset) };
+    const isOutdated =
+      followed.partition === partition &&
+      (await hasVersionBetween(this.#queue, id, followed.offset, record.offset));
+    return {
+      ...successor,
+      id,
+      followed,
+      spared: spared.map(({ offset }) => offset),
+      isOutdated: isOutdated || undefined,
+    };
   }
 
   /** Finds out whether the successor is outdated. Returns a promise if a fetch should wait for that. */
@@ -360,7 +375,7 @@ export class Replacements {
     const noteSilence = (): void => {
       this.#silentUntilMs = queue.nowMs() + SILENCE_MS;
     };
-    succession.search ??= this.#hasLaterSuccessor(offset, succession).then(
+    succession.search ??= this.#isOutdatedLater(offset, succession).then(
       (isOutdated) => {
         succession.isOutdated = isOutdated;
       },
@@ -375,9 +390,9 @@ export class Replacements {
   }
 
   /** A job moves from the delay log to its topic, so this order cannot miss it. For a moment it is in both. */
-  async #hasLaterSuccessor(
+  async #isOutdatedLater(
     offset: Offset,
-    { follows, id, sendHash }: Succession,
+    { followed, follows, id, sendHash }: Succession,
   ): Promise<boolean> {
     const queue = this.#queue;
     const { partition } = queue;
@@ -385,11 +400,16 @@ export class Replacements {
     if (delayed?.successor?.follows === follows && delayed.successor.sendHash !== sendHash) {
       return true;
     }
+    // The followed job was due before its timestamp, so this is not its own entry.
+    if (delayed?.isNewVersion === true && (delayed.record?.deliverAt ?? 0) > followed.timestamp) {
+      return true;
+    }
     const hash = partition.names.hashOf(id, nameKinds.id);
     const page = (await findHashes(queue, [hash], offset + 1)).get(0) ?? [];
     const end = partition.readableEnd(queue.isolation());
     for await (const job of unfinishedJobs(queue, { hash, id, end }, page)) {
-      if (!isCopy(job) && successorIn(job.headers, partition.topic)?.follows === follows) {
+      const isSibling = successorIn(job.headers, partition.topic)?.follows === follows;
+      if ((isSibling && !isCopy(job)) || isNewVersion(job.headers, partition.topic)) {
         return true;
       }
     }

@@ -1,7 +1,7 @@
 // The entries of one partition of the delay log by name. Producers append sends and cancellations
 // unconditionally, and `settle` gives them their effect once they are committed.
 
-import type { Offset } from "@millrace/protocol";
+import { type Offset, parseJobRecord } from "@millrace/protocol";
 import { sameBytes } from "../../../util/same-bytes.js";
 import type { SchedulerContext } from "../context.js";
 import { tombstoneOf } from "../log/delay-log.js";
@@ -153,6 +153,8 @@ export class Names {
       nowMs: services.runtime.clock.nowMs(),
       hasLeft: ({ offset }) => sectionAt(offset)?.isDelivering(offset) ?? true,
       isInTopic: ({ offset }) => this.#checks.isInTopic(offset),
+      followedBy: ({ follows = "", topicId }) =>
+        parseJobRecord(services.controller.image.topicsById.get(topicId)?.name ?? "", follows),
     };
   }
 }

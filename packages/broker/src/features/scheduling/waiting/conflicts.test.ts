@@ -4,6 +4,7 @@ import { judgeRecords, judgeSchedules } from "./conflicts.js";
 
 const send = { kind: "record", checksum: 1 };
 const replace = { ...send, isReplacement: true };
+const after = (offset, timestamp = 50) => ({ ...replace, followed: { offset, timestamp } });
 const cancel = { kind: "cancellation" };
 const receipt = { kind: "receipt", checksum: 1 };
 
@@ -44,8 +45,16 @@ it.each([
   [[removal, receipt], {}, "holder 1, 0 finished"],
   [[receipt, removal, removal], {}, "holder 0, 1 finished"],
   [[receipt, replace], {}, "holder 1"],
+  [[replace, after(1)], {}, "holder 0, 1 replaced"],
+  [[after(1), replace, after(1)], {}, "holder 1, 0 replaced, 2 replaced"],
+  [[replace, after(1)], { hasLeft: ({ offset }) => offset === 0 }, "holder 1"],
+  [[replace, after(1, 100)], {}, "holder 1"],
+  [[after(1), after(1), after(2)], {}, "holder 2, 0 replaced, 1 replaced"],
+  [[after(2), after(1)], {}, "holder 0, 1 replaced"],
+  [[send, after(1)], {}, "holder 1, 0 replaced"],
 ])("judges the entries of one record id, case %#", (kinds, circumstances, expected) => {
-  const usual = { nowMs: 0, hasLeft: () => false, isInTopic: () => undefined };
+  const followedBy = ({ followed }) => followed;
+  const usual = { nowMs: 0, followedBy, hasLeft: () => false, isInTopic: () => undefined };
   expect(summaryOf(judgeRecords(entriesOf(kinds), { ...usual, ...circumstances }))).toBe(expected);
 });
 

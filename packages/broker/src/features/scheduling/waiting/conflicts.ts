@@ -2,7 +2,7 @@
 // wait, so it is the same after a compaction, on a new leader, in a restore and on a mirror. A receipt
 // is only a hint: the topic decides whether a delivered id is still taken.
 
-import { copyOriginOf } from "@millrace/protocol";
+import { copyOriginOf, type JobRecord } from "@millrace/protocol";
 import { type EntryHead, isCancellationNote, originOf } from "./entry.js";
 
 export interface NameDecision {
@@ -34,6 +34,8 @@ export interface Circumstances {
   hasLeft(entry: EntryHead): boolean;
   /** Whether the topic had the record's id after the record was sent; undefined if that is unknown. */
   isInTopic(entry: EntryHead): boolean | undefined;
+  /** For a successor: the job whose handler has added it. */
+  followedBy(entry: EntryHead): JobRecord | undefined;
 }
 
 /** The leader wrote an entry with an origin for the id's holder, so that entry precedes all sends. */
@@ -51,6 +53,28 @@ const isRemoval = ({ label }: EntryHead): boolean => label?.isRemoval === true;
 /** Returns the receipt of the last record that was delivered or removed. */
 export const lastEndAmong = (entries: readonly EntryHead[]): EntryHead | undefined =>
   entries.findLast(({ label }) => label?.kind === "receipt" && label.isDuplicate !== true);
+
+/**
+ * A successor is outdated by a waiting replacement, unless that is the successor of the same job or an older one.
+ * A replacement that may have reached its topic may be the followed job itself, so both stay, and the queue decides.
+ */
+function fateOfSuccessor(
+  holder: EntryHead,
+  record: EntryHead,
+  { followedBy, hasLeft }: Circumstances,
+): "outdated" | "undecided" | undefined {
+  const followed = holder.isReplacement === true ? followedBy(record) : undefined;
+  if (followed === undefined) {
+    return undefined;
+  }
+  const rival = followedBy(holder);
+  if (rival && (rival.partition !== followed.partition || rival.offset <= followed.offset)) {
+    return undefined;
+  }
+  return hasLeft(holder) || (!rival && holder.dueAtMs <= followed.timestamp)
+    ? "undecided"
+    : "outdated";
+}
 
 /** Applies the sends and cancellations of one record id in the order of the log. */
 export function judgeRecords(
@@ -74,7 +98,13 @@ export function judgeRecords(
   const replace = (earlier: EntryHead, record: EntryHead): void => {
     const sinceMs = heirs.get(earlier) ?? earlier.waitsSinceMs ?? 0;
     const sentMs = record.waitsSinceMs ?? 0;
-    if (earlier.maxDelayMs === undefined || sentMs < sinceMs + earlier.maxDelayMs) {
+    const fate = fateOfSuccessor(earlier, record, circumstances);
+    if (fate === "outdated") {
+      finish({ entry: record, outcome: "replaced" });
+      return;
+    }
+    const isOverdue = earlier.maxDelayMs !== undefined && sentMs >= sinceMs + earlier.maxDelayMs;
+    if (fate === undefined && !isOverdue) {
       finish({ entry: earlier, outcome: "replaced" });
       if (record.maxDelayMs !== undefined && sinceMs < sentMs && !hasLeft(earlier)) {
         heirs.set(record, sinceMs);

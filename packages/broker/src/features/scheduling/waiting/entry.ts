@@ -13,6 +13,7 @@ import {
   EXPIRY_HEADER,
   encodeEnvelope,
   idTokenOf,
+  JOB_FOLLOWS_HEADER,
   JOB_TOKEN_HEADER,
   labelOf,
   MAX_DELAY_HEADER,
@@ -41,6 +42,8 @@ export interface EntryHead extends Omit<EntryContent, "headers" | "key" | "value
   readonly checksum?: number | undefined;
   /** For a record with an id: whether it replaces the one that waits. */
   readonly isReplacement?: boolean | undefined;
+  /** For a record with an id: the header `__job.follows`, which counts only in that job's topic. */
+  readonly follows?: string | undefined;
   /** When the record was sent, or the first of the records that it has replaced under a longest wait. */
   readonly waitsSinceMs?: number | undefined;
   /** For a replacement: the longest wait of its debounce. */
@@ -89,6 +92,7 @@ export function headFrom(
       ? contentChecksum(envelope.key, envelope.value)
       : (label?.checksum ?? undefined),
     isReplacement: hasId && marksReplacement(headers, label.name),
+    follows: hasId ? headerText(headers, JOB_FOLLOWS_HEADER) : undefined,
     waitsSinceMs: label?.waitsSince || timestamp,
     maxDelayMs: hasId ? maxDelayIn(headers) : undefined,
     jobToken: jobTokenIn(headers.findLast((each) => each.key === JOB_TOKEN_HEADER)?.value),

@@ -90,6 +90,28 @@ export function inTurnOrder(jobs: readonly FoundJob[]): [index: number, job: Fou
 }
 
 /**
+ * Leaves out the successors that never run, because a new version lies between them and the job that they follow.
+ * @param jobs newest first within each partition
+ */
+export function withoutOutdated(jobs: readonly FoundJob[]): FoundJob[] {
+  const versions = new Map<number, Offset>();
+  const kept = jobs.toReversed().filter(({ followedOffset, isNewVersion, job, partition }) => {
+    if (isNewVersion === true) {
+      versions.set(partition, job.offset);
+    }
+    return followedOffset === undefined || followedOffset >= (versions.get(partition) ?? 0);
+  });
+  return kept.reverse();
+}
+
+/** Whether a new version has come after the job, so that a successor which is still delayed never runs. */
+export const hasVersionAfter = (jobs: readonly FoundJob[], followed: RecordPlace): boolean =>
+  jobs.some(
+    ({ isNewVersion, job, partition }) =>
+      isNewVersion === true && partition === followed.partition && job.offset > followed.offset,
+  );
+
+/**
  * Returns the newest failed job that has not been retried, if only successors and retries have come after it.
  * @param jobs newest first within each partition
  */

@@ -17,11 +17,13 @@ import { askNode, delayLogTopic, leaderOf } from "../peers/peer-requests.js";
 import {
   type FoundJob,
   hasFailed,
+  hasVersionAfter,
   isUnfinished,
   ownsName,
   precedesRemoval,
   type RecordPlace,
   rightfulJobs,
+  withoutOutdated,
 } from "./job-rules.js";
 import type { QueueReader } from "./queue-reader.js";
 
@@ -109,7 +111,9 @@ async function byName(
     const all = await readAll(reader, name, { ...query, isThorough: true });
     jobs = rightfulJobs(all.filter(carries), name, isOwn || removedAt > 0);
   }
-  if (scheduled === undefined) {
+  jobs = withoutOutdated(jobs);
+  const followed = parseJobRecord(reader.topicName, scheduled?.successor?.follows ?? "");
+  if (scheduled === undefined || (followed && hasVersionAfter(jobs, followed))) {
     return { name, jobs };
   }
   // A delayed record that has only copied the token may be the replay of a failure.

@@ -5,6 +5,7 @@ import {
   contentChecksum,
   countsFor,
   followedJobIn,
+  isNewVersion,
   LISTED_JOBS_MAX,
   MillraceError,
   RECORD_COPY_HEADER,
@@ -209,13 +210,17 @@ export class Reading {
     const offsets = await offsetsOfAny(this.#broker, partition, [jobName(name)], from);
     const jobs: LeaderJob[] = [];
     let finishedLeft = FINISHED_MAX;
+    let followed = Number.POSITIVE_INFINITY;
     for (let at = offsets.length - 1; at >= 0 && jobs.length < LISTED_JOBS_MAX; at--) {
       const offset = offsets[at] as Offset;
       const isFinished = hasEnded(window, offset);
       const isWanted = !isFinished || finishedLeft > 0 || (isThorough && at === 0);
-      const job = isWanted ? await this.#namedAt(offset, name, isThorough) : undefined;
-      if (job !== undefined) {
+      // The records between a successor and the job that it follows show whether it is outdated.
+      const job =
+        isWanted || offset > followed ? await this.#namedAt(offset, name, isThorough) : undefined;
+      if (job !== undefined && (isWanted || !(job.isSuccessor && job.job.isRemoved))) {
         jobs.push(job);
+        followed = Math.min(followed, job.followedOffset ?? followed);
         // A debounced id has many finished jobs, and only its last one matters.
         finishedLeft = isThorough ? finishedLeft - Number(isFinished) : 0;
       }
@@ -290,13 +295,18 @@ export class Reading {
   #jobOf({ header }: OpenBatch, record: DecodedRecord, withChecksum: boolean): LeaderJob {
     const { groupId, partition } = this.#view;
     const status = statusOf(record, this.#view);
+    const isCopy = record.headers.some(({ key }) => key === RECORD_COPY_HEADER);
+    const followed = followedJobIn(record.headers, partition.topic);
     return {
       job: jobOf(record, status ?? inState("done", null)),
       isForgotten: status === undefined,
-      isCopy: record.headers.some(({ key }) => key === RECORD_COPY_HEADER),
+      isCopy,
       isDelivery: header.producerEpoch === LASTING_PRODUCER_EPOCH,
       isReplay: replayGroupIn(record.headers, partition.topic) === groupId,
-      isSuccessor: followedJobIn(record.headers, partition.topic) && true,
+      isSuccessor: followed && true,
+      followedOffset:
+        !isCopy && followed?.partition === partition.partition ? followed.offset : undefined,
+      isNewVersion: isNewVersion(record.headers, partition.topic) || undefined,
       replayOf: replayOriginIn(record.headers, partition.topic),
       checksum: withChecksum ? contentChecksum(record.key, record.value) : 0,
     };

@@ -85,7 +85,7 @@ export async function delayedJobOf(
   broker: PeerServices,
   topicId: TopicId,
   recordId: string,
-): Promise<Pick<ResponseOf<"findScheduled">, "successor"> | undefined> {
+): Promise<ResponseOf<"findScheduled"> | undefined> {
   const schedule = delayLogTopic(broker);
   if (schedule === undefined) {
     return undefined;
