@@ -1,6 +1,6 @@
 import type { TopicMetadata } from "@millrace/client-core";
 import { errorCode, MillraceError, NAMES_MAX, type WireErrorName } from "@millrace/protocol";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { AdminScript, type Reply } from "./test-support/scripted-cluster.js";
 
 const failing = (name: WireErrorName): Reply => {
@@ -218,6 +218,19 @@ describe("createPartitions", () => {
     await cluster.admin.createPartitions("orders", 8, { allowReordering: true });
     expect(cluster.asked[0]?.body.topics).toEqual([{ name: "orders", totalCount: 8 }]);
     expect(cluster.refreshed).toEqual(["orders"]);
+  });
+
+  it.each([
+    ["a compacted topic", { deleteRetentionMs: 0 }, {}, 21],
+    ["its dry run", { deleteRetentionMs: 0 }, { validateOnly: true }, 21],
+    ["one that may be reordered", { deleteRetentionMs: 0 }, { allowReordering: true }, undefined],
+    ["any other topic", {}, {}, undefined],
+  ])("needs a broker that checks the records: %s", async (_, metadata, options, version) => {
+    const cluster = new AdminScript(() => ({ topics: [{ name: "orders", errorCode: 0 }] }));
+    cluster.topics.set("orders", { ...topic("orders", [1]), ...metadata });
+    const request = vi.spyOn(cluster, "request");
+    await cluster.admin.createPartitions("orders", 8, options);
+    expect(request.mock.calls.map(([, , , given]) => given.gate?.version)).toEqual([version]);
   });
 });
 

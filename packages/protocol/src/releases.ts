@@ -35,5 +35,10 @@ export interface Gate {
 export const gates = {
   /** An older controller takes its own version for the newest. */
   clusterUpgrade: { version: 21, subject: "metadata.version 21" },
+  /** An older controller does not look for records. */
+  compactedGrowth: {
+    version: 21,
+    subject: "more partitions for a compacted topic without allowReordering (--allow-reordering)",
+  },
   longCursors: { version: 21, subject: "a cursor of more than 128 partitions" },
 } as const satisfies Record<string, Gate>;

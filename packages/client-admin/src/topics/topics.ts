@@ -12,13 +12,14 @@ import type {
   TimestampMs,
   TopicId,
 } from "@millrace/protocol";
-import { MillraceError, reasonOf, topicNameProblem } from "@millrace/protocol";
+import { gates, MillraceError, reasonOf, topicNameProblem } from "@millrace/protocol";
 import { printable, settlesWithin } from "@millrace/runtime";
 import {
   type AdminContext,
   type Attempt,
   askAny,
   type CallOptions,
+  currentTopic,
   type StepOptions,
   startStep,
 } from "../calls/call.js";
@@ -303,10 +304,13 @@ export async function createPartitions(
     items: [name],
     options,
     send: async (items, attempt) => {
+      const isCompacted =
+        keepsOrder && (await currentTopic(context, name, attempt)).deleteRetentionMs !== undefined;
+      const gated = { ...attempt, gate: isCompacted ? gates.compactedGrowth : undefined };
       const timeoutMs = Math.ceil(attempt.timeoutMs);
       const topics = [{ name, totalCount }];
       const body = { topics, validateOnly, timeoutMs, ...(keepsOrder && { keepsOrder }) };
-      const answer = await context.client.request("controller", "createPartitions", body, attempt);
+      const answer = await context.client.request("controller", "createPartitions", body, gated);
       for (const { message } of answer.body.warnings ?? []) {
         context.client.runtime.logger.warn({ topic: name }, message);
       }
