@@ -186,6 +186,11 @@ describe("a group", () => {
         }
         const groups = async () => (await admin.listGroups()).map(({ groupId }) => groupId);
         const before = await groups();
+        const early = await Site.start(scene.world.simulation, "early");
+        await early.admin.mirrors.create("orders", { from: scene.prod.address });
+        await early.caughtUp();
+        await sleep(30_000);
+        expect(await early.admin.listGroupOffsets(before[0])).toHaveLength(1);
         await days(8);
         // Offsets expire only when the clock has been steady for an hour.
         await sleep(81 * 60_000);
@@ -201,6 +206,13 @@ describe("a group", () => {
           runtime: mirror.client.runtime,
         });
         await expect(exported(copy, { group, from: "latest" })).rejects.toThrow("expired on");
+        // This mirror has copied the offsets before they expired.
+        await early.admin.mirrors.promote("orders");
+        await using promoted = new Millrace({
+          bootstrap: early.host.urls,
+          runtime: early.client.runtime,
+        });
+        await expect(exported(promoted, { group })).rejects.toThrow("expired on");
         await expect(admin.deleteGroup(group)).rejects.toThrow("no group");
         expect(await exported(client, { group })).toEqual(["a"]);
       },

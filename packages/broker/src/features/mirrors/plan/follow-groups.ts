@@ -152,7 +152,11 @@ export class GroupFollower {
         pass.notes.push(`group ${groupId} has members here, so it keeps its own offsets`);
       }
     }
-    await this.#expiries.follow(pass, [...expired.values()]);
+    await this.#expiries.follow(pass, [...expired.values()], (groupId, deleted) => {
+      for (const each of deleted) {
+        this.#copied.delete(keyOf(groupId, each));
+      }
+    });
     await this.#settings.follow(pass, { configs, followed, unplaced });
     await inParallel(
       queues.filter(({ groupId }) => followed.has(groupId)),

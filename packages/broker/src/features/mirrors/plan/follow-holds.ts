@@ -1,6 +1,9 @@
 // Copies the ends of holds, so that a group learns after a promotion what retention has deleted before it.
 
-import { endedHolds, expiredGroups, type HoldEnd } from "@millrace/controller";
+import { endedHolds, expiredGroups, type HoldEnd, readOnlyReason } from "@millrace/controller";
+import { isMillraceError } from "@millrace/protocol";
+import { inParallel } from "../../../partitions/in-parallel.js";
+import type { GroupOffset } from "../../cluster-requests.js";
 import type { SourceView } from "../sources/source.js";
 import type { Pass } from "../workers/pass.js";
 
@@ -39,24 +42,61 @@ export async function renewHoldEnds({ broker }: Pass, lost: readonly HoldEnd[]):
   }
 }
 
-/** Copies the expiries of groups. A group without offsets would otherwise start like a new one here. */
+interface Expiry {
+  readonly groupId: string;
+  readonly atMs: number;
+}
+
+const nameOf = ({ atMs, groupId }: Expiry): string => `${atMs} ${groupId}`;
+
+/** Copies the expiries of groups. Such a group would otherwise start like a new one here, or skip deleted records. */
 export class ExpiryFollower {
   /** The table is bounded, so a row that it has dropped must not be copied again in each pass. */
   #copied = new Set<string>();
 
+  /** @param onDeleted gets the offsets that a group had here before its expiry */
   async follow(
-    { broker, image }: Pass,
-    expired: readonly { readonly groupId: string; readonly atMs: number }[],
+    pass: Pass,
+    expired: readonly Expiry[],
+    onDeleted: (groupId: string, offsets: readonly GroupOffset[]) => void,
   ): Promise<void> {
     const added = expired.filter(
-      ({ groupId }) => !this.#copied.has(groupId) && !expiredGroups.has(image, groupId),
+      (it) =>
+        !this.#copied.has(nameOf(it)) &&
+        (expiredGroups.get(pass.image, it.groupId) ?? -1) < it.atMs,
+    );
+    // A deletion forgets the group's expiry, so it comes first.
+    await inParallel(added, async ({ groupId }) =>
+      onDeleted(groupId, await deleteCopy(pass, groupId)),
     );
     if (added.length > 0) {
-      await broker.controller.submit("noteExpiredGroups", {
+      await pass.broker.controller.submit("noteExpiredGroups", {
         groupIds: added.map(({ groupId }) => groupId),
         timesMs: added.map(({ atMs }) => atMs),
       });
     }
-    this.#copied = new Set(expired.map(({ groupId }) => groupId));
+    this.#copied = new Set(expired.map(nameOf));
+  }
+}
+
+/** Resolves to the deleted offsets. A group that has members here, or reads this cluster's own topics, is no copy. */
+async function deleteCopy({ image, own }: Pass, groupId: string): Promise<readonly GroupOffset[]> {
+  try {
+    const offsets = await own.offsets(groupId);
+    const isOwn = ({ topicId }: GroupOffset): boolean =>
+      readOnlyReason(image, topicId) === undefined;
+    if (offsets.length === 0 || offsets.some(isOwn)) {
+      return [];
+    }
+    await own.deleteGroup(groupId);
+    return offsets;
+  } catch (error) {
+    if (
+      isMillraceError(error) &&
+      ["NON_EMPTY_GROUP", "UNSTABLE_OFFSET_COMMIT"].includes(error.code)
+    ) {
+      return [];
+    }
+    throw error;
   }
 }
