@@ -9,6 +9,9 @@ export type Origin = "program" | "json";
 
 export type Fields = Record<string, unknown>;
 
+/** Whether this is a `Long` of the package `long`, in which protobufjs keeps a 64-bit integer. */
+const isLong = (value: unknown): boolean => Object(value).__isLong__ === true;
+
 export function integerOf(
   value: unknown,
   { bits, isSigned }: { readonly bits: 32 | 64; readonly isSigned: boolean },
@@ -25,8 +28,8 @@ export function integerOf(
   }
   const isDigits =
     origin === "json" && bits === 64 && typeof value === "string" && /^-?\d{1,20}$/.test(value);
-  if (isDigits || typeof value === "bigint") {
-    const integer = BigInt(value as bigint | string);
+  if (isDigits || typeof value === "bigint" || (origin === "program" && isLong(value))) {
+    const integer = BigInt(typeof value === "bigint" ? value : String(value));
     if (integer === (isSigned ? BigInt.asIntN(bits, integer) : BigInt.asUintN(bits, integer))) {
       return integer;
     }

@@ -129,15 +129,12 @@ function fieldReader(field: ProtoField): FieldReader {
 }
 
 /** Returns the prototype of a message with declared defaults. An inherited value does not count as set. */
-function defaultsOf(fields: readonly ProtoField[]): Fields | undefined {
-  const declared = fields.filter(({ defaultValue }) => defaultValue !== undefined);
+function defaultsOf(declared: readonly ProtoField[]): Fields {
   const properties = declared.map(({ defaultValue: value, name }) => [
     name,
-    { value, writable: true },
+    { value: value instanceof Uint8Array ? value.slice() : value, writable: true },
   ]);
-  return declared.length === 0
-    ? undefined
-    : Object.defineProperties({}, Object.fromEntries(properties));
+  return Object.defineProperties({}, Object.fromEntries(properties));
 }
 
 function fieldsReader(
@@ -176,7 +173,10 @@ function fieldsReader(
       }
     }
   };
-  const defaults = defaultsOf(fields);
+  const declared = fields.filter(({ defaultValue }) => defaultValue !== undefined);
+  const defaults = declared.length > 0 ? defaultsOf(declared) : undefined;
+  // A program can change bytes in place, so messages do not share them.
+  const hasBytes = declared.some(({ defaultValue }) => defaultValue instanceof Uint8Array);
   const hasOneof = slots.some(({ oneof }) => oneof !== undefined);
   return (parts, depth) => {
     const found: unknown[] = new Array(slots.length);
@@ -184,7 +184,9 @@ function fieldsReader(
     for (const input of parts) {
       readPart(input, found, chosen, depth);
     }
-    const values: Fields = defaults ? Object.create(defaults) : {};
+    const values: Fields = defaults
+      ? Object.create(hasBytes ? defaultsOf(declared) : defaults)
+      : {};
     for (const { finish, index, name } of slots) {
       try {
         const value = finish(found[index], depth);

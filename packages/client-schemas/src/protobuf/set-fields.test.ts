@@ -41,6 +41,13 @@ describe("a declared default", () => {
     expect(read().f).toEqual(expected);
   });
 
+  it("of bytes is each message's own", () => {
+    const { read, write } = codecsOf('optional bytes f = 1 [default = "a"];');
+    const [one, other] = [read(), read()];
+    one.f[0] = 0;
+    expect([one.f[0], other.f[0], read().f[0], write(other).length]).toEqual([0, 97, 97, 0]);
+  });
+
   it("is read in an edition, a oneof and a nested message", () => {
     const body = `int32 a = 1 [default = 1]; oneof k { int32 b = 2 [default = 2]; int32 c = 3; } M next = 4;`;
     const { read, write } = codecsOf(body, 'edition = "2023";');
@@ -93,6 +100,17 @@ describe("a writer", () => {
     const { other, write } = codecsOf(body, header);
     const message = other().create({ id: "tea" });
     expect([...write(message)]).toEqual([...other().encode(message).finish()]);
+  });
+
+  it("writes the 64-bit integers of a message that protobufjs has decoded", () => {
+    const { other, read, write } = codecsOf(
+      `optional int64 a = 1; optional uint64 b = 2; repeated sfixed64 c = 3; optional Size s = 4;
+       map<int32, int64> m = 5; optional bytes y = 6; optional M next = 7;`,
+    );
+    const [a, b] = [-(2n ** 53n) - 1n, 2n ** 64n - 1n];
+    const m = { 1: a };
+    const bytes = write({ a, b, c: [a, 0n], s: "LARGE", m, y: Uint8Array.of(1), next: { a: 0n } });
+    expect(read(write(other().decode(bytes)))).toEqual(read(bytes));
   });
 
   it("counts a getter as set", () => {
