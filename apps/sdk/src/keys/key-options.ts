@@ -261,6 +261,15 @@ export function appendedList(given: unknown): ProducerRecord[] {
         throw invalidArgument(`records[${index}].${name}: ${refusedFields[name]}`);
       }
     }
+    // A producer would advise recordId for these.
+    const misnamed = ["id", "jobId", "deduplication"].find(
+      (name) => !["undefined", "function"].includes(typeof Object(record)[name]),
+    );
+    if (misnamed !== undefined) {
+      throw invalidArgument(
+        `records[${index}].${misnamed}: unknown field, which drops no repeats; ${refusedFields.recordId}, or leave ${misnamed} out`,
+      );
+    }
     return record;
   });
 }

@@ -8,6 +8,14 @@ import { innerOfNullable, type SerdeLike, toSerde } from "./serde.js";
 /** Bounds the memory for keys whose field names are data. */
 const ORDERS_MAX = 10_000;
 
+/** The form of a key that has the same bytes, and is not checked. */
+const RAW_KEYS = {
+  json: "JSON.stringify(key) as a text() key",
+  cbor: "cbor().serialize(key) as a bytes() key",
+} as const;
+
+type Encoding = keyof typeof RAW_KEYS;
+
 /** The field names of one object in a key. */
 export interface FieldOrder {
   readonly path: string;
@@ -37,10 +45,15 @@ const isSame = (one: readonly string[], other: readonly string[]): boolean =>
   one.length === other.length && one.every((name, index) => name === other[index]);
 
 export class KeyOrders {
+  readonly #encoding: Encoding;
   /** By topic, path and sorted names. */
   readonly #first = new Map<string, readonly string[]>();
   /** The orders of each topic's last key. The next one mostly has the same, and then needs no look-up. */
   readonly #last = new Map<string, readonly FieldOrder[]>();
+
+  constructor(encoding: Encoding) {
+    this.#encoding = encoding;
+  }
 
   /** Remembers the orders of a key that is written. */
   note(topic: string, orders: readonly FieldOrder[]): void {
@@ -65,7 +78,7 @@ export class KeyOrders {
       const first = this.#first.get(idOf(topic, path, names.toSorted()));
       if (first !== undefined && !isSame(first, names)) {
         throw refusal(
-          `${path}: this client has written keys of ${topic} with the fields in the order ${first.join(", ")}, so the order ${names.join(", ")} would be another key. Use one order. To reach a JSON key that is stored with this one, pass JSON.stringify(key) as a text() key`,
+          `${path}: this client has written keys of ${topic} with the fields in the order ${first.join(", ")}, so the order ${names.join(", ")} would be another key. Use one order. To reach a key that is stored with this one, pass ${RAW_KEYS[this.#encoding]}`,
         );
       }
     }
@@ -74,7 +87,7 @@ export class KeyOrders {
 }
 
 /** By the one registry that all topics and tables of a client share. */
-const ofClients = new WeakMap<SchemaRegistry, KeyOrders>();
+const ofClients = new WeakMap<SchemaRegistry, Record<Encoding, KeyOrders>>();
 
 /** Returns the client's orders, or undefined if the order of fields does not change the codec's bytes. */
 export function keyOrdersFor<In, Out>(
@@ -85,7 +98,10 @@ export function keyOrdersFor<In, Out>(
   if (encoding !== "json" && encoding !== "cbor") {
     return undefined;
   }
-  const orders = ofClients.get(registry) ?? new KeyOrders();
+  const orders = ofClients.get(registry) ?? {
+    json: new KeyOrders("json"),
+    cbor: new KeyOrders("cbor"),
+  };
   ofClients.set(registry, orders);
-  return orders;
+  return orders[encoding];
 }

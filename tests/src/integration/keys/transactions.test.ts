@@ -1,6 +1,6 @@
 // Appends in transactions and in transactional runs: their ids, and who pays for a conflict.
 
-import { checkedText, json, nullable, text } from "millrace";
+import { bytes, cbor, checkedText, json, nullable, text } from "millrace";
 import { Client } from "millrace/internal";
 import { beforeAll, describe, expect, it } from "vitest";
 import { z } from "zod";
@@ -320,6 +320,31 @@ it("refuses an append whose key has another order of fields than one that it has
     await client.key("accounts", JSON.stringify(swapped)).append({ value: "2" }, { expect: "any" });
     expect((await history(JSON.stringify(swapped))).filter(Boolean)).toEqual(["2"]);
   }));
+
+it("names a way to a CBOR key with the other order", () =>
+  inBank(async ({ client }) => {
+    const topic = (key) => client.topic("accounts", { key, value: json() });
+    const append = (log, value) => log.append({ value }, { expect: "any" });
+    const swapped = client.key(topic(cbor()), { b: 2, a: 1 });
+    await append(client.key(topic(cbor()), { a: 1, b: 2 }), 1);
+    await expect(append(swapped, 2)).rejects.toThrow("cbor().serialize(key) as a bytes() key");
+    await append(client.key(topic(bytes()), cbor().serialize({ b: 2, a: 1 })), 3);
+    expect((await swapped.read()).records.map(({ value }) => value)).toEqual([3]);
+  }));
+
+it.each(["id", "jobId", "deduplication"])("advises appendId for a record's %s", (name) =>
+  inBank(async ({ client }) => {
+    const record = { value: "1", [name]: "x" };
+    const options = { expect: "any" };
+    const refused = { code: "INVALID_ARGUMENT", message: expect.stringContaining("appendId") };
+    const typed = client.topic("accounts", { key: text(), value: json() });
+    for (const log of [client.key("accounts", "ann"), client.key(typed, "ann")]) {
+      await expect(log.append(record, options)).rejects.toMatchObject(refused);
+      const inTransaction = client.transaction((tx) => tx.append(log, record, options));
+      await expect(inTransaction).rejects.toMatchObject(refused);
+    }
+  }),
+);
 
 it("validates a text key, and warns once of keys that are JSON", () =>
   inBank(async ({ client, history, warnings }) => {
