@@ -120,8 +120,7 @@ export class Access {
     if (type === "topic" && isGuarded && this.#isInternal(name)) {
       // Internal topics are not covered by an ACL for all topic names.
       const problem =
-        this.problemOf("alter", "cluster", "") ??
-        (operation === "read" ? this.#restraint(`read ${name}`) : undefined);
+        this.problemOf("alter", "cluster", "") ?? this.restraintOn(operation, type, name);
       if (problem !== undefined) {
         return problem;
       }
@@ -152,15 +151,23 @@ export class Access {
    * @throws MillraceError `CLUSTER_AUTHORIZATION_FAILED` if the caller could lift their own denial so
    */
   demandUnrestrained(): void {
-    const problem = this.#restraint("change ACLs, users or the tokens of others");
+    const problem = this.restraintOn("alter", "cluster", "");
     if (problem !== undefined) {
       throw problem;
     }
   }
 
-  #restraint(action: string): MillraceError | undefined {
+  /** Why the caller's own denial limits this permission in an undecided cluster; undefined: it does not. */
+  restraintOn(
+    operation: AclOperation,
+    type: ResourceType | "everything",
+    name: string,
+  ): MillraceError | undefined {
     const { isRestrained, principal } = this.#caller;
-    return isRestrained
+    const isAlter = type === "cluster" && operation === "alter";
+    const readsOthers = type === "topic" && operation === "read" && holdsOthers.has(name);
+    const action = isAlter ? "change ACLs, users or the tokens of others" : `read ${name}`;
+    return isRestrained && (isAlter || readsOthers)
       ? new MillraceError(
           errors.cluster,
           `${printable(principal)} has an ACL that denies, and so may not ${action} while ACLs are undecided. Log in as a superuser, or as a user without such an ACL. If there is none, start one broker once with --new-admin-password`,
@@ -440,6 +447,12 @@ export class Callers {
   access(identity: Identity, operations: Operations): Access {
     const { image } = this.#controller;
     return new Access(() => this.#callerOf(image, identity), operations, image);
+  }
+
+  /** Returns the access of a principal who has logged in without a token. */
+  accessOf(principal: string): Access {
+    const { image } = this.#controller;
+    return new Access(() => this.#principalOf(image, principal), {}, image);
   }
 
   permissionsOf(principal: string): Permissions {

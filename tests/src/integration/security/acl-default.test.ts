@@ -82,8 +82,15 @@ it("in an undecided cluster, a user cannot get around their own denial", async (
       message: expect.stringContaining("--new-admin-password"),
     });
   }
+  const check = (operation, resourceType = "cluster", name = "") =>
+    admin.acls.check({ principal: "bob", operation, resourceType, name });
+  const barred = { isAllowed: false, reason: expect.stringContaining("--new-admin-password") };
+  expect(await check("alter")).toMatchObject(barred);
+  expect(await check("read", "topic", "__millrace_scheduled")).toMatchObject(barred);
+  expect((await check("describe")).isAllowed).toBe(true);
   expect(await outcome(bob.tokens.create({}))).toBe("served");
   await admin.acls.add([{ ...superuser, principal: "bob" }]);
+  expect((await check("alter")).isAllowed).toBe(true);
   expect(await outcome(bob.acls.remove([denial]))).toBe("served");
 });
 

@@ -57,6 +57,10 @@ export const checkAccess: NativeOperation<"checkAccess", Services> = {
     }
     const permissions = broker.callers.permissionsOf(principal);
     const isAllowed = permissions.may(operation, resourceType, name);
+    const restraint = broker.callers.accessOf(principal).restraintOn(operation, resourceType, name);
+    if (isAllowed && restraint !== undefined) {
+      return { body: { principal, isAllowed: false, reason: restraint.reason } };
+    }
     if (counted === "denials" && isAllowed && !permissions.isUnbound) {
       const stored = broker.callers.storedPermissionsOf(principal);
       const later = stored.may(operation, resourceType, name)
