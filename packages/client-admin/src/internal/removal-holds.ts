@@ -3,6 +3,7 @@
 import { type HeldPartition, isMillraceError } from "@millrace/protocol";
 import type { TopicDescription } from "../topics/topics.js";
 import {
+  demandAllTopics,
   lossLines,
   NO_LOSS,
   type Planner,
@@ -72,12 +73,16 @@ export const releasedRanges = (
     return from < to ? { partition, from, to } : [];
   });
 
-async function topicsReadBy({ admin, options }: Planner, group: string): Promise<string[]> {
+async function topicsReadBy(planner: Planner, group: string): Promise<string[]> {
+  const { admin, options } = planner;
   try {
     const { type } = await admin.describeGroup(group, options);
     const positions = await (type === "share"
       ? admin.describeQueue(group, options)
       : admin.listGroupOffsets(group, options));
+    if (positions.length === 0 && type === "share") {
+      await demandAllTopics(planner);
+    }
     return positions.map(({ topic }) => topic);
   } catch (error) {
     if (isMillraceError(error) && error.code === "GROUP_ID_NOT_FOUND") {

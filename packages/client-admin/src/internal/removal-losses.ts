@@ -78,6 +78,21 @@ export async function visibleTopics(
   });
 }
 
+/** @throws Error if ACLs may hide topics from the caller: brokers omit them without an error */
+export async function demandAllTopics({ admin, options }: Planner): Promise<void> {
+  // Only a rule for every name matches the name `*`.
+  const question = {
+    principal: null,
+    operation: "describe",
+    resourceType: "topic",
+    name: "*",
+  } as const;
+  const { isAllowed, principal } = await admin.acls.check(question, options);
+  if (!isAllowed) {
+    throw new Error(`${principal} may not describe all topics`);
+  }
+}
+
 /** @param keptFrom returns a partition's first offset that stays. By default none does. */
 export function lossOf(
   { name, partitions }: TopicDescription,

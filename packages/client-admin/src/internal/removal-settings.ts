@@ -8,6 +8,7 @@ import type { ConfigChange, ConfigResource } from "../topics/configs.js";
 import type { PartitionDescription, TopicDescription } from "../topics/topics.js";
 import { type Holder, heldIn, keptFrom, releasedRanges } from "./removal-holds.js";
 import {
+  demandAllTopics,
   describeLosses,
   lossOf,
   NO_LOSS,
@@ -319,9 +320,13 @@ export async function planSettings(
   const lowered = keys.filter((key) => limitIn(after, key) < limitIn(before, key));
   const endingLimits = lowered.flatMap((key) => holdLimits.get(key) ?? []);
   const reachesTopics = keys.some((key) => !otherLimits.has(key) && !holdLimits.has(key));
+  const reachesAll = name === undefined && (reachesTopics || endingLimits.length > 0);
+  if (reachesAll) {
+    await demandAllTopics(planner);
+  }
   const topics =
     name === undefined
-      ? await visibleTopics(planner, reachesTopics || endingLimits.length > 0 ? undefined : [])
+      ? await visibleTopics(planner, reachesAll ? undefined : [])
       : [await planner.admin.describeTopic(name, planner.options)];
   const stored = topics.filter(({ partitions }) =>
     partitions.some(({ highWatermark }) => highWatermark !== 0),

@@ -1,5 +1,6 @@
-// A user may change a retention without the right to see which records it holds.
+// A user may end a hold without the right to see which records it keeps.
 
+import { defineQueue } from "millrace";
 import { expect, it } from "vitest";
 import { millrace } from "../../support/cli/millrace.js";
 import { clientOf, PASSWORD, start, useScene } from "./scene.js";
@@ -21,4 +22,27 @@ it("a script needs --yes for a retention whose held records cannot be counted", 
   expect((await alter("retention.ms=14d")).stderr).toMatch(/not be counted.*--yes/s);
   expect((await alter("retention.ms=14d", "--yes")).code).toBe(0);
   expect((await alter("max.message.bytes=2000000")).code).toBe(0);
+});
+
+it("so does one that ends the holds in topics that it cannot see", async () => {
+  const server = await start({ requireLogin: true });
+  const client = clientOf(server, { auth: server.firstUser });
+  const admin = client.admin();
+  await client.queue(defineQueue("reports")).add(1);
+  await admin.users.create("ops", PASSWORD);
+  const rule = { patternType: "literal", principal: "ops", effect: "allow", operation: "all" };
+  await admin.acls.add([
+    { ...rule, resourceType: "group", name: "reports" },
+    { ...rule, resourceType: "cluster", name: "" },
+  ]);
+  const env = { MILLRACE_USER: "ops", MILLRACE_PASSWORD: PASSWORD };
+  const run = (command) => millrace([...command.split(" "), "-b", server.url], { env });
+  const commands = ["queues keep-unfinished reports --off", "config set log.retention.ms=14d"];
+  for (const command of commands) {
+    expect.soft((await run(command)).stderr, command).toMatch(/not be counted.*--yes/s);
+  }
+  await admin.acls.add([{ ...rule, resourceType: "topic", name: "*", operation: "describe" }]);
+  for (const command of commands) {
+    expect(await run(command), command).toMatchObject({ code: 0 });
+  }
 });
