@@ -259,3 +259,26 @@ describe("reading JSON", () => {
     expect(issues).toMatchObject([{ path: ["name"] }]);
   });
 });
+
+describe("an integer with an exponent", () => {
+  it.each(["9.007199254740993e15", "9.0071992547409930E+15", "90071992547409930e-1"])(
+    "is not rounded: %s",
+    (text) => {
+      expect([read(z.coerce.bigint(), text), read(json(), `[-${text}]`)]).toEqual([ID, [-ID]]);
+      expect(refusalOf(() => read(z.number(), text)).message).toContain(`round the integer ${ID}`);
+    },
+  );
+
+  it.each(["6.0221407599999999e+23", "1.2345678901234568E16", "1.234567890123456e-7", "1e23"])(
+    "stays a number if it is how a program prints one: %s",
+    (text) => {
+      expect([read(z.number(), text), read(json(), text)]).toEqual([Number(text), Number(text)]);
+    },
+  );
+
+  it("is refused if a validator makes a bigint of the number that has rounded it", () => {
+    const schema = z.object({ wei: z.coerce.bigint() });
+    expect(read(schema, '{"wei":1e21}')).toEqual({ wei: 10n ** 21n });
+    expect(refusalOf(() => read(schema, '{"wei":1e23}')).message).toContain("1e23");
+  });
+});

@@ -2,13 +2,16 @@
 // `bigint`, and only the integers that its refusal names, or that it would drop, become numbers.
 // An integer is refused if that would change its digits.
 
-import { exactInteger, parseJson } from "@millrace/client-core";
+import { exactInteger, largeIntegerOf, parseJson } from "@millrace/client-core";
 import type { Issue } from "./standard-schema.js";
 
 /** A validator that stops at its first issue names one integer in each round. */
 const ROUNDS_MAX = 32;
 /** The most integers that are offered one by one, because a refusal has named only an object above them. */
 const GUESSES_MAX = 100;
+
+/** The end of a number whose exponent is not negative. */
+const EXPONENT = /\d[eE]\+?\d+\s*(?:[,\]}]|$)/;
 
 type Outcome<Out> = { readonly value: Out } | { readonly error: unknown };
 /** @param spoilt the integers to offer as a symbol, which only a fallback accepts in their place */
@@ -30,7 +33,9 @@ export function acceptJson<Out>(
   // In this tree each large integer is a `bigint` with its index.
   const indexes = parseJson(text, (digits) => BigInt(all.push(digits) - 1));
   if (all.length === 0) {
-    return accept(indexes);
+    const output = accept(indexes);
+    assertExactExponents(output, text, refuse);
+    return output;
   }
   const numbers = new Set<number>();
   const offer: Offer<Out> = (spoilt) => {
@@ -78,6 +83,7 @@ export function acceptJson<Out>(
   const exact = [...all.keys()].filter((index) => !numbers.has(index));
   const output = withDropped(value, exact, numbers, offer, indexes);
   assertExact(output, { text, all, numbers, indexes }, refuse);
+  assertExactExponents(output, text, refuse);
   return output;
 }
 
@@ -99,6 +105,30 @@ function assertExact(output: unknown, offered: Offered, refuse: (issue: Issue) =
   const issue = all.some(isLossy) ? coercionIn(output, parseJson(text)) : undefined;
   if (issue !== undefined) {
     throw refuse(issue);
+  }
+}
+
+/**
+ * A short form such as `1e23` is read as a number, because programs print floats in that way.
+ * @throws the error of `refuse` if the validator has made a `bigint` with other digits of one
+ */
+export function assertExactExponents(
+  output: unknown,
+  text: string,
+  refuse: (issue: Issue) => Error,
+): void {
+  if (!EXPONENT.test(text)) {
+    return;
+  }
+  const made = new Set(leavesOf(output).filter((leaf) => typeof leaf === "bigint"));
+  for (const [token] of made.size > 0 ? text.matchAll(/-?\d[\d.eE+-]*/g) : []) {
+    const number = Number(token);
+    const isMade = /e/i.test(token) && Number.isInteger(number) && made.has(BigInt(number));
+    const exact = isMade ? BigInt(largeIntegerOf(token, Infinity) ?? number) : undefined;
+    if (exact !== undefined && !made.has(exact)) {
+      const message = `a number would round the integer ${token}; write it without an exponent`;
+      throw refuse({ message, path: pathTo(BigInt(number), output) ?? [] });
+    }
   }
 }
 

@@ -15,7 +15,7 @@ import {
 } from "@millrace/client-core";
 import type { SchemaSerde } from "@millrace/client-schemas";
 import { createTextDecoder } from "@millrace/runtime";
-import { acceptJson } from "./large-integers.js";
+import { acceptJson, assertExactExponents } from "./large-integers.js";
 import type { Issue, StandardSchema } from "./standard-schema.js";
 
 /** Data does not fit: `issues` say why. */
@@ -133,7 +133,7 @@ export const bytes = (): Serde<Uint8Array> => ({
  */
 export const json = <T>(): Serde<T, AsJson<T>> => ({
   serialize: sendJson,
-  deserialize: (content) => readJson(present(content)) as AsJson<T>,
+  deserialize: (content) => readJson(decode(present(content))) as AsJson<T>,
   encoding: "json",
 });
 
@@ -216,14 +216,17 @@ export function checkedJson<In, Out>(
       return content;
     },
     deserialize(content) {
-      const bytes = present(content);
+      const text = decode(present(content));
       let isLarge = false;
-      const value = readJson(bytes, () => {
+      const value = readJson(text, () => {
         isLarge = true;
       });
-      return isLarge
-        ? acceptJson(decode(bytes), (exact) => validate(schema, exact), invalidFor)
-        : validate(schema, value);
+      if (isLarge) {
+        return acceptJson(text, (exact) => validate(schema, exact), invalidFor);
+      }
+      const output = validate(schema, value);
+      assertExactExponents(output, text, invalidFor);
+      return output;
     },
   };
 }
@@ -279,13 +282,11 @@ function writeJson(data: unknown, errors: ErrorRule): string {
   return content;
 }
 
-function readJson(content: Uint8Array, integerOf?: () => void): unknown {
+function readJson(text: string, integerOf?: () => void): unknown {
   try {
-    return parseJson(decode(content), integerOf);
+    return parseJson(text, integerOf);
   } catch (cause) {
-    throw cause instanceof InvalidDataError
-      ? cause
-      : new InvalidDataError([{ message: "not JSON" }], { cause });
+    throw new InvalidDataError([{ message: "not JSON" }], { cause });
   }
 }
 

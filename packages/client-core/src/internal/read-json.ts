@@ -3,18 +3,49 @@
 /** Escapes, quotes and numbers. A pattern for whole strings would need stack for each escape. */
 const tokens = /\\.|"|-?\d[\d.eE+-]*/g;
 
-/** Looks at about every sixteenth character, so that ordinary JSON pays next to nothing. */
-function hasSixteenDigits(text: string): boolean {
+const NUMBER = /^(-?)(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/;
+const POINT = 46;
+
+const isInMantissa = (code: number): boolean => (code ^ 48) < 10 || code === POINT;
+
+/**
+ * Whether the text has sixteen digits in a row, or a long number with an exponent. Looks at about every
+ * sixteenth character, so that ordinary JSON pays next to nothing.
+ */
+function mayHaveLargeInteger(text: string): boolean {
   for (let end = 15; end < text.length;) {
     let at = end;
-    while ((text.charCodeAt(at) ^ 48) < 10) {
-      if (end - at-- === 15) {
+    while (end - at < 16 && isInMantissa(text.charCodeAt(at))) {
+      at--;
+    }
+    if (end - at === 16) {
+      let digits = 0;
+      while (digits < 16 && ++at < text.length && isInMantissa(text.charCodeAt(at))) {
+        digits = text.charCodeAt(at) === POINT ? 0 : digits + 1;
+      }
+      if (digits === 16 || text[at] === "e" || text[at] === "E") {
         return true;
       }
     }
     end = at + 16;
   }
   return false;
+}
+
+/**
+ * Returns the digits of a JSON number that is an integer beyond 2^53.
+ * @param zerosMax the most zeros that its exponent may add. Programs print floats in that way.
+ */
+export function largeIntegerOf(token: string, zerosMax = 0): string | undefined {
+  const isLarge = Math.abs(Number(token)) > Number.MAX_SAFE_INTEGER;
+  const [, sign, whole, fraction = "", exponent = 0] = (isLarge && NUMBER.exec(token)) || [];
+  if (whole === undefined) {
+    return undefined;
+  }
+  const [digits, length] = [whole + fraction, whole.length + Number(exponent)];
+  return length > digits.length + zerosMax || /[1-9]/.test(digits.slice(length))
+    ? undefined
+    : sign + digits.slice(0, length).padEnd(length, "0").replace(/^0+/, "");
 }
 
 /** Returns a number if that prints as these digits, so every number returns as it was written. */
@@ -32,14 +63,14 @@ export function parseJson(
   integerOf: (digits: string) => unknown = exactInteger,
 ): unknown {
   const plain: unknown = JSON.parse(text);
-  if (!hasSixteenDigits(text)) {
+  if (!mayHaveLargeInteger(text)) {
     return plain;
   }
   let isInString = false;
   const quoted = text.replace(tokens, (token) => {
     isInString = isInString !== (token === '"');
-    const digits = isInString ? undefined : /^(-?\d{16,})(?:\.0+)?$/.exec(token)?.[1];
-    return digits === undefined || Number.isSafeInteger(Number(digits)) ? token : `"${digits}"`;
+    const digits = isInString || token.length < 16 ? undefined : largeIntegerOf(token);
+    return digits === undefined ? token : `"${digits}"`;
   });
   // A large integer is a number in one tree and a string in the other, which no content can imitate.
   const merge = (value: unknown, twin: unknown): unknown => {
