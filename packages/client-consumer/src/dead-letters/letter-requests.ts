@@ -1,7 +1,13 @@
 // Lists, replays and drops dead letters. The broker does the work, one page for each request.
 // The APIs are among those of the admin client, which every program with these calls has.
 
-import { base64Of, type ClusterClient, errorFromItem, textBytes } from "@millrace/client-core";
+import {
+  base64Of,
+  type ClusterClient,
+  errorFromItem,
+  textBytes,
+  whenTransactionsEnded,
+} from "@millrace/client-core";
 import {
   deadLetterHeaders,
   isMillraceError,
@@ -318,7 +324,7 @@ async function planOf(source: LetterSource, options: SettleOptions): Promise<Set
     return undefined;
   }
   if (action === "drop") {
-    return await settleLetters(source, { action, filter, isDryRun: true });
+    return await settleReadable(source, { action, filter, isDryRun: true });
   }
   const probe = new Settling(source);
   await probe.page({ action, filter: { places: [] }, cursor: null, isDryRun: true });
@@ -331,6 +337,24 @@ async function planOf(source: LetterSource, options: SettleOptions): Promise<Set
  * @throws MillraceError with the number of the letters that are finished so far in `details.changed`
  */
 export async function settleLetters(
+  source: LetterSource,
+  options: SettleOptions,
+): Promise<Settled> {
+  const { client, signal, topic } = source;
+  const isFixed = (options.plan ?? options.letters) !== undefined;
+  // One job's letter is mostly readable, and then needs only one request.
+  const early =
+    isFixed || options.jobId !== undefined ? await settleReadable(source, options) : undefined;
+  if (early !== undefined && (isFixed || early.outcomes.length > 0)) {
+    return early;
+  }
+  const timeoutMs = client.requestTimeoutMs;
+  await whenTransactionsEnded(client, topic, { signal, timeoutMs, isIdleTimeout: true });
+  return await settleReadable(source, options);
+}
+
+/** Leaves out the letters behind an open transaction. */
+async function settleReadable(
   source: LetterSource,
   { filter, letters, onProgress, plan: given, ...options }: SettleOptions,
 ): Promise<Settled> {

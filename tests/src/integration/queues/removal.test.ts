@@ -183,11 +183,15 @@ describe("clear", () => {
       expect(crew.runs[1].signal.aborted).toBe(false);
     }));
 
-  it("spares the jobs from an open transaction on, which do not wait yet", () =>
+  it("removes nothing from an open transaction on, if that outlasts the call", () =>
     withJobs(2, {}, async ({ queues, site }) => {
       const end = await openTransaction(site, TOPIC, "job");
       await sendKeys(site, [null]);
-      expect(await queues.clear(GROUP)).toBe(2);
+      const failure = {
+        message: expect.stringContaining("open transaction"),
+        details: { changed: 2 },
+      };
+      await expect(queues.clear(GROUP)).rejects.toMatchObject(failure);
       await end(true);
       expect(await drain(site)).toEqual([2, 3]);
       expect(await statesOf(site, [0, 1, 2])).toEqual(["removed", "removed", "done"]);

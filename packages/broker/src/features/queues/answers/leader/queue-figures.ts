@@ -29,6 +29,7 @@ import { coveredTopics } from "../../settings/queue-object.js";
 import { type QueueDefaults, QueueSettings } from "../../settings/queue-settings.js";
 import { countBacklogGaps, type GapCount } from "../../storage/backlog-gaps.js";
 import { FigureReads } from "../../storage/figure-reads.js";
+import { countHeldBack, type JobCount } from "../../storage/held-back-jobs.js";
 import { loadWindow } from "../../storage/queue-progress.js";
 import { knownEnd, QueueStore } from "../../storage/queue-store.js";
 import { countGapsAmong, unreadOffsets } from "../../storage/unread-gaps.js";
@@ -157,19 +158,18 @@ async function describe(
   const undelivered = await countUndelivered(broker, partition, next, isolation);
   const inWindow =
     unread.length === 0 ? noGaps : await countUnreadGaps(broker, partition, unread, isolation);
-  const counts = {
-    waiting: Math.max(0, undelivered.count + waiting - inWindow.gaps),
-    running,
-    delayed: retrying,
-  };
+  const heldBack = await countBehindTransactions(broker, partition, isolation);
+  const readable = undelivered.count + waiting - inWindow.gaps;
+  const counts = { waiting: Math.max(0, readable), running, delayed: retrying };
   const timestamp = await oldestTimestamp(broker, partition, oldest);
   const timeFrom = async (offset: number): Promise<number> =>
     offset === oldest ? timestamp : await oldestTimestamp(broker, partition, offset);
   return {
     ...blank(broker, partition),
     ...counts,
+    waiting: Math.max(0, readable + heldBack.count),
     startOffset: Math.max(start, partition.logStartOffset),
-    unreadWaiting: inWindow.unread + undelivered.unread || undefined,
+    unreadWaiting: inWindow.unread + undelivered.unread + heldBack.unread || undefined,
     isFull: isFull || (arePagesFull && parked.subqueues.size > 0),
     oldestTimestamp: timestamp,
     ...(withActivity &&
@@ -191,7 +191,7 @@ async function countUndelivered(
   partition: Partition,
   next: number,
   isolation: Isolation,
-): Promise<{ count: number; unread: number }> {
+): Promise<JobCount> {
   const { count, end, from } = openRecords(partition, next);
   if (count === 0) {
     return { count, unread: 0 };
@@ -204,6 +204,21 @@ async function countUndelivered(
     )
     .catch(() => ({ gaps: 0, unread: count }));
   return { count: count - gaps, unread };
+}
+
+function countBehindTransactions(
+  { figureReads }: QueueBroker,
+  partition: Partition,
+  isolation: Isolation,
+): JobCount | Promise<JobCount> {
+  const { highWatermark, lastStableOffset } = partition;
+  const count = highWatermark - partition.readableEnd(isolation);
+  const key = `${partition.topicId}/${partition.partition}/${lastStableOffset}/${highWatermark}/held`;
+  return count <= 0
+    ? { count: 0, unread: 0 }
+    : figureReads.counts
+        .get(key, () => countHeldBack(partition))
+        .catch(() => ({ count, unread: count }));
 }
 
 function countUnreadGaps(

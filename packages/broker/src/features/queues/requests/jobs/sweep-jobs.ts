@@ -185,6 +185,11 @@ export class JobSweep {
     const { attemptedAt, change } = this.#request;
     const { topicId } = demandTopic(broker, topic);
     const leader = leaderOf(broker, delayLogTopic(broker) as TopicImage, partition);
+    if (rest === null) {
+      // A list ends at an open transaction, whereas a look-up waits for it.
+      const id = { partition, offset: 0, token: "" };
+      await askNode(broker, leader, "findScheduled", { topicId, recordId: "", id });
+    }
     const after = rest && { deliverAt: rest.from, offset: rest.end };
     const request = { partition, topicId, after, limit: DELAYED_AT_ONCE.limit };
     const { records } = await askNode(broker, leader, "listScheduled", request);
