@@ -64,7 +64,7 @@ export interface ConsumerOptions extends GroupOptions {
   readonly keys?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined;
   /**
    * Where to begin, looked up once, at the start: `"earliest"`, `"latest"` (records that arrive
-   * from now on), `{ offset }`, `{ timestamp }` (the first record at or after it), `{ last: n }`
+   * from now on, and those that an open transaction holds back), `{ offset }`, `{ timestamp }` (the first record at or after it), `{ last: n }`
    * (the last n of each partition). It holds for a group's very first start only. Partitions and
    * topics that appear later begin at their earliest record. Default: `"earliest"` in a group, and
    * if a loop with `until: "end"` or a past time starts the consumer; else `"latest"`.

@@ -1,7 +1,7 @@
 // Finds start offsets: asks the leaders of partitions whose position is unknown or outside their
 // log.
 
-import { brokersNowMs, errorFromItem } from "@millrace/client-core";
+import { brokersNowMs, errorFromItem, mayStartPastTransactions } from "@millrace/client-core";
 import { isMillraceError } from "@millrace/protocol";
 import type { ClusterPort } from "../cluster-port.js";
 import type { ConsumerConfig } from "../consumer-config.js";
@@ -54,9 +54,9 @@ export class StartFinder {
       if (queries.length === 0) {
         return;
       }
-      // A time can lie behind an open transaction, and the records in between are too early.
-      for (const [isTime, own] of Map.groupBy(queries, startsAtTime)) {
-        const options = isTime ? forReadEnds(config) : config;
+      const byEnd = Map.groupBy(queries, ({ lookup }) => mayStartPastTransactions(lookup.start));
+      for (const [isPast, own] of byEnd) {
+        const options = isPast ? forReadEnds(config) : config;
         await queryOffsets(client, options, own, ({ state, lookup }, answer) => {
           // Sent elsewhere meanwhile, if they differ.
           if (state.lookup === lookup) {
@@ -180,9 +180,6 @@ export class StartFinder {
     }
   }
 }
-
-const startsAtTime = ({ lookup: { start } }: StartQuery): boolean =>
-  typeof start === "object" && "timestamp" in start;
 
 function queryOf(state: PartitionState): StartQuery | undefined {
   const { lookup, leaderId } = state;

@@ -2,11 +2,11 @@
 
 import { silentLogger } from "@millrace/runtime";
 import { type Consumer, Millrace } from "millrace";
-import { Client } from "millrace/internal";
 import { describe, expect, it } from "vitest";
 import { Shell } from "../../harnesses/sim/operator/shell.js";
 import { cutLink } from "../../harnesses/sim/site.js";
 import { withSites } from "../mirrors/sites.js";
+import { heldTransaction } from "./held-transaction.js";
 import { type Scene, simulated } from "./sdk-world.js";
 
 const shell = await Shell.open();
@@ -16,24 +16,7 @@ const earliest = { topics: topic, from: "earliest" } as const;
 const row = (key: string) => ({ topic, key, value: "1" });
 
 /** Writes a key in a transaction, and returns the function that commits it. */
-async function open(client: Millrace, key: string): Promise<() => Promise<unknown>> {
-  const [written, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
-  const cluster = Client.clusterOf(client);
-  const request = cluster.request.bind(cluster);
-  cluster.request = async (target, name, ...rest) => {
-    if (name === "endTxn") {
-      written.resolve();
-      await released.promise;
-    }
-    return request(target, name, ...rest);
-  };
-  const done = client.transaction((tx) => tx.send(row(key)), { timeoutMs: 120_000 });
-  await written.promise;
-  return () => {
-    released.resolve();
-    return done;
-  };
-}
+const open = (client: Millrace, key: string) => heldTransaction(client, [row(key)]);
 
 async function keysOf(consumer: Consumer, options = {}): Promise<string[]> {
   const keys = [];
@@ -117,6 +100,24 @@ it("a read from a time gets no earlier record that lies behind an open transacti
     await commit();
     expect([await beforeAny, await afterOne]).toEqual([[], ["d"]]);
     expect((await get(cursor)).records).toMatchObject([{ key: "d" }]);
+  }));
+
+it("the last records count from the end of a read, and a reader of new ones gets the transaction's", () =>
+  behindTransaction(async ({ client, world }, commit) => {
+    const desk = world.simulation.node("desk");
+    const url = `${world.prod.host.urls[0].replace("ws", "http")}/v1/topics/${topic}`;
+    const get = async (offset) =>
+      JSON.parse(String((await desk.request(`${url}?offset=${offset}`)).body));
+    await client.producer().send(row("d"));
+    const reads = [{ last: 1 }, { last: 3 }, { last: 0 }, "latest"].map((from) =>
+      keysOf(client.consumer({ topics: topic, from })),
+    );
+    const page = await get("last:2");
+    expect(page).toMatchObject({ records: [], upToDate: false });
+    await commit();
+    const held = ["b", "c", "d"];
+    expect(await Promise.all(reads)).toEqual([["d"], held, held, held]);
+    expect((await get(page.cursor)).records).toMatchObject([{ key: "c" }, { key: "d" }]);
   }));
 
 it("names a transaction that lasts, once, and ends the wait at the caller's signal", () =>

@@ -1,7 +1,7 @@
 // One HTTP reader's way through a topic. Each step runs through the request pipeline, so a reader
 // that stays for days obeys the current ACLs and quotas.
 
-import type { StartPosition } from "@millrace/client-core";
+import { mayStartPastTransactions, type StartPosition } from "@millrace/client-core";
 import type { TopicImage } from "@millrace/controller";
 import { isTopicReplaced } from "@millrace/controller";
 import { EARLIEST_TIMESTAMP, isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
@@ -269,10 +269,8 @@ export class TopicReader {
       return start;
     }
     const chosen = selection(topic, partitions);
-    // A time can lie behind an open transaction, and the records in between are too early.
-    const isTime = typeof start === "object" && "timestamp" in start;
     const positions = await startPositions(start, chosen, (timestamp) =>
-      this.#list(topic, chosen, timestamp, isTime),
+      this.#list(topic, chosen, timestamp, mayStartPastTransactions(start)),
     );
     return await new CursorHistory(this.#broker, topic).begin(partitions === undefined, positions);
   }
