@@ -7,7 +7,7 @@ import { alice, clientOf, enforceAcls, PASSWORD, startWithAlice, useScene } from
 useScene();
 
 it.each([
-  ["alterConfigs", "topics alter orders --set retention.ms=1"],
+  ["alterConfigs", "topics alter orders --set retention.ms=1 --yes"],
   ["delete", "topics delete orders --yes"],
 ] as const)("the right %s is enough for %s", async (operation, line) => {
   const server = await startWithAlice();
