@@ -2,12 +2,7 @@
 
 import { refusal, type Warn } from "@millrace/client-core";
 import { JOB, type ProducerRecord, SENT_AS, takeRecord } from "@millrace/client-producer";
-import {
-  REPLAY_FIRST_HEADER,
-  SEND_ID_HEADER,
-  sendIdText,
-  topicNameProblem,
-} from "@millrace/protocol";
+import { keptBy, madeFor, SEND_ID_HEADER, sendIdText, topicNameProblem } from "@millrace/protocol";
 import type { QueueOptions } from "millrace";
 import { base64Of, bytesOf } from "./database.js";
 
@@ -78,9 +73,10 @@ export function valuesOf(
   const expiresAt =
     schedule?.ttlMs === undefined ? expiresAtMs : (deliverAt as number) + schedule.ttlMs;
   const options: RowOptions = { partition, recordId, timestamp, deliverAt, expiresAt, queue };
-  const headers = (record.headers ?? [])
-    .filter((header) => header.key !== SEND_ID_HEADER && header.key !== REPLAY_FIRST_HEADER)
-    .map((header) => [header.key, base64Of(header.value)]);
+  const headers = keptBy(queue ? "job" : "send", record.headers ?? []).map((header) => [
+    header.key,
+    base64Of(header.value),
+  ]);
   return [
     id,
     topic,
@@ -106,7 +102,7 @@ export function outgoingOf({ id, key, position, topic, ...row }: Row, nowMs: num
     headers: [
       ...headers.map(([name, value]) => ({ key: name, value: bytesOf(value) })),
       { key: SEND_ID_HEADER, value: sendIdText(topic, id) },
-    ],
+    ].map((header) => madeFor(queue ? "job" : "send", header)),
     ...(expiresAt !== undefined && { ttlMs: Math.max(1, expiresAt - startMs) }),
     ...(queue && { [JOB]: true }),
   };

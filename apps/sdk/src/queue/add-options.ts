@@ -17,16 +17,11 @@ import type { ProducerRecord } from "@millrace/client-producer";
 import { argumentError, JOB, UNIQUE } from "@millrace/client-producer";
 import {
   DELAY_MS_MAX,
-  JOB_FOLLOWS_HEADER,
   JOB_TOKEN_HEADER,
   MAX_DELAY_HEADER,
+  madeFor,
   parseJobRecord,
-  RECORD_COPY_HEADER,
-  RECORD_ID_HEADER,
-  RECORD_MARK_HEADER,
-  REPLAY_FIRST_HEADER,
   recordIdProblem,
-  SEND_ID_HEADER,
 } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { TypedProducerRecord } from "../typed/typed-record.js";
@@ -176,31 +171,18 @@ export function jobRecordOf<Data>(
     : Object.assign(rest, { headers, recordId: id, value, [JOB]: true });
 }
 
-const idHeaders = new Set([
-  JOB_FOLLOWS_HEADER,
-  JOB_TOKEN_HEADER,
-  RECORD_COPY_HEADER,
-  RECORD_ID_HEADER,
-  RECORD_MARK_HEADER,
-  REPLAY_FIRST_HEADER,
-  SEND_ID_HEADER,
-]);
-
 function headersOf(options: AddOptions): AddOptions["headers"] {
-  const { headers, maxDelayMs } = options;
+  const { headers = [], maxDelayMs } = options;
   const needsToken = isDelayed(options) || options.unique === true;
   // The producer refuses what is no list.
-  if (headers === undefined ? !needsToken : !Array.isArray(headers)) {
-    return headers;
+  if (!needsToken || !Array.isArray(headers)) {
+    return options.headers;
   }
-  // A handler may pass its own job's headers on, and the new job must not get that job's id.
-  const own = [...(headers ?? [])].filter((header) => !idHeaders.has(header?.key));
-  if (needsToken) {
-    // The producer fills in the value.
-    own.push({ key: JOB_TOKEN_HEADER, value: null });
-  }
+  // The producer fills in the value.
+  const own = [...headers, madeFor("job", { key: JOB_TOKEN_HEADER, value: null })];
   if (maxDelayMs !== undefined) {
-    own.push({ key: MAX_DELAY_HEADER, value: String(millisecondsOf(maxDelayMs, "maxDelayMs")) });
+    const value = String(millisecondsOf(maxDelayMs, "maxDelayMs"));
+    own.push(madeFor("job", { key: MAX_DELAY_HEADER, value }));
   }
   return own;
 }

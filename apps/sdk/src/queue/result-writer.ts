@@ -15,6 +15,7 @@ import {
   jobIdAt,
   jobRunText,
   MillraceError,
+  madeFor,
   queueActions,
   RECORD_COPY_HEADER,
   RECORD_ID_HEADER,
@@ -241,7 +242,7 @@ export class ResultWriter<Result> implements ResultKeeper {
         { key: JOB_KEY_HEADER, value: record.key },
         ...ageHeadersOf(record),
         ...record.headers.filter(({ key }) => key === JOB_FOLLOWS_HEADER),
-      ],
+      ].map((header) => madeFor("send", header)),
     };
   }
 }

@@ -15,6 +15,7 @@ import {
   encodeMarks,
   Letter,
   MillraceError,
+  madeFor,
   TOO_MANY_MARKS,
 } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
@@ -84,10 +85,11 @@ export function originalOf(
     retried.add(record);
   }
   const group = isForFailed ? (failed ?? undefined) : named;
-  const headers = parsed.replayHeaders({ topic, group, jobId }).map(({ key, value }) => ({
-    key,
-    value: typeof value === "string" ? textBytes(value) : value,
-  }));
+  const headers = parsed
+    .replayHeaders({ topic, group, jobId })
+    .map(({ key, value }) =>
+      madeFor("send", { key, value: typeof value === "string" ? textBytes(value) : value }),
+    );
   return { topic, key: record.key, value: record.value, headers };
 }
 

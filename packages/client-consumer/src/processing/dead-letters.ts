@@ -7,6 +7,7 @@ import {
   firstRecordHeader,
   firstRecordIn,
   MillraceError,
+  madeFor,
   originalHeaders,
   type RecordHeader,
 } from "@millrace/protocol";
@@ -99,7 +100,9 @@ export function deadLetter(topic: string, record: ConsumerRecord, failure: Failu
     key: record.key,
     value: record.value,
     // A record that fails again after it was sent once more has one story, the last.
-    headers: [...originalHeaders(record.headers), ...ageHeadersOf(record), ...added],
+    headers: [...originalHeaders(record.headers), ...ageHeadersOf(record), ...added].map((header) =>
+      madeFor("send", header),
+    ),
     timestamp: nowMs,
   };
 }

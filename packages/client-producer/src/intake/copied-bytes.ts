@@ -1,6 +1,6 @@
 // A call that gives its caller nothing to wait for copies the bytes, because the caller may reuse them.
 
-import type { RecordInput } from "@millrace/protocol";
+import { isMade, type RecordInput } from "@millrace/protocol";
 import type { ProducerRecord } from "../producer-record.js";
 import { optionalFields } from "./record-fields.js";
 
@@ -18,7 +18,9 @@ export const copyOf = (content: Content): Content =>
 
 /** Returns the record with its own key, value and headers. */
 export function withCopiedBytes<Given extends Contents>(record: Given, copy = copyOf): Given {
-  const headers = record.headers?.map(({ key, value }) => ({ key, value: copy(value) }));
+  const headers = record.headers?.map((header) =>
+    isMade(header) ? header : { key: header.key, value: copy(header.value) },
+  );
   return { ...record, key: copy(record.key ?? null), value: copy(record.value), headers };
 }
 

@@ -14,17 +14,17 @@ import {
   type IdMark,
   JOB_FOLLOWS_HEADER,
   jobIdAt,
+  keptBy,
   type MillraceError,
   NO_TIMESTAMP,
   type RecordInput,
   reasonOf,
+  type Writer,
   withCopiedAppendId,
-  withoutSteering,
 } from "@millrace/protocol";
 import { argumentError } from "../batches/delivery-errors.js";
 import type { ProducerRecord } from "../producer-record.js";
 import { warnOfChangedReplay } from "./changed-replay.js";
-import { withoutInheritedIdentity } from "./inherited-identity.js";
 import { Misfit } from "./misfit.js";
 import { checkFields } from "./record-fields.js";
 import { chosenIdOf, markIn, withInheritedId, withRecordId } from "./record-id.js";
@@ -51,7 +51,7 @@ export interface TakenRecord extends RecordInput {
   readonly appendId?: string | undefined;
 }
 
-/** A record with this property is part of a copied history, so its append id and its id's rule stay its own. */
+/** A record with this property is part of a copied history, so its headers and its id's rule stay its own. */
 export const IMPORTED: unique symbol = Symbol("imported");
 
 /** Under this property, a record names its send. Only a repeat of that send is a duplicate of its id. */
@@ -93,17 +93,14 @@ export interface GuardedWrite extends Guarantees {
   readonly warn: Warn;
 }
 
-/** As `takeRecord`. With `expect` the record belongs to an append, and inherits no header that steers. */
+/** As `takeRecord`. With `expect` the record belongs to an append. */
 export function takeGuarded(
   input: ProducerRecord,
   write: GuardedWrite,
   index?: number,
 ): TakenRecord {
   try {
-    const record = take(input, write.nowMs, write.warn, write);
-    return write.expect === undefined || record.headers === undefined
-      ? record
-      : { ...record, headers: withoutSteering(record.headers), expiresAtMs: undefined };
+    return take(input, write.nowMs, write.warn, write);
   } catch (error) {
     throw refusal(error, index);
   }
@@ -133,11 +130,9 @@ function take(
   }
   checkTimestamp(timestamp);
   checkFields(input, warn, kept);
-  const given = headers === undefined ? undefined : takeHeaders(headers);
-  const taken =
-    given === undefined || IMPORTED in input
-      ? given
-      : withoutInheritedIdentity(withCopiedAppendId(given), topic);
+  const writer = writerOf(input, kept);
+  const given = headers === undefined ? undefined : takeHeaders(headers, writer);
+  const taken = given === undefined || writer === "import" ? given : withCopiedAppendId(given);
   const recordId = chosenIdOf(input);
   const all =
     recordId === undefined
@@ -145,16 +140,23 @@ function take(
       : withRecordId(taken ?? [], recordId, markOf(input, taken, recordId));
   const addedAtMs = JOB in input ? timestamp : undefined;
   const record = { topic, key, value, partition, headers: all, timestamp, recordId, addedAtMs };
-  // An append drops the marks of a replay.
-  if (kept?.expect === undefined) {
-    warnOfChangedReplay(record, warn);
-  }
+  warnOfChangedReplay(record, warn);
   const isTimed = (input.deliverAt ?? input.delayMs ?? input.ttlMs) !== undefined;
   const timed = isTimed ? withTimes(record, input, nowMs) : record;
   if (input.replace === undefined) {
     return timed;
   }
   return UNIQUE in input ? asReplacement(timed, "unique") : withReplace(timed, input.replace);
+}
+
+function writerOf(input: ProducerRecord, kept: Guarantees | undefined): Writer {
+  if (kept?.expect !== undefined) {
+    return "append";
+  }
+  if (IMPORTED in input) {
+    return "import";
+  }
+  return JOB in input ? "job" : "send";
 }
 
 const markOf = (
@@ -176,14 +178,9 @@ function checkTimestamp(timestamp: number): void {
 function withTimes(record: TakenRecord, input: ProducerRecord, nowMs: number): TakenRecord {
   const { expiresAtMs, schedule } = timesOf(input, nowMs);
   const expiry = expiresAtMs === undefined ? [] : [{ key: EXPIRY_HEADER, value: `${expiresAtMs}` }];
-  // The expiry of a record that was read, which is bytes, says nothing about a later delivery.
-  const headers = (record.headers ?? []).filter(
-    ({ key, value }) =>
-      schedule === undefined || key !== EXPIRY_HEADER || typeof value === "string",
-  );
   return {
     ...record,
-    headers: [...headers, ...expiry],
+    headers: [...(record.headers ?? []), ...expiry],
     schedule,
     expiresAtMs: schedule ? undefined : expiresAtMs,
   };
@@ -222,12 +219,17 @@ function isContent(value: unknown): value is Uint8Array | string | null {
   return typeof value === "string" || value === null || isBytes(value);
 }
 
-function takeHeaders(headers: NonNullable<ProducerRecord["headers"]>): RecordInput["headers"] {
+function takeHeaders(
+  headers: NonNullable<ProducerRecord["headers"]>,
+  writer: Writer,
+): RecordInput["headers"] {
   if (!Array.isArray(headers)) {
     throw mismatch("headers", "a list of { key, value }", headers);
   }
   // Unlike `map`, the spread turns holes into values, and it is faster than `Array.from`.
-  return [...headers].map(takeHeader);
+  const taken = [...headers].map(takeHeader);
+  const kept = keptBy(writer, headers);
+  return kept === headers ? taken : kept.map(takeHeader);
 }
 
 function takeHeader(header: Header, index: number): Header {

@@ -1,5 +1,6 @@
 // The headers that Millrace gives a meaning. Each begins with two underscores, and is stored with users'
-// records, so a name never changes. A new one also needs a column in tests/src/integration/tables/reads.
+// records, so a name never changes. A new one needs a row in inheritance.ts, and a column in
+// tests/src/integration/tables/reads.
 
 // Record ids
 
@@ -106,29 +107,6 @@ export const deadLetterHeaders = {
    */
   recordTimestamp: "__dlq.record.timestamp",
 } as const;
-
-// Copies
-
-/** The headers that belong to one send of a record. With them, a new record would be dropped, or reach only one group. */
-export const headersOfOneSend = (): readonly string[] => [
-  RECORD_ID_HEADER,
-  RECORD_COPY_HEADER,
-  RECORD_MARK_HEADER,
-  APPEND_ID_HEADER,
-  APPEND_MARK_HEADER,
-  RESENT_HEADER,
-  SEND_ID_HEADER,
-  JOB_TOKEN_HEADER,
-  JOB_FOLLOWS_HEADER,
-  EXPIRY_HEADER,
-  SCHEDULE_ID_HEADER,
-  SCHEDULE_TIME_HEADER,
-  REPLAY_TARGET_HEADER,
-  REPLAY_ORIGIN_HEADER,
-  REPLAY_FIRST_HEADER,
-  REPLAY_REQUEST_HEADER,
-  REPLAY_SEAL_HEADER,
-];
 
 // Schemas
 

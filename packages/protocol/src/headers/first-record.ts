@@ -12,17 +12,10 @@ const TEXT_BYTES_MAX = 64;
 const encoder = createTextEncoder();
 const decoder = createTextDecoder();
 
-const issued = new WeakSet<object>();
-
-export function firstRecordHeader(first: JobRecord): RecordHeader {
-  const value = encoder.encode(VERSION + jobIdAt(first));
-  issued.add(value);
-  return { key: REPLAY_FIRST_HEADER, value };
-}
-
-/** Tells whether this process has made the header, and has not just read it from a replay. */
-export const isIssuedFirstRecord = ({ value }: { readonly value: unknown }): boolean =>
-  issued.has(value as object);
+export const firstRecordHeader = (first: JobRecord): RecordHeader => ({
+  key: REPLAY_FIRST_HEADER,
+  value: encoder.encode(VERSION + jobIdAt(first)),
+});
 
 /** Returns undefined unless the header's value names a record of this topic. */
 export const parseFirstRecord = (

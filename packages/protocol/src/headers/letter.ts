@@ -5,38 +5,27 @@ import { decodeUtf8 } from "@millrace/runtime";
 import type { DecodedRecord, RecordHeader } from "../record-batch/record.js";
 import {
   deadLetterHeaders,
-  EXPIRY_HEADER,
   JOB_TOKEN_HEADER,
   RECORD_ID_HEADER,
   RECORD_MARK_HEADER,
   REPLAY_FIRST_HEADER,
   REPLAY_ORIGIN_HEADER,
-  REPLAY_REQUEST_HEADER,
   REPLAY_SEAL_HEADER,
   REPLAY_TARGET_HEADER,
 } from "./control-headers.js";
 import { firstRecordHeader, parseFirstRecord } from "./first-record.js";
 import { parseIdMark } from "./id-mark.js";
+import { keptBy } from "./inheritance.js";
 import { asJobToken, type JobRecord, jobIdAt, parseJobRecord } from "./job-id.js";
 import { headersOfCopy, withoutRecordId } from "./record-id.js";
 import { replayOriginText, replayTargetText, sealOf } from "./replay-target.js";
-
-const addedHeaders = new Set<string>([
-  ...Object.values(deadLetterHeaders),
-  REPLAY_FIRST_HEADER,
-  REPLAY_ORIGIN_HEADER,
-  REPLAY_REQUEST_HEADER,
-  REPLAY_SEAL_HEADER,
-  REPLAY_TARGET_HEADER,
-  EXPIRY_HEADER,
-]);
 
 /**
  * Returns the headers without those that dead-lettering, replaying and `ttlMs` add. A record id is
  * marked as copied, or a replay or a second letter would be dropped as a duplicate.
  */
 export const originalHeaders = (headers: readonly RecordHeader[]): readonly RecordHeader[] =>
-  headersOfCopy(headers.filter(({ key }) => !addedHeaders.has(key)));
+  headersOfCopy(keptBy("letter", headers));
 
 /** The readers of a replay, and the id that it keeps as a job. Without a group, all readers get it. */
 export interface ReplayAddress {

@@ -2,14 +2,13 @@
 
 import { createTextEncoder } from "@millrace/runtime";
 import { murmur2 } from "../bytes/murmur2.js";
-import { RECORD_COPY_HEADER, RECORD_ID_HEADER, RECORD_MARK_HEADER } from "./control-headers.js";
+import { RECORD_COPY_HEADER, RECORD_ID_HEADER } from "./control-headers.js";
+import { isRecordIdHeader } from "./inheritance.js";
 
 /** The longest record id, in bytes of UTF-8. */
 export const RECORD_ID_BYTES_MAX = 256;
 /** The most record ids in one batch. */
 export const BATCH_RECORD_IDS_MAX = 100_000;
-
-const idHeaders = new Set([RECORD_ID_HEADER, RECORD_COPY_HEADER, RECORD_MARK_HEADER]);
 
 interface Named {
   readonly key: string;
@@ -28,7 +27,7 @@ export function headersOfCopy<Header extends Named>(
 }
 
 export const withoutRecordId = <Header extends Named>(headers: readonly Header[]): Header[] =>
-  headers.filter(({ key }) => !idHeaders.has(key));
+  headers.filter(({ key }) => !isRecordIdHeader(key));
 
 /** Returns a checksum by which the broker notices that a duplicate has another key or value. */
 export const contentChecksum = (key: Uint8Array | null, value: Uint8Array | null): number =>

@@ -3,7 +3,7 @@
 import { isBytes, kindOf, textBytes } from "@millrace/client-core";
 import type { TakenRecord } from "@millrace/client-producer";
 import { idHeaderName, type SchemaStamp, withoutPrefix } from "@millrace/client-schemas";
-import { MillraceError, partitionForKey, reasonOf } from "@millrace/protocol";
+import { keptBy, MillraceError, partitionForKey, reasonOf } from "@millrace/protocol";
 import { type ConsumerRecord, json, nullable, text } from "millrace";
 import { SchemaNeeded } from "millrace/internal";
 import { writeExactJson } from "../state/codec.js";
@@ -127,7 +127,7 @@ export function writerOf(task: TaskContext, sink: Sink): Push {
   return (record, id) => {
     const key = keyOf === undefined ? id && unpack(id) : keySerde.serialize(keyOf(record));
     const value = serde.serialize(record.value);
-    let { headers } = record;
+    let headers = keptBy("stream", record.headers);
     // The input's schema ids describe only a key or bytes that pass unchanged.
     headers = keyOf === undefined ? headers : without(headers, KEY_ID_HEADER);
     headers = isBytes(record.value) ? headers : without(headers, VALUE_ID_HEADER);

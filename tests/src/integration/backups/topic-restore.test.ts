@@ -5,6 +5,7 @@ import { replaySealHeader, replayTargetHeader } from "@millrace/protocol";
 import { defineQueue, Millrace } from "millrace";
 import { describe, expect, it } from "vitest";
 import { Site } from "../../harnesses/sim/site.js";
+import { unfiltered } from "../../support/unfiltered-headers.js";
 import { INDEXED, texts } from "../keys/keyed-topics.js";
 import {
   evicted,
@@ -189,7 +190,7 @@ describe("a restored topic", () => {
         ];
         await client
           .producer({ compression })
-          .send([event, { ...event, headers }, { ...event, value: "closed" }]);
+          .send([event, { ...event, headers: unfiltered(headers) }, { ...event, value: "closed" }]);
         const { version } = await client.key(TOPIC, "a").read();
         await admin.backups.create();
 

@@ -14,6 +14,7 @@ import { Client } from "millrace/internal";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { millrace } from "../../support/cli/millrace.js";
+import { unfiltered } from "../../support/unfiltered-headers.js";
 import { call } from "../http/api.js";
 import { texts, useKeyedTopics } from "./keyed-topics.js";
 
@@ -122,7 +123,7 @@ it("the version that 0.7.0 gave a replay is valid until the key's next event", a
   const { log, topic, version } = await history(["1"]);
   const [key, value] = [Buffer.from("a"), Buffer.from("1")];
   const headers = [replayTargetHeader(topic, "mailer"), replaySealHeader(key, value)];
-  await keyed.client.producer().send({ topic, key, value, headers });
+  await keyed.client.producer().send({ topic, key, value, headers: unfiltered(headers) });
   const cluster = Client.clusterOf(keyed.client);
   const { topicId } = await cluster.metadata.topic(topic);
   const reads = [

@@ -4,6 +4,7 @@ import { deadLetterHeaders } from "@millrace/protocol";
 import { defineQueue, json, Millrace, MillraceError } from "millrace";
 import { Client } from "millrace/internal";
 import { expect, it } from "vitest";
+import { unfiltered } from "../../support/unfiltered-headers.js";
 import { simulated } from "../sdk/sdk-world.js";
 import { killLeader, TOPIC } from "./controlled-queue.js";
 
@@ -87,7 +88,7 @@ it.each([{}, { id: "own" }])(
       const { client, sleep } = scene;
       const { jobId, queue, runs } = await failedJob(scene, options);
       const { headers, value } = (await client.deadLetters(DEAD)).open[0].record;
-      await client.producer().send({ topic: DEAD, headers, value });
+      await client.producer().send({ topic: DEAD, headers: unfiltered(headers), value });
       await client.admin().deleteRecords(TOPIC, [{ partition: 0, beforeOffset: 1 }]);
       expect([await queue.retry(jobId), await queue.result(jobId)]).toEqual([true, "sent"]);
       expect((await queue.counts()).failed).toBe(0);
@@ -162,8 +163,12 @@ it("counts a failed job once, whatever else its dead-letter topic holds", () =>
         it.key === deadLetterHeaders.group ? { ...it, value: "other" } : it,
       );
       for (const partition of [0, 1, 2]) {
-        await client.transaction((it) => it.send({ topic: DEAD, partition, headers, value }));
-        await client.producer().send({ topic: DEAD, partition, headers: foreign, value });
+        await client.transaction((it) =>
+          it.send({ topic: DEAD, partition, headers: unfiltered(headers), value }),
+        );
+        await client
+          .producer()
+          .send({ topic: DEAD, partition, headers: unfiltered(foreign), value });
         await sleep(1_000);
         const { failed, unreadFailed } = await queue.counts();
         expect([failed, unreadFailed]).toEqual([1, undefined]);

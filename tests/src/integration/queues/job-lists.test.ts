@@ -4,6 +4,7 @@ import { withBudgets } from "@millrace/runtime";
 import { defineQueue, json } from "millrace";
 import { expect, it } from "vitest";
 import { z } from "zod";
+import { unfiltered } from "../../support/unfiltered-headers.js";
 import { simulated } from "../sdk/sdk-world.js";
 
 const states = ["done", "failed", "retrying", "running", "delayed", "waiting"];
@@ -109,7 +110,7 @@ it.each([undefined, json()])(
         await using reader = client.consumer({ topics: [topic], from: "earliest" });
         for await (const { headers, key, value } of reader.records({ until: "end" })) {
           await client.producer().send([
-            { topic, headers, key, value },
+            { topic, headers: unfiltered(headers), key, value },
             { topic, value: "foreign" },
           ]);
         }

@@ -2,6 +2,7 @@
 
 import { defineQueue, json, originalOf } from "millrace";
 import { describe, expect, it } from "vitest";
+import { unfiltered } from "../../support/unfiltered-headers.js";
 import { simulated } from "../sdk/sdk-world.js";
 import { killLeader, TOPIC } from "./controlled-queue.js";
 
@@ -23,9 +24,13 @@ describe("a record with another job's headers", () => {
       const { jobId } = await queue.add(500, options);
       await queue.result(jobId);
       const [{ headers, partition }] = seen;
-      await client
-        .producer()
-        .send({ topic: TOPIC, value: "10", headers, partition: 1 - partition, ...forged });
+      await client.producer().send({
+        topic: TOPIC,
+        value: "10",
+        headers: unfiltered(headers),
+        partition: 1 - partition,
+        ...forged,
+      });
       await sleep(2_000);
       expect(seen[1].jobId).not.toBe(jobId);
       expect([await queue.result(jobId), await queue.result(seen[1].jobId)]).toEqual([500, 10]);

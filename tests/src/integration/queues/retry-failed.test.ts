@@ -7,6 +7,7 @@ import { withBudgets } from "@millrace/runtime";
 import { defineQueue, MillraceError, originalOf } from "millrace";
 import { Client } from "millrace/internal";
 import { expect, it, vi } from "vitest";
+import { unfiltered } from "../../support/unfiltered-headers.js";
 import { simulated } from "../sdk/sdk-world.js";
 
 const charges = defineQueue("charges", { retry: { attempts: 1 } });
@@ -305,7 +306,7 @@ it("repeats a request without losing a record that has forwarded a replay's head
     const first = firstRecordHeader({ topic: "pages", partition: 0, offset: 0, timestamp: 1 });
     await client
       .producer()
-      .send(["a", "b"].map((value) => ({ topic: "pages", value, headers: [first] })));
+      .send(["a", "b"].map((value) => ({ topic: "pages", value, headers: unfiltered([first]) })));
     const seen = [];
     const crawl = (record) => seen.push(record.text()) > 2 || Promise.reject(new Error("down"));
     void client
@@ -328,7 +329,7 @@ it("retries a job under its own id, although it has the headers of a delayed job
     await add(1, { delayMs: 1 });
     const [headers] = await doneWith("headers");
     state.fails = () => true;
-    const record = { topic: "charges", value: "2", headers };
+    const record = { topic: "charges", value: "2", headers: unfiltered(headers) };
     const id = jobIdAt(await scene.client.producer().send(record));
     await scene.sleep(5_000);
     mend();

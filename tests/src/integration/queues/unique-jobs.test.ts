@@ -2,6 +2,7 @@
 
 import { defineQueue, isDefinite, json } from "millrace";
 import { describe, expect, it } from "vitest";
+import { unfiltered } from "../../support/unfiltered-headers.js";
 import { simulated } from "../sdk/sdk-world.js";
 
 const pages = defineQueue("pages", { result: json(), retry: { attempts: 2, backoffMs: "1m" } });
@@ -158,7 +159,9 @@ it("a record that has only copied an id does not hold it", () =>
     const queue = client.queue(pages);
     void queue.work(async ({ headers }) => {
       await queue.pause();
-      return (await client.producer().send({ topic: "pages", value: "0", headers })).offset;
+      return (
+        await client.producer().send({ topic: "pages", value: "0", headers: unfiltered(headers) })
+      ).offset;
     });
     await queue.add(1, unique);
     expect(await queue.result("page")).toBe(1);

@@ -3,7 +3,7 @@
 import { findJob } from "@millrace/client-admin";
 import { refusal } from "@millrace/client-core";
 import type { Transaction } from "@millrace/client-producer";
-import { JOB_PARENT_HEADER } from "@millrace/protocol";
+import { JOB_PARENT_HEADER, madeFor } from "@millrace/protocol";
 import type { AddOptions } from "../add-options.js";
 import type { QueueParts } from "../queue-parts.js";
 import { type Definition, KEEP_MS_DEFAULT } from "../queue-setup.js";
@@ -30,7 +30,7 @@ export function childJobsOf(
   if (results === undefined) {
     throw refusal(`queue ${name} stores no results; give its defineQueue the option result`);
   }
-  const headers = [{ key: JOB_PARENT_HEADER, value: parent }];
+  const headers = [madeFor("job", { key: JOB_PARENT_HEADER, value: parent })];
   return {
     name,
     hasSteps: steps === true,

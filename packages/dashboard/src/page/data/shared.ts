@@ -31,7 +31,7 @@ export {
   DEAD_LETTER_MARKS_PREFIX,
   deadLetterTopicOf,
   delayedJobId,
-  headersOfOneSend,
+  keptBy,
   parseDelayedId,
   pasteable,
 } from "@millrace/protocol";

@@ -1,8 +1,7 @@
 // Converts between a record's headers and the lines of the send form.
 
-import { idHeaderName } from "@millrace/client-schemas";
 import type { ConsumerRecord } from "millrace";
-import { headersOfOneSend } from "../data/shared.js";
+import { keptBy } from "../data/shared.js";
 import { hex } from "./cbor-text.js";
 import { textOf } from "./decoding.js";
 
@@ -13,11 +12,7 @@ interface TypedHeader {
   readonly value: string;
 }
 
-/** A copy is a new record, and its schema ids follow from its key and value. */
-const hidden = new Set([...headersOfOneSend(), idHeaderName("key"), idHeaderName("value")]);
-
-const shownHeaders = (record: Original): Header[] =>
-  (record?.headers ?? []).filter(({ key }) => !hidden.has(key));
+const shownHeaders = (record: Original): Header[] => [...keptBy("form", record?.headers ?? [])];
 
 const lineOf = ({ key, value }: Header): string =>
   `${key}: ${value === null ? "" : (textOf(value) ?? hex(value))}`.replace(/\r\n?|\n/g, "\\n");

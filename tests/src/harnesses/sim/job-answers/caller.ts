@@ -1,6 +1,6 @@
 // A client that makes random calls of the queue, and writes them into the history.
 
-import { isMillraceError, jobIdAt } from "@millrace/protocol";
+import { isMillraceError, JOB_TOKEN_HEADER, jobIdAt, madeFor } from "@millrace/protocol";
 import { type AddOptions, isDefinite, type Millrace, type Queue } from "millrace";
 import type { Site } from "../site.js";
 import type { Application, CLERK, JobData } from "./application.js";
@@ -130,7 +130,11 @@ export class Caller {
 
   /** Sends a new job with the headers of another, as a program that knows no queues would. */
   #forward(): Promise<void> {
-    const { generatedIds, lastHeaders: headers } = this.#app;
+    const { generatedIds, lastHeaders } = this.#app;
+    // The SDK would drop the other job's token, which Kafka's clients pass on.
+    const headers = lastHeaders.map((header) =>
+      header.key === JOB_TOKEN_HEADER ? madeFor("send", header) : header,
+    );
     const data = this.#app.drawJob();
     const record = { topic: this.queue.name, value: JSON.stringify(data), headers };
     return this.#record(addOf(data, {}), async () => {

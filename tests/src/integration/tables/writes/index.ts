@@ -49,7 +49,8 @@ const options: Column[] = [
   OWN_FIELDS,
 ];
 
-const isSend = because("A send keeps the expiry that it inherits.", "inherits no expiry");
+const keepsExpiry = (reason: string): Cells => because(reason, "inherits no expiry");
+const ofLetters = keepsExpiry("It takes no list; forwarded-headers.test.ts has what it inherits.");
 const hasKey = because("Each of its records has a key.", ...placing);
 const noCodec = because(
   "It has no option for compression, and passes on no stored record.",
@@ -82,20 +83,19 @@ const imported: Way = { open: ways.import, isReal: true };
 export const table: Table = {
   columns,
   rows: {
-    send: row(["Producer.send"], { open: ways.send }, isSend),
-    "send of a list": row([], { open: ways.list }, isSend),
-    "send in turns": row([], { open: ways.roundRobin }, isSend),
-    "typed send": row(["Topic.send", "TypedProducer.send"], { open: ways.typed }, isSend),
-    "registered send": row([], { open: ways.registered }, isSend),
+    send: row(["Producer.send"], { open: ways.send }),
+    "send of a list": row([], { open: ways.list }),
+    "send in turns": row([], { open: ways.roundRobin }),
+    "typed send": row(["Topic.send", "TypedProducer.send"], { open: ways.typed }),
+    "registered send": row([], { open: ways.registered }),
     "delayed send": row(
       [],
       { open: ways.delayed, ...untimed },
-      isSend,
       because("The broker delivers a delayed record uncompressed.", "compresses"),
     ),
-    transaction: row(["Millrace.transaction"], { open: ways.transaction }, isSend),
-    "traced transaction": row([], { open: ways.traced }, isSend),
-    "transactional run": row([], { open: ways.run }, isSend, oneCommit),
+    transaction: row(["Millrace.transaction"], { open: ways.transaction }),
+    "traced transaction": row([], { open: ways.traced }),
+    "transactional run": row([], { open: ways.run }, oneCommit),
     append: row(["KeyLog.append"], { open: ways.append }, hasKey, noCodec),
     "append in a transaction": row([], { open: ways.transactionAppend }, hasKey),
     "append in a run": row([], { open: ways.runAppend }, hasKey, oneCommit),
@@ -118,7 +118,6 @@ export const table: Table = {
     job: row(
       ["Queue.add"],
       { open: ways.job, ...untimed },
-      isSend,
       noCodec,
       because("Both id and transaction are its own options.", OWN_FIELDS),
     ),
@@ -134,7 +133,6 @@ export const table: Table = {
     schedule: row(
       ["Queue.schedule", "Schedules.upsert"],
       { open: ways.schedule, ...untimed },
-      isSend,
       noCodec,
       because(
         "The broker places and delivers its runs, as it does delayed records.",
@@ -142,11 +140,11 @@ export const table: Table = {
         ROOM,
       ),
     ),
-    "stream's output": row([], { open: ways.stream }, isSend, oneCommit),
+    "stream's output": row([], { open: ways.stream }, oneCommit),
     "dead letter": row(
       [],
       undefined,
-      isSend,
+      ofLetters,
       noOptions,
       letterCells,
       because(
@@ -160,15 +158,15 @@ export const table: Table = {
     "retry of a job": row(
       ["Queue.retry", "Queue.retryFailed"],
       undefined,
-      isSend,
+      ofLetters,
       noOptions,
       retryCells,
       because("Its bytes are those of a fetched record.", "keeps the bytes of its call"),
       because("The retries of a queue take turns under one lock.", ROOM),
       because("It returns to the partition of the failed job.", ...placing),
     ),
-    NestJS: row([], { open: ways.nest, ...untimed }, isSend, noCodec, noOptions),
-    "HTTP send": row(["POST /v1/topics/{topic}"], { open: ways.http }, isSend, noCodec, noOptions),
+    NestJS: row([], { open: ways.nest, ...untimed }, noCodec, noOptions),
+    "HTTP send": row(["POST /v1/topics/{topic}"], { open: ways.http }, noCodec, noOptions),
     "HTTP append": row(
       ["POST /v1/topics/{topic}/keys/{key}"],
       { open: ways.httpAppend },
@@ -179,16 +177,23 @@ export const table: Table = {
     "millrace produce": row(
       [],
       { open: ways.cli, isReal: true, ...untimed },
-      isSend,
+      keepsExpiry("It stores the headers that its user types."),
       noObjects,
       oneProducer,
     ),
-    "millrace produce --input-format records": row([], imported, isSend, noOptions, oneProducer, {
-      // A copied history keeps its append ids, so the later append is a duplicate.
-      "claims no forwarded append id": {
-        ...checkOf(imported, "claims no forwarded append id"),
-        expected: ["a"],
+    "millrace produce --input-format records": row(
+      [],
+      imported,
+      keepsExpiry("An import stores the same record again."),
+      noOptions,
+      oneProducer,
+      {
+        // A copied history keeps its append ids, so the later append is a duplicate.
+        "claims no forwarded append id": {
+          ...checkOf(imported, "claims no forwarded append id"),
+          expected: ["a"],
+        },
       },
-    }),
+    ),
   },
 };

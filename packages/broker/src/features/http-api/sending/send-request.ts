@@ -2,7 +2,7 @@
 
 import { type DecodedRecord, InputError, quoteInput, textBytes } from "@millrace/client-core";
 import type { RecordHeader } from "@millrace/protocol";
-import { recordIdProblem } from "@millrace/protocol";
+import { keptBy, recordIdProblem } from "@millrace/protocol";
 import { createTextDecoder } from "@millrace/runtime";
 import { isGzip } from "../../../http/request-bodies.js";
 import type { RouteRequest } from "../../../http/route.js";
@@ -77,8 +77,12 @@ export function decodeContent(
   const keyText = http.headers["idempotency-key"]?.replace(/^"([^"]*)"$/, "$1");
   const idempotencyKey = keyText ? headerText(keyText) : undefined;
   const named = recordIdIn(query, hasLines);
-  const records: SendRequest["records"] = (asJson) =>
-    hasLines ? linesOf(body, asJson, single) : [{ ...single, ...named }];
+  function* records(asJson: JsonParts): Generator<SentRecord> {
+    for (const record of hasLines ? linesOf(body, asJson, single) : [{ ...single, ...named }]) {
+      const headers = keptBy("send", record.headers);
+      yield headers === record.headers ? record : { ...record, headers };
+    }
+  }
   return { topic, encoding, message, idempotencyKey, content: single, hasLines, records };
 }
 

@@ -6,6 +6,7 @@ import {
   decodeRecords,
   expectationProblem,
   isMillraceError,
+  keptBy,
   keyLimits,
   MillraceError,
   pasteable,
@@ -16,7 +17,6 @@ import {
   type TopicId,
   utf8Of,
   validateProducedBatch,
-  withoutSteering,
 } from "@millrace/protocol";
 import type { Log, LogConfig } from "@millrace/storage";
 import type { HandlerResponse } from "../../../handlers/base/handler.js";
@@ -131,7 +131,7 @@ function storedForm(
     throw new MillraceError("INVALID_REQUEST", "an append needs an id");
   }
   return given.map(({ headers: all, timestamp, value }, index) => {
-    const headers = withoutSteering(all);
+    const headers = [...keptBy("append", all)];
     if (index === given.length - 1) {
       headers.push({ key: APPEND_ID_HEADER, value: appendId });
     }

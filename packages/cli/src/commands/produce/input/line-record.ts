@@ -1,7 +1,7 @@
 // From a line to a record: headers, key and value, each divided by the user's separator. Bytes stay
 // bytes.
 
-import type { RecordHeader } from "@millrace/protocol";
+import { madeFor, type RecordHeader } from "@millrace/protocol";
 import { CliError } from "../../../cli-error.js";
 import { exitCodes } from "../../../exit-codes.js";
 import { type ParsedHeader, tryParseHeaders } from "../../../parse.js";
@@ -20,10 +20,9 @@ export interface LineRecordOptions {
 }
 
 export function encodeHeaders(headers: readonly ParsedHeader[]): readonly RecordHeader[] {
-  return headers.map(({ key, value }) => ({
-    key,
-    value: value === null ? null : Buffer.from(value),
-  }));
+  return headers.map(({ key, value }) =>
+    madeFor("send", { key, value: value === null ? null : Buffer.from(value) }),
+  );
 }
 
 /** The parts before and after the separator; without one in it, all of it is `rest`. */
