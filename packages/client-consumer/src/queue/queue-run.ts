@@ -12,6 +12,7 @@ import {
   warnerOf,
 } from "@millrace/client-core";
 import { MillraceError, queueActions, SUSPECT_INTERRUPTIONS } from "@millrace/protocol";
+import type { Logger } from "@millrace/runtime";
 import { AttemptStopped, HandlerCalls } from "../attempts/handler-calls.js";
 import { Pacer } from "../attempts/pacer.js";
 import { handlerOption, type RecordContext } from "../attempts/record-handler.js";
@@ -164,6 +165,10 @@ export class QueueRun implements JobSink {
       backoff: this.#policy.backoff,
       signal: this.#stop.signal,
     });
+  }
+
+  get logger(): Logger {
+    return this.#context.link.client.runtime.logger;
   }
 
   get free(): number {
@@ -365,7 +370,7 @@ export class QueueRun implements JobSink {
   async #failed(job: Job, error: unknown): Promise<void> {
     const { deadLetter, retry } = this.#config;
     const { chargedAttempts, held, record } = job;
-    if (error instanceof AttemptStopped) {
+    if (error instanceof AttemptStopped || job.isExcused(error)) {
       job.giveBack();
       return;
     }
