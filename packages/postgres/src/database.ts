@@ -1,5 +1,4 @@
-// Transactions and parameters on `pg`. No statement has a name and no lock outlasts its transaction, so
-// all of it works behind a pooler in transaction mode.
+// The arguments, values and errors that the outbox and `once` share.
 
 import {
   duration,
@@ -10,7 +9,7 @@ import {
   withDefault,
 } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
-import type { PgClient, PgPool, PgResult } from "./pg-types.js";
+import type { PgPool } from "./pg-types.js";
 
 /** An open transaction: a client of `pg`, or a function that runs a statement with `$1` to `$6` in it. */
 export type OutboxTransaction =
@@ -20,6 +19,7 @@ export type OutboxTransaction =
 /** Old rows are deleted in batches of this size, once a minute unless more are left. */
 export const SWEPT_ROWS_MAX = 1_000;
 export const SWEEP_INTERVAL_MS = 60_000;
+export const WARNING_INTERVAL_MS = 60_000;
 
 const UNDEFINED_TABLE = "42P01";
 
@@ -58,62 +58,17 @@ export const base64Of = (content: string | Uint8Array | null): string | null =>
 export const bytesOf = (base64: string | null): Uint8Array | null =>
   base64 === null ? null : Buffer.from(base64, "base64");
 
+/** Returns a text as a literal, which has the same meaning under any `standard_conforming_strings`. */
+export const quoted = (text: string): string => `E'${text.replace(/['\\]/g, "$&$&")}'`;
+
 /** Replaces PostgreSQL's error for a missing table of this package. */
-export function throwExplained(error: unknown): never {
+export function throwExplained(error: unknown, advice = ""): never {
   const { code, message } = Object(error);
   throw code === UNDEFINED_TABLE && String(message).includes("millrace_")
     ? new MillraceError(
         "INVALID_CONFIG",
-        `${message}; run schemaSql of millrace/postgres in a migration`,
+        `${message}; run schemaSql of millrace/postgres in a migration, with the pool's search_path${advice}`,
         { cause: error },
       )
     : error;
-}
-
-/** Runs statements without parameters in one round trip. */
-export const resultsOf = async (tx: PgClient, statements: readonly string[]): Promise<PgResult[]> =>
-  [await tx.query(statements.join(";\n")).catch(throwExplained)].flat();
-
-/**
- * Calls `work` with a connection. A transaction that `work` has not committed is rolled back.
- * `end` closes the connection and frees its place in the pool, also if `work` never returns.
- */
-export async function withConnection<T, Tx extends PgClient>(
-  pool: PgPool<Tx>,
-  work: (
-    tx: Tx,
-    commit: (...before: string[]) => Promise<void>,
-    end: () => Promise<void>,
-  ) => Promise<T>,
-): Promise<T> {
-  const tx = await pool.connect();
-  let isCommitted = false;
-  // Without a listener, a broken connection would end the process. Its next statement fails too.
-  const ignore = (): void => undefined;
-  tx.on("error", ignore);
-  let isReleased = false;
-  const release = (isBroken: boolean): void => {
-    if (!isReleased) {
-      isReleased = true;
-      tx.release(isBroken);
-    }
-  };
-  const commit = async (...before: string[]): Promise<void> => {
-    await resultsOf(tx, [...before, "commit"]);
-    isCommitted = true;
-  };
-  try {
-    return await work(tx, commit, () => tx.end().finally(() => release(true)));
-  } finally {
-    const isClean =
-      isCommitted ||
-      (await tx.query("rollback").then(
-        () => true,
-        () => false,
-      ));
-    release(!isClean);
-    if (isClean) {
-      tx.off("error", ignore);
-    }
-  }
 }

@@ -5,7 +5,8 @@
 // knows no other from repeating the write. Both have the same `done_at`. A job's row without such a twin was stored
 // for the whole job, by any of its calls, so it counts for all of them.
 
-import { bytesOf, resultsOf } from "./database.js";
+import { type Connection, DURABLY } from "./connection.js";
+import { bytesOf, quoted } from "./database.js";
 import { HASH_BYTES, stepIdentityOf } from "./identity.js";
 import type { PgClient } from "./pg-types.js";
 
@@ -21,59 +22,108 @@ export interface RowNames {
 /** The call is the first of its identity. */
 export interface Claimed {
   readonly transactionId: string;
-  /** Returns the statement that gives the new rows a result, which is in base64. */
-  store(result: string): string;
+  /** Commits durably, and gives the new rows a result, which is in base64. */
+  commit(result: string | null): Promise<unknown>;
 }
 
 /** An earlier call has done the work. */
 export interface Found {
   /** The row is that of the whole job, although this call would have its own. */
   readonly isOfWholeJob: boolean;
+  /** Resolves when the row is durable. */
   result(): Promise<Uint8Array | null>;
 }
 
 const literal = (hex: string): string => `decode('${hex}', 'hex')`;
 
+export const ENDED =
+  "the handler has ended the transaction of once; return to commit it, or throw to roll it back";
+/**
+ * A commit evaluates this cursor, whose cast fails. A handler's own commit therefore stores nothing. Otherwise it
+ * would store the identity with half of the writes, and the retry would skip the rest.
+ */
+const GUARD = `declare millrace_once cursor with hold for select concat('${ENDED}')::int`;
+
+/** Each job of a frozen worker takes this long from a healthy one, whenever it comes. */
+const LOCK_MS = 250;
+/** Saving and restoring `lock_timeout` in each transaction would cost the server a third more. */
+const lockTimeouts = new WeakMap<PgClient, { readonly value: string; readonly untilMs: number }>();
+const LOCK_TIMEOUT_KNOWN_MS = 10_000;
+
+/** Resolves to the connection's own setting, which the handler gets. */
+async function lockTimeoutOf(connection: Connection): Promise<string> {
+  let known = lockTimeouts.get(connection.tx);
+  if (known === undefined || known.untilMs < performance.now()) {
+    const { rows } = await connection.transact("show lock_timeout");
+    known = { value: rows[0].lock_timeout, untilMs: performance.now() + LOCK_TIMEOUT_KNOWN_MS };
+    lockTimeouts.set(connection.tx, known);
+  }
+  return known.value;
+}
+
 /**
  * Begins a transaction, and claims the rows in the same round trip. A delivery that runs at the same time
- * waits here for the other's end.
- * @param last a further statement for that round trip
+ * waits here for the other's end, or fails after `LOCK_MS`.
  */
 export async function claimRows(
-  tx: PgClient,
+  connection: Connection,
+  table: string,
   { identity, keepMs, name, step }: RowNames,
-  last: string,
 ): Promise<Claimed | Found> {
   const ofJob = literal(identity);
   const hashes = step === undefined ? [ofJob] : [ofJob, literal(stepIdentityOf(identity, step))];
   const inserts = hashes.map(
     (hash) =>
-      `insert into millrace_once (name, hash) values ('${name}', ${hash}) on conflict do nothing returning xmin::text`,
+      `insert into ${table} (name, hash) values ('${name}', ${hash}) on conflict do nothing returning xmin::text`,
   );
   // An expired row does not count, because a sweep may have deleted its twin.
-  const withoutTwin = `select from millrace_once job where name = '${name}' and hash = ${ofJob}
-    and done_at >= now() - interval '1ms' * ${keepMs} and not exists (select from millrace_once
+  const withoutTwin = `select from ${table} job where name = '${name}' and hash = ${ofJob}
+    and done_at >= now() - interval '1ms' * ${keepMs} and not exists (select from ${table}
       where name = '${name}' and done_at = job.done_at and hash <> job.hash and substring(hash for ${HASH_BYTES}) = job.hash)`;
-  const [, ...results] = await resultsOf(tx, [
+  const lockTimeout = await lockTimeoutOf(connection);
+  const [, , shown, ...results] = await connection.run(
     "begin",
+    `set local lock_timeout = ${LOCK_MS}`,
+    "show role",
     ...inserts,
     ...(step === undefined ? [] : [withoutTwin]),
-    last,
-  ]);
+    `set local lock_timeout = ${quoted(lockTimeout)}`,
+    GUARD,
+  );
   const transactionId = results[hashes.length - 1]?.rows[0]?.xmin;
   const isOfWholeJob =
     transactionId !== undefined && step !== undefined && results[hashes.length]?.rowCount === 1;
   if (transactionId !== undefined && !isOfWholeJob) {
     const claimed = hashes.filter((_, index) => results[index]?.rowCount === 1);
+    const role: string = shown?.rows[0].role;
+    const store = (result: string): string =>
+      `update ${table} set result = decode('${result}', 'base64') where name = '${name}' and hash in (${claimed.join()})`;
     return {
       transactionId,
-      store: (result) =>
-        `update millrace_once set result = decode('${result}', 'base64') where name = '${name}' and hash in (${claimed.join()})`,
+      commit: (result) =>
+        connection.commit(
+          "close millrace_once",
+          // The handler's deferred triggers run under its own settings.
+          "set constraints all immediate",
+          // The end of this setting may also reset a role, so a pool with its own role goes without it.
+          ...(result !== null && role === "none"
+            ? ["set local session authorization default"]
+            : []),
+          // The handler may have left out `local`, and the connection's next call needs its role too.
+          `set role ${quoted(role)}`,
+          ...(result === null ? [] : [store(result)]),
+          `select ${DURABLY}`,
+        ),
     };
   }
-  const read = `select encode(result, 'base64') from millrace_once where name = '${name}' and hash = ${isOfWholeJob ? ofJob : hashes.at(-1)}`;
+  // A visible row need not be durable. Its lock is a write, so the commit flushes the log beyond the row.
+  const read = `select encode(result, 'base64') from ${table} where name = '${name}' and hash = ${isOfWholeJob ? ofJob : hashes.at(-1)} for update`;
   return {
     isOfWholeJob,
-    result: async () => bytesOf((await tx.query(read)).rows[0]?.encode ?? null),
+    async result() {
+      const before = ["rollback", ...connection.begin, `set local lock_timeout = ${LOCK_MS}`];
+      const found = await connection.commit(...before, read, `select ${DURABLY}`);
+      return bytesOf(found[before.length]?.rows[0]?.encode ?? null);
+    },
   };
 }

@@ -1,4 +1,4 @@
-import { optional, readArgument, readOptions, refusal, rule } from "@millrace/client-core";
+import { onAbort, optional, readArgument, readOptions, refusal, rule } from "@millrace/client-core";
 import { reasonOf } from "@millrace/protocol";
 import type { ConsumerRecord, Duration, RecordContext } from "millrace";
 import {
@@ -8,8 +8,8 @@ import {
   noSteps,
   QueueRecord,
   resultSerdeOf,
-  type Section,
 } from "millrace/internal";
+import { Connection, isLockTimeout, isOutage, sweep } from "./connection.js";
 import {
   aPool,
   base64Of,
@@ -18,11 +18,12 @@ import {
   refuseUnknown,
   SWEEP_INTERVAL_MS,
   SWEPT_ROWS_MAX,
-  withConnection,
 } from "./database.js";
 import { chosenIdentityOf, identityOf } from "./identity.js";
-import { claimRows } from "./once-rows.js";
+import { type Call, Outage, Outages } from "./once-outages.js";
+import { type Claimed, claimRows, ENDED, type RowNames } from "./once-rows.js";
 import type { PgClient, PgPool } from "./pg-types.js";
+import { withTable } from "./tables.js";
 
 /** A record, a typed record or a job. */
 export type Handled = Pick<ConsumerRecord, "headers" | "offset" | "partition" | "topic">;
@@ -46,20 +47,12 @@ const aName = rule<string>(
 );
 const onceOptions = { id: optional(aFunction), keepMs: keepTime(30 * 86_400_000) };
 
-const SWEEP = `delete from millrace_once where name = $1 and hash = any(array(
-  select hash from millrace_once where name = $1 and done_at < now() - interval '1ms' * $2::float8
-  limit ${SWEPT_ROWS_MAX} for update skip locked))`;
+const sweepOf = (table: string, name: string, keepMs: number): string =>
+  `delete from ${table} where name = '${name}' and hash = any(array(
+    select hash from ${table} where name = '${name}' and done_at < now() - interval '1ms' * ${keepMs}
+    limit ${SWEPT_ROWS_MAX} for update skip locked))`;
 
-const CANCEL = "select pg_cancel_backend(pid) from pg_stat_activity where backend_xid::text = $1";
-
-const ENDED =
-  "the handler has ended the transaction of once; return to commit it, or throw to roll it back";
-/**
- * A commit evaluates this cursor, whose cast fails. A handler's own commit therefore stores nothing. Otherwise it
- * would store the identity with half of the writes, and the retry would skip the rest.
- */
-const GUARD = `declare millrace_once cursor with hold for select concat('${ENDED}')::int`;
-/** The codes with which PostgreSQL refuses to close that cursor. */
+/** The codes with which PostgreSQL refuses to close the cursor that guards the transaction. */
 const COMMIT_FAILURES: Readonly<Record<string, string>> = {
   "34000": ENDED,
   "25P02":
@@ -118,20 +111,23 @@ function codecOf(item: Handled): ResultCodec | undefined {
   );
 }
 
-/** Calls `use` with a section of the job's handler, or without one for a record that is no job. */
+/** Calls `use` with the job and a section of its handler, or without both for a record that is no job. */
 async function inSection<T>(
   item: Handled,
   identity: string,
-  use: (section: Section | undefined) => Promise<T>,
+  use: (place: Pick<Call, "job" | "section">) => Promise<T>,
 ): Promise<T> {
   const record = recordOf(item);
   if (!(record instanceof QueueRecord)) {
-    return await use(undefined);
+    return await use({ job: undefined, section: undefined });
   }
-  const { sections } = QueueRecord.jobOf(record);
+  const job = QueueRecord.jobOf(record);
+  const { sections } = job;
   const parent = sections.callerOf(identity);
   const scope = parent?.scope;
-  const result = await sections.open({ kind: "transaction", parent, scope }, use);
+  const result = await sections.open({ kind: "transaction", parent, scope }, (section) =>
+    use({ job, section }),
+  );
   if (parent?.identities.has(identity) === true) {
     scope?.warn(SECOND_CALL);
   }
@@ -139,22 +135,83 @@ async function inSection<T>(
   return result;
 }
 
-/** Calls `work`. An abort meanwhile closes the connection and cancels its statement, which may wait for ever. */
-async function untilAborted<T>(
-  signal: RecordContext["signal"] | undefined,
-  end: () => Promise<unknown>,
-  work: () => Promise<T>,
-): Promise<T> {
-  signal?.throwIfAborted();
-  // The transaction cannot commit any more, so a failed cancellation only delays its end.
-  const onAbort = (): void => void end().catch(() => undefined);
-  signal?.addEventListener("abort", onAbort);
+/** Ends the statement that a dropped connection has left in the server. Never call it once the commit is sent. */
+async function cancel(pool: PgPool, transactionId: string): Promise<void> {
   try {
-    return await work();
-  } finally {
-    signal?.removeEventListener("abort", onAbort);
+    await using connection = await Connection.open(pool);
+    await connection.transact(
+      `select pg_cancel_backend(pid) from pg_stat_activity where backend_xid::text = '${transactionId}'`,
+    );
+  } catch {
+    // The transaction cannot commit any more, so a failed cancellation only delays its end.
+  }
+}
+
+/**
+ * Calls the handler. An abort meanwhile closes the connection and cancels its statement, which may wait for ever.
+ * @throws Outage if the connection is lost
+ */
+async function callHandler<T>(
+  pool: PgPool,
+  connection: Connection,
+  { transactionId }: Claimed,
+  call: Call,
+  handler: () => Promise<T>,
+): Promise<T> {
+  const { section, signal } = call;
+  const end = (): void => {
+    connection.drop();
+    void cancel(pool, transactionId);
+  };
+  const stopListening = onAbort(signal, end);
+  try {
+    signal?.throwIfAborted();
+    const value = await Outages.of(pool).watch(call, () => section?.run(handler) ?? handler());
     // A handler whose signal has aborted may have returned after half of its work.
     signal?.throwIfAborted();
+    return value;
+  } catch (error) {
+    signal?.throwIfAborted();
+    if (await connection.rollBack()) {
+      throwOfHandler(error);
+    }
+    signal?.throwIfAborted();
+    end();
+    throw new Outage("handler", error);
+  } finally {
+    stopListening();
+  }
+}
+
+/** Claims the rows, or reads the result of the call that has them. @throws Outage */
+async function begin(
+  pool: PgPool,
+  connection: Connection,
+  names: RowNames,
+  { section, signal }: Call,
+): Promise<Claimed | { readonly stored: Uint8Array | null }> {
+  const outages = Outages.of(pool);
+  try {
+    await outages.checkCommits(connection);
+    const rows = await withTable(pool, connection, "millrace_once", (table) =>
+      claimRows(connection, table, names),
+    );
+    signal?.throwIfAborted();
+    if (!("isOfWholeJob" in rows)) {
+      return rows;
+    }
+    if (rows.isOfWholeJob) {
+      section?.scope?.warn(WHOLE_JOB);
+    }
+    const stored = await rows.result().catch((error: unknown) => {
+      if (!isLockTimeout(error)) {
+        outages.noteLostCommit();
+      }
+      throw error;
+    });
+    return { stored };
+  } catch (error) {
+    throw isOutage(error) || signal?.aborted === true ? new Outage("begin", error) : error;
   }
 }
 
@@ -172,19 +229,29 @@ function throwAtCommit(error: unknown): never {
 }
 
 /** Returns a function that deletes old identities when that is due. It never rejects. */
-function sweeper(pool: PgPool, name: string, keepMs: number): () => Promise<void> {
+function sweeper(
+  pool: PgPool,
+  name: string,
+  keepMs: number,
+): (signal: Call["signal"]) => Promise<void> {
   let dueAtMs = Number.NEGATIVE_INFINITY;
-  return async () => {
+  return async (signal) => {
     if (performance.now() < dueAtMs) {
       return;
     }
     dueAtMs = performance.now() + SWEEP_INTERVAL_MS;
     try {
-      if ((await pool.query(SWEEP, [name, keepMs])).rowCount === SWEPT_ROWS_MAX) {
+      await using connection = await Connection.open(pool, { signal });
+      const count = await withTable(pool, connection, "millrace_once", (table) =>
+        sweep(connection, sweepOf(table, name, keepMs)),
+      );
+      if (count === SWEPT_ROWS_MAX) {
         dueAtMs = Number.NEGATIVE_INFINITY;
       }
     } catch (error) {
-      process.emitWarning(`once cannot delete the old rows of ${name}: ${reasonOf(error)}`);
+      if (signal?.aborted !== true) {
+        process.emitWarning(`once cannot delete the old rows of ${name}: ${reasonOf(error)}`);
+      }
     }
   };
 }
@@ -193,6 +260,7 @@ function sweeper(pool: PgPool, name: string, keepMs: number): () => Promise<void
  * Returns a handler for `consumer.run` or `queue.work` whose writes through `tx` happen once for each record,
  * also after a crash, a replay or a restore. It commits when `handler` returns, and rolls back when that throws.
  * A repeated record is skipped, and a repeated job gets its first result. In a job with steps, each step that calls it writes once, and so does a call outside the steps.
+ * While the database is unreachable, a job is postponed and a consumer's record waits. Neither uses an attempt.
  * @param name separates handlers that get the same records; the group's name serves
  * @example
  * ```ts
@@ -209,50 +277,48 @@ export function once<Item extends Handled, Result, Tx extends PgClient>(
   readArgument(name, "name", aName);
   readArgument(handler, "handler", aFunction);
   const { id, keepMs } = readOptions(options, onceOptions, {}, refuseUnknown);
-  const sweep = sweeper(pool, name, keepMs);
-  const transact = (
+  const sweepIfDue = sweeper(pool, name, keepMs);
+  const outages = Outages.of(pool);
+  const transact = async (
     item: Item,
     context: RecordContext,
     identity: string,
-    section: Section | undefined,
-  ): Promise<unknown> =>
-    withConnection(pool, async (tx, commit, end): Promise<unknown> => {
-      const codec = codecOf(item);
-      let transactionId: string | undefined;
-      const inTime = <T>(work: () => Promise<T>): Promise<T> =>
-        untilAborted(
-          context?.signal,
-          () => end().then(() => pool.query(CANCEL, [transactionId])),
-          work,
-        );
-      const scope = section?.scope;
-      const rows = await inTime(() =>
-        claimRows(tx, { name, identity, keepMs, step: scope?.step }, GUARD),
-      );
-      if ("isOfWholeJob" in rows) {
-        if (rows.isOfWholeJob) {
-          scope?.warn(WHOLE_JOB);
-        }
-        return codec?.decode(await rows.result());
-      }
-      transactionId = rows.transactionId;
-      const work = async (): Promise<Result> => await handler(item, tx, context);
-      const value = await inTime(() => section?.run(work) ?? work()).catch(throwOfHandler);
-      if (section?.isGivenUp === true) {
-        return value;
-      }
-      const encoded = codec ? base64Of(codec.encode(value)) : null;
-      await commit("close millrace_once", ...(encoded === null ? [] : [rows.store(encoded)])).catch(
-        throwAtCommit,
-      );
-      return codec ? codec.first(value, encoded) : value;
+    call: Call,
+  ): Promise<unknown> => {
+    const { section, signal } = call;
+    const codec = codecOf(item);
+    await using connection = await Connection.open(pool, { signal }).catch((error: unknown) => {
+      throw new Outage("begin", error);
     });
+    const names = { name, identity, keepMs, step: section?.scope?.step };
+    const rows = await begin(pool, connection, names, call);
+    if ("stored" in rows) {
+      return codec?.decode(rows.stored);
+    }
+    const work = async (): Promise<Result> => await handler(item, connection.tx, context);
+    const value = await callHandler(pool, connection, rows, call, work);
+    if (section?.isGivenUp === true) {
+      return value;
+    }
+    const encoded = codec ? base64Of(codec.encode(value)) : null;
+    await rows.commit(encoded).catch(async (error: unknown) => {
+      if (await connection.rollBack()) {
+        throwAtCommit(error);
+      }
+      // The next call finds the rows if the commit has succeeded.
+      outages.noteLostCommit();
+      throw new Outage("handler", error);
+    });
+    return codec ? codec.first(value, encoded) : value;
+  };
   return async (item, context) => {
     const identity = hashOf(item, id);
-    const result = await inSection(item, `${name} ${identity}`, (section) =>
-      transact(item, context, identity, section),
-    );
-    await sweep();
+    const [key, signal] = [`${name} ${identity}`, context?.signal];
+    const result = await inSection(item, key, (place) => {
+      const call = { ...place, key, signal };
+      return outages.outlast(call, () => transact(item, context, identity, call));
+    });
+    await sweepIfDue(signal);
     return result as Result;
   };
 }

@@ -35,10 +35,6 @@ export interface OutgoingRow extends Pick<Row, "key" | "position"> {
   readonly queue: NewQueue | undefined;
 }
 
-/** Each parameter occurs once and in order, so a library with other placeholders can replace them. */
-export const INSERT = `insert into millrace_outbox (id, topic, key, value, headers, options)
-values ($1::text::uuid, $2::text, decode($3::text, 'base64'), decode($4::text, 'base64'), $5::text::json, $6::text::json)`;
-
 export const COLUMNS = `position::text, id::text, topic, encode(key, 'base64') as key, encode(value, 'base64') as value, headers::text, options::text`;
 
 interface NewRow {
@@ -48,7 +44,7 @@ interface NewRow {
   readonly warn: Warn;
 }
 
-/** Returns the parameters of `INSERT`. @throws MillraceError `INVALID_ARGUMENT`, `INVALID_CONFIG_VALUE` */
+/** Returns the parameters of `insertOf`. @throws MillraceError `INVALID_ARGUMENT`, `INVALID_CONFIG_VALUE` */
 export function valuesOf(
   record: ProducerRecord,
   { id, nowMs, queue, warn }: NewRow,

@@ -2,19 +2,13 @@ import { randomUUID } from "node:crypto";
 import { readArgument, readOptions, refusal, rule, warnerOf } from "@millrace/client-core";
 import type { AddOptions, Millrace, ProducerRecord, QueueDefinition } from "millrace";
 import { Client, Queue } from "millrace/internal";
-import {
-  aPool,
-  aTransaction,
-  type OutboxTransaction,
-  refuseUnknown,
-  resultsOf,
-  throwExplained,
-  withConnection,
-} from "./database.js";
-import { INSERT, type NewQueue, valuesOf } from "./outbox-row.js";
+import { Connection, DURABLY } from "./connection.js";
+import { aPool, aTransaction, type OutboxTransaction, refuseUnknown } from "./database.js";
+import { type NewQueue, valuesOf } from "./outbox-row.js";
 import type { PgPool } from "./pg-types.js";
 import { type RelayOptions, relay } from "./relay.js";
-import { RELAY_LOCK } from "./schema.js";
+import { relayLockOf } from "./schema.js";
+import { insertOf, noteInsert, throwOfInsert, withTable } from "./tables.js";
 
 const refusedOptions = ["maxDelayMs", "replace", "signal", "transaction", "unique"] as const;
 
@@ -45,10 +39,13 @@ const resendOptions = {
   ),
 };
 
-const BACKLOG = `select count(*)::text, count(error)::text as failed,
+/** A resend waits for the relay's round, and may then update millions of rows. */
+const RESEND_MS = 3_600_000;
+
+const backlogOf = (table: string): string => `select count(*)::text, count(error)::text as failed,
   coalesce(extract(epoch from clock_timestamp() - min(created_at)) * 1000, 0)::text as age,
-  (select error from millrace_outbox where sent_at is null and retry_at is not null order by position limit 1)
-from millrace_outbox where sent_at is null`;
+  (select error from ${table} where sent_at is null and retry_at is not null order by position limit 1)
+from ${table} where sent_at is null`;
 
 /** Records and jobs that are sent exactly when a transaction of PostgreSQL commits. */
 export class Outbox {
@@ -62,8 +59,18 @@ export class Outbox {
   }
 
   /**
+   * Finds the table through the pool. Await it at the start if transactions set their own `search_path` or role.
+   * @throws MillraceError `INVALID_CONFIG` if the table is missing
+   */
+  async ready(): Promise<void> {
+    await using connection = await Connection.open(this.#pool);
+    await withTable(this.#pool, connection, "millrace_outbox", () => Promise.resolve());
+  }
+
+  /**
    * Writes the record into the transaction, and reaches no broker. For a typed topic, pass `topic.record(...)`.
-   * @throws MillraceError `INVALID_ARGUMENT`, `INVALID_CONFIG_VALUE`, and the errors of the statement
+   * @throws MillraceError `INVALID_ARGUMENT`, `INVALID_CONFIG_VALUE`, `INVALID_CONFIG` if the pool's table
+   *   is missing or in doubt, and the errors of the statement
    */
   async send(tx: OutboxTransaction, record: ProducerRecord): Promise<void> {
     await this.#insert(tx, record, undefined);
@@ -112,22 +119,25 @@ export class Outbox {
    */
   async resend(options: ResendOptions): Promise<number> {
     const { since } = readOptions(options, resendOptions, {}, refuseUnknown);
-    return await withConnection(this.#pool, async (tx, commit) => {
-      await resultsOf(tx, [
-        "begin isolation level read committed",
-        `select pg_advisory_xact_lock(${RELAY_LOCK})`,
-      ]);
-      const text =
-        "update millrace_outbox set sent_at = null where sent_at >= $1::text::timestamptz";
-      const { rowCount } = await tx.query(text, [since.toISOString()]);
-      await commit();
-      return rowCount ?? 0;
+    await using connection = await Connection.open(this.#pool, { statementMs: RESEND_MS });
+    return await withTable(this.#pool, connection, "millrace_outbox", async (table) => {
+      // A program that has ended meanwhile sends no commit.
+      const results = await connection.run(
+        ...connection.begin,
+        `select pg_advisory_xact_lock(${relayLockOf(table)})`,
+        `update ${table} set sent_at = null where sent_at >= '${since.toISOString()}'`,
+      );
+      await connection.commit(`select ${DURABLY}`);
+      return results.at(-1)?.rowCount ?? 0;
     });
   }
 
   /** Describes the unsent rows. Alert on `ageMs`. */
   async backlog(): Promise<OutboxBacklog> {
-    const { rows } = await this.#pool.query(BACKLOG).catch(throwExplained);
+    await using connection = await Connection.open(this.#pool);
+    const { rows } = await withTable(this.#pool, connection, "millrace_outbox", (table) =>
+      connection.transact(backlogOf(table)),
+    );
     const [{ age, count, error, failed }] = rows;
     return {
       count: Number(count),
@@ -153,11 +163,15 @@ export class Outbox {
         queue,
         warn: warnerOf(logger),
       });
-      const running = typeof tx === "function" ? tx(INSERT, values) : tx.query(INSERT, values);
+      const text = insertOf(this.#pool);
+      const running = typeof tx === "function" ? tx(text, values) : tx.query(text, values);
       if (typeof running?.then !== "function") {
         throw refusal("tx: the function must return the promise of its statement");
       }
-      await Promise.resolve(running).catch(throwExplained);
+      await Promise.resolve(running).then(
+        (result) => noteInsert(this.#pool, result),
+        (error: unknown) => throwOfInsert(this.#pool, error),
+      );
     };
     await (Client.sendTracerOf(this.#client)?.(record, insert) ?? insert(record));
     return id;

@@ -20,7 +20,13 @@ export interface PgClient {
 /** A `Pool` of `pg`. */
 export interface PgPool<Tx extends PgClient = PgClient> extends Pick<PgClient, "query"> {
   readonly totalCount: number;
+  readonly idleCount?: number;
+  readonly waitingCount?: number;
   readonly ending?: boolean;
+  readonly options?: {
+    readonly max?: number | undefined;
+    connectionTimeoutMillis?: number | undefined;
+  };
   connect(): Promise<Tx>;
   /** The compiler infers `Tx` only if both overloads are here. */
   connect(callback: never): void;

@@ -1,5 +1,9 @@
 // Sends the outbox's rows. Each round is one transaction: it takes the relays' lock, selects unsent rows,
 // sends them, and marks exactly those. There is no cursor, because commits overtake positions.
+//
+// A row is visible before it is durable if its transaction has `synchronous_commit = off`. So a round takes only
+// rows that an earlier transaction has seen, which has written and committed durably. That has flushed the log
+// up to those rows, and has shown that the database takes writes.
 
 import {
   abortSignal,
@@ -14,23 +18,24 @@ import { isMillraceError, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 import type { Duration, Millrace } from "millrace";
 import { Client } from "millrace/internal";
+import { Connection, DURABLY, isStatementTimeout, STATEMENT_MS, sweep } from "./connection.js";
 import {
   keepTime,
+  quoted,
   refuseUnknown,
-  resultsOf,
   SWEEP_INTERVAL_MS,
   SWEPT_ROWS_MAX,
-  throwExplained,
-  withConnection,
+  WARNING_INTERVAL_MS,
 } from "./database.js";
-import { COLUMNS, outgoingOf, type Row } from "./outbox-row.js";
-import type { PgClient, PgPool } from "./pg-types.js";
+import { COLUMNS, type OutgoingRow, outgoingOf, type Row } from "./outbox-row.js";
+import type { PgPool } from "./pg-types.js";
 import { type Outcome, RowSender } from "./row-sender.js";
-import { RELAY_LOCK } from "./schema.js";
+import { relayLockOf } from "./schema.js";
+import { withTable } from "./tables.js";
 
 /** The options of `relay`. */
 export interface RelayOptions {
-  /** Ends the relay after its current round. */
+  /** Ends the relay after its current round. A database that is silent gets one more second. */
   readonly signal?: AbortSignalLike | undefined;
   /** The pause of an idle relay between two queries. Default: 50 ms. */
   readonly pollMs?: Duration | undefined;
@@ -46,60 +51,53 @@ const relayOptions = {
 
 const ROUND_ROWS_MAX = 500;
 const ROUND_BYTES_MAX = 8 * 1024 * 1024;
+const STATEMENT_MS_MAX = 16 * STATEMENT_MS;
 const AFTER_ERROR_MS = 1_000;
-const WARNING_INTERVAL_MS = 60_000;
 /** The search passes all rows that are held back. It rests this many times as long as it has taken. */
 const REST_FACTOR = 4;
 
-interface Choice {
-  readonly first: string;
-  readonly round: string;
-}
+/** The times at which a failed row's backoff counts as ended. */
+const ALL_DUE = "now()";
+const WITHOUT_FAILED = "'-infinity'";
 
 /** A failed row holds back itself and the later rows of its key, unless its backoff has ended by this time. */
-function dueAt(time: string): Choice {
-  const due = `from millrace_outbox box where sent_at is null and (retry_at is null or retry_at <= ${time}) and not exists (
-    select from millrace_outbox failed
+const dueAt = (table: string, time: string): string =>
+  `from ${table} box where sent_at is null and (retry_at is null or retry_at <= ${time}) and not exists (
+    select from ${table} failed
     where failed.retry_at > ${time} and failed.topic = box.topic and failed.key = box.key and failed.position < box.position
-  ) order by position`;
-  return {
-    first: `select position ${due} limit 1`,
-    round: `select ${COLUMNS} from (
-      select *, sum(coalesce(octet_length(value), 0)) over (order by position rows between unbounded preceding and 1 preceding) as bytes_before
-      from (select * ${due} limit ${ROUND_ROWS_MAX}) due
-    ) sized where coalesce(bytes_before, 0) < ${ROUND_BYTES_MAX} order by sized.position`,
-  };
-}
+  )`;
 
-const ALL_DUE = dueAt("now()");
-const WITHOUT_FAILED = dueAt("'-infinity'");
+/** It changes nothing, but fails where a mark would. */
+const touch = (table: string): string =>
+  `update ${table} set sent_at = sent_at, error = error, attempts = attempts, retry_at = retry_at`;
 
-const BEGIN = [
-  "begin isolation level read committed",
-  // A frozen relay must not keep the lock.
-  "set local idle_in_transaction_session_timeout = '2min'",
-  `select 1 where pg_try_advisory_xact_lock(${RELAY_LOCK})`,
-];
+/** Gives the positions of a round, unless another relay has the lock. */
+const flushOf = (table: string, time: string): string =>
+  `with due as (select position ${dueAt(table, time)} order by position limit ${ROUND_ROWS_MAX}), touched as (
+    ${touch(table)} where position = (select min(position) from due) and pg_try_advisory_xact_lock(${relayLockOf(table)}) returning 1
+  ) select string_agg(position::text, ',') as positions from due where exists (select from touched)`;
 
-const MARK_SENT = `update millrace_outbox set sent_at = clock_timestamp(), error = null, attempts = 0, retry_at = null
-where position = any($1::bigint[])`;
+const roundOf = (table: string, time: string, positions: string): string =>
+  `select ${COLUMNS} from (
+    select *, sum(coalesce(octet_length(value), 0)) over (order by position rows between unbounded preceding and 1 preceding) as bytes_before
+    ${dueAt(table, time)} and position = any('{${positions}}')
+  ) sized where coalesce(bytes_before, 0) < ${ROUND_BYTES_MAX} order by sized.position`;
 
-const MARK_FAILED = `update millrace_outbox box
-set error = failed.error, attempts = attempts + 1, retry_at = clock_timestamp() + interval '1s' * 2 ^ least(attempts, 4)
-from unnest($1::bigint[], $2::text[]) failed (position, error) where box.position = failed.position`;
+const sweepOf = (table: string, keepMs: number): string =>
+  `delete from ${table} where position = any(array(
+    select position from ${table} where sent_at < now() - interval '1ms' * ${keepMs}
+    limit ${SWEPT_ROWS_MAX} for update skip locked))`;
 
-const SWEEP = `delete from millrace_outbox where position = any(array(
-  select position from millrace_outbox where sent_at < now() - interval '1ms' * $1::float8
-  limit ${SWEPT_ROWS_MAX} for update skip locked))`;
-
-async function mark(tx: PgClient, { failed, sent }: Outcome): Promise<void> {
-  if (sent.length > 0) {
-    await tx.query(MARK_SENT, [sent.map(({ position }) => position)]);
-  }
-  if (failed.size > 0) {
-    const errors = Array.from(failed.values(), (error) => reasonOf(error).replaceAll("\0", ""));
-    await tx.query(MARK_FAILED, [Array.from(failed.keys(), ({ position }) => position), errors]);
-  }
+function marksOf(table: string, { failed, sent }: Outcome): string[] {
+  const positionsOf = (rows: Iterable<OutgoingRow>): string =>
+    `'{${Array.from(rows, ({ position }) => position).join()}}'::bigint[]`;
+  const errors = Array.from(failed.values(), (it) => quoted(reasonOf(it).replaceAll("\0", "")));
+  const ofSent = `update ${table} set sent_at = clock_timestamp(), error = null, attempts = 0, retry_at = null
+    where position = any(${positionsOf(sent)})`;
+  const ofFailed = `update ${table} box
+    set error = failed.error, attempts = attempts + 1, retry_at = clock_timestamp() + interval '1s' * 2 ^ least(attempts, 4)
+    from unnest(${positionsOf(failed.keys())}, array[${errors.join()}]) failed (position, error) where box.position = failed.position`;
+  return failed.size > 0 ? [ofSent, ofFailed] : [ofSent];
 }
 
 class Relay {
@@ -111,6 +109,8 @@ class Relay {
   #sweepAtMs = Number.NEGATIVE_INFINITY;
   /** After a round with failures, the other rows come first for as long. Failed rows could otherwise fill every round. */
   #othersFirstUntilMs = Number.NEGATIVE_INFINITY;
+  /** It doubles after a timeout, because the search may have to pass millions of rows that are held back. */
+  #statementMs = STATEMENT_MS;
 
   constructor(client: Millrace, pool: PgPool, sender: RowSender) {
     this.#client = client;
@@ -120,70 +120,103 @@ class Relay {
   }
 
   /** Resolves to the pause before the next step. */
-  async step(pollMs: number, keepMs: number): Promise<number> {
+  async step(pollMs: number, keepMs: number, signal: AbortSignalLike | undefined): Promise<number> {
     const { clock } = this.#runtime;
     try {
-      await this.#sweep(keepMs);
-      const startMs = clock.monotonicMs();
-      const choice = await this.#choose();
-      const restMs = Math.min(REST_FACTOR * (clock.monotonicMs() - startMs), AFTER_ERROR_MS);
-      return choice && (await this.#round(choice)) ? 0 : Math.max(pollMs, restMs);
+      const limits = { signal, statementMs: this.#statementMs };
+      await using connection = await Connection.open(this.#pool, limits);
+      return await withTable(this.#pool, connection, "millrace_outbox", async (table) => {
+        await this.#sweep(connection, sweepOf(table, keepMs));
+        const startMs = clock.monotonicMs();
+        const time = await this.#choose(connection, table);
+        const searchMs = clock.monotonicMs() - startMs;
+        const restMs = Math.min(REST_FACTOR * searchMs, AFTER_ERROR_MS);
+        if (searchMs < STATEMENT_MS / 2) {
+          this.#statementMs = STATEMENT_MS;
+        }
+        return time && (await this.#round(connection, table, time)) ? 0 : Math.max(pollMs, restMs);
+      });
     } catch (error) {
       if (isMillraceError(error) && error.code === "INVALID_CONFIG") {
         throw error;
       }
-      this.#warn("the outbox's relay cannot use its database, and tries again", error);
+      if (isStatementTimeout(error)) {
+        this.#statementMs = Math.min(2 * this.#statementMs, STATEMENT_MS_MAX);
+      }
+      if (signal?.aborted !== true) {
+        this.#warn("the outbox's relay cannot use its database, and tries again", error);
+      }
       return AFTER_ERROR_MS;
     }
   }
 
   /** Resolves to undefined if no row is due. */
-  async #choose(): Promise<Choice | undefined> {
+  async #choose(connection: Connection, table: string): Promise<string | undefined> {
     const areOthersFirst = this.#runtime.clock.monotonicMs() < this.#othersFirstUntilMs;
-    for (const choice of areOthersFirst ? [WITHOUT_FAILED, ALL_DUE] : [ALL_DUE]) {
-      if ((await this.#pool.query(choice.first).catch(throwExplained)).rowCount !== 0) {
-        return choice;
+    for (const time of areOthersFirst ? [WITHOUT_FAILED, ALL_DUE] : [ALL_DUE]) {
+      const first = `select position ${dueAt(table, time)} order by position limit 1`;
+      if ((await connection.transact(first)).rowCount !== 0) {
+        return time;
       }
     }
     return undefined;
   }
 
   /** Resolves to false if another relay has the lock, or no row is due. */
-  #round(choice: Choice): Promise<boolean> {
+  async #round(connection: Connection, table: string, time: string): Promise<boolean> {
     const { clock } = this.#runtime;
     const startMs = clock.monotonicMs();
-    return withConnection(this.#pool, async (tx, commit) => {
-      if ((await resultsOf(tx, BEGIN)).at(-1)?.rowCount === 0) {
-        return false;
-      }
-      const { rows } = await tx.query(choice.round);
-      const nowMs = clock.nowMs();
-      const outcome = await this.#sender.send(rows.map((row: Row) => outgoingOf(row, nowMs)));
-      if (this.#client.isClosed) {
-        // The close has ended those sends, and the next relay need not wait for a backoff.
-        outcome.failed.clear();
-      }
-      await mark(tx, outcome);
-      await commit();
-      if (choice === ALL_DUE && outcome.failed.size > 0) {
-        this.#othersFirstUntilMs = 2 * clock.monotonicMs() - startMs;
-      }
-      for (const [{ position, record }, error] of outcome.failed) {
-        const message = `the outbox's relay cannot send a row to ${record.topic}, and holds back the later rows of its key`;
-        this.#warn(message, error, { position });
-      }
-      return rows.length > 0;
-    });
+    const flushed = await connection.transact(flushOf(table, time), `select ${DURABLY}`);
+    const [{ positions }] = flushed.rows;
+    if (positions === null) {
+      return false;
+    }
+    const [lock, due] = (
+      await connection.run(
+        ...connection.begin,
+        // A frozen relay must not keep the lock.
+        "set local idle_in_transaction_session_timeout = '2min'",
+        // A pooler may have given this transaction to another server.
+        `${touch(table)} where false`,
+        `select 1 where pg_try_advisory_xact_lock(${relayLockOf(table)})`,
+        roundOf(table, time, positions),
+      )
+    ).slice(-2);
+    if (lock?.rowCount !== 1 || !due?.rowCount) {
+      return false;
+    }
+    const nowMs = clock.nowMs();
+    const outcome = await this.#sender.send(due.rows.map((row: Row) => outgoingOf(row, nowMs)));
+    if (this.#client.isClosed) {
+      // The close has ended those sends, and the next relay need not wait for a backoff.
+      outcome.failed.clear();
+    }
+    await connection.commit(...marksOf(table, outcome), `select ${DURABLY}`);
+    if (time === ALL_DUE && outcome.failed.size > 0) {
+      this.#othersFirstUntilMs = 2 * clock.monotonicMs() - startMs;
+    }
+    for (const [{ position, record }, error] of outcome.failed) {
+      const message = `the outbox's relay cannot send a row to ${record.topic}, and holds back the later rows of its key`;
+      this.#warn(message, error, { position });
+    }
+    return true;
   }
 
   /** A failed deletion must not stop the sends. */
-  async #sweep(keepMs: number): Promise<void> {
+  async #sweep(connection: Connection, statement: string): Promise<void> {
     const nowMs = this.#runtime.clock.monotonicMs();
     if (nowMs >= this.#sweepAtMs) {
-      const swept = await this.#pool.query(SWEEP, [keepMs]).catch((error: unknown) => {
+      this.#sweepAtMs = nowMs + SWEEP_INTERVAL_MS;
+      try {
+        if ((await sweep(connection, statement)) === SWEPT_ROWS_MAX) {
+          this.#sweepAtMs = nowMs;
+        }
+      } catch (error) {
+        if (!(await connection.rollBack())) {
+          throw error;
+        }
         this.#warn("the outbox's relay cannot delete old rows", error);
-      });
-      this.#sweepAtMs = swept?.rowCount === SWEPT_ROWS_MAX ? nowMs : nowMs + SWEEP_INTERVAL_MS;
+      }
     }
   }
 
@@ -203,7 +236,7 @@ export async function relay(client: Millrace, pool: PgPool, options: RelayOption
   await using sender = new RowSender(client);
   const running = new Relay(client, pool, sender);
   while (signal?.aborted !== true && !client.isClosed && !pool.ending) {
-    const pauseMs = await running.step(pollMs, keepMs);
+    const pauseMs = await running.step(pollMs, keepMs, signal);
     if (pauseMs > 0) {
       let timer: { cancel(): void } | undefined;
       const pause = new Promise<void>((resolve) => {

@@ -1,6 +1,8 @@
+import { quoted } from "./database.js";
+
 /**
  * The SQL that creates the tables `millrace_outbox` and `millrace_once`, unless they exist. Put it into a
- * migration, or pass it to `pool.query`.
+ * migration, or pass it to `pool.query`. It locks no table that exists.
  */
 export const schemaSql: string = `-- Two programs may start at once.
 select pg_advisory_xact_lock(1835822188, 0);
@@ -19,9 +21,6 @@ create table if not exists millrace_outbox (
   attempts integer not null default 0,
   retry_at timestamptz
 );
-create index if not exists millrace_outbox_unsent on millrace_outbox (position) where sent_at is null;
-create index if not exists millrace_outbox_failed on millrace_outbox (retry_at) where retry_at is not null;
-create index if not exists millrace_outbox_sent on millrace_outbox (sent_at) where sent_at is not null;
 
 create table if not exists millrace_once (
   name text not null,
@@ -30,8 +29,24 @@ create table if not exists millrace_once (
   result bytea,
   primary key (name, hash)
 );
-create index if not exists millrace_once_done on millrace_once (name, done_at);
+
+-- "if not exists" alone would lock the table before it looks for the index.
+do $$ begin
+  if to_regclass(quote_ident(current_schema()) || '.millrace_outbox_unsent') is null then
+    create index if not exists millrace_outbox_unsent on millrace_outbox (position) where sent_at is null;
+  end if;
+  if to_regclass(quote_ident(current_schema()) || '.millrace_outbox_failed') is null then
+    create index if not exists millrace_outbox_failed on millrace_outbox (retry_at) where retry_at is not null;
+  end if;
+  if to_regclass(quote_ident(current_schema()) || '.millrace_outbox_sent') is null then
+    create index if not exists millrace_outbox_sent on millrace_outbox (sent_at) where sent_at is not null;
+  end if;
+  if to_regclass(quote_ident(current_schema()) || '.millrace_once_done') is null then
+    create index if not exists millrace_once_done on millrace_once (name, done_at);
+  end if;
+end $$;
 `;
 
 /** The arguments of the advisory lock that the relays of one table share. */
-export const RELAY_LOCK = "1835822188, 'millrace_outbox'::regclass::oid::int";
+export const relayLockOf = (table: string): string =>
+  `1835822188, ${quoted(table)}::regclass::oid::int`;
