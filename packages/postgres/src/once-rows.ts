@@ -68,8 +68,9 @@ async function lockTimeoutOf(connection: Connection): Promise<string> {
 export async function claimRows(
   connection: Connection,
   table: string,
-  { identity, keepMs, name, step }: RowNames,
+  names: RowNames,
 ): Promise<Claimed | Found> {
+  const { identity, keepMs, name, step } = names;
   const ofJob = literal(identity);
   const hashes = step === undefined ? [ofJob] : [ofJob, literal(stepIdentityOf(identity, step))];
   const inserts = hashes.map(
@@ -77,27 +78,42 @@ export async function claimRows(
       `insert into ${table} (name, hash) values ('${name}', ${hash}) on conflict do nothing returning xmin::text`,
   );
   // An expired row does not count, because a sweep may have deleted its twin.
-  const withoutTwin = `select from ${table} job where name = '${name}' and hash = ${ofJob}
-    and done_at >= now() - interval '1ms' * ${keepMs} and not exists (select from ${table}
-      where name = '${name}' and done_at = job.done_at and hash <> job.hash and substring(hash for ${HASH_BYTES}) = job.hash)`;
+  const jobRow = `select (done_at >= now() - interval '1ms' * ${keepMs} and not exists (select from ${table}
+      where name = '${name}' and done_at = job.done_at and hash <> job.hash and substring(hash for ${HASH_BYTES}) = job.hash))::text as alone
+    from ${table} job where name = '${name}' and hash = ${ofJob}`;
+  const lockBriefly = `set local lock_timeout = ${LOCK_MS}`;
+  const own = [...connection.begin, lockBriefly];
+  // Within a serializable transaction, this read would conflict with the claims of other jobs.
+  const look = step === undefined ? [] : [...own, jobRow, "commit"];
   const lockTimeout = await lockTimeoutOf(connection);
-  const [, , shown, ...results] = await connection.run(
+  const all = await connection.run(
+    ...look,
     "begin",
-    `set local lock_timeout = ${LOCK_MS}`,
+    lockBriefly,
     "show role",
     ...inserts,
-    ...(step === undefined ? [] : [withoutTwin]),
     `set local lock_timeout = ${quoted(lockTimeout)}`,
     GUARD,
   );
+  const [, , shown, ...results] = all.slice(look.length);
   const transactionId = results[hashes.length - 1]?.rows[0]?.xmin;
-  const isOfWholeJob =
-    transactionId !== undefined && step !== undefined && results[hashes.length]?.rowCount === 1;
+  const followsJobRow = transactionId !== undefined && results[0]?.rowCount === 0;
+  const alone = followsJobRow ? all[own.length]?.rows[0]?.alone : "false";
+  if (alone === undefined) {
+    // Another call has committed the job's row since the read.
+    await connection.run("rollback");
+    return await claimRows(connection, table, names);
+  }
+  const isOfWholeJob = alone === "true";
   if (transactionId !== undefined && !isOfWholeJob) {
     const claimed = hashes.filter((_, index) => results[index]?.rowCount === 1);
     const role: string = shown?.rows[0].role;
-    const store = (result: string): string =>
-      `update ${table} set result = decode('${result}', 'base64') where name = '${name}' and hash in (${claimed.join()})`;
+    // For a list of hashes the planner may read other jobs' rows, which fails serializable transactions.
+    const store = (result: string): string[] =>
+      claimed.map(
+        (hash) =>
+          `update ${table} set result = decode('${result}', 'base64') where name = '${name}' and hash = ${hash}`,
+      );
     return {
       transactionId,
       commit: (result) =>
@@ -111,7 +127,7 @@ export async function claimRows(
             : []),
           // The handler may have left out `local`, and the connection's next call needs its role too.
           `set role ${quoted(role)}`,
-          ...(result === null ? [] : [store(result)]),
+          ...(result === null ? [] : store(result)),
           `select ${DURABLY}`,
         ),
     };
@@ -121,7 +137,7 @@ export async function claimRows(
   return {
     isOfWholeJob,
     async result() {
-      const before = ["rollback", ...connection.begin, `set local lock_timeout = ${LOCK_MS}`];
+      const before = ["rollback", ...own];
       const found = await connection.commit(...before, read, `select ${DURABLY}`);
       return bytesOf(found[before.length]?.rows[0]?.encode ?? null);
     },

@@ -147,6 +147,27 @@ describe.skipIf(lacksPostgres())("a tenant's settings", () => {
     expect(await appliedIn(pool)).toEqual(["7s 0"]);
   });
 
+  it("may be serializable, and the steps of different jobs do not conflict", async () => {
+    const options = "-c default_transaction_isolation=serializable";
+    const pool = poolBeside(await connect(), { options });
+    const definition = defineQueue("billing", {
+      steps: true,
+      result: json(),
+      retry: { attempts: 1 },
+    });
+    const queue = (await openBroker()).client.queue(definition);
+    // Each transaction begins and commits within the one before it.
+    const save = once(pool, "billing", async ({ data }, tx) => {
+      await apply(tx, data);
+      return data.length < 3 ? await queue.result((await queue.add(`${data}a`)).jobId) : 1;
+    });
+    void queue.work((job, context) => job.step("save", () => save(job, context)), {
+      concurrency: 3,
+    });
+    expect(await queue.result((await queue.add("a")).jobId)).toBe(1);
+    expect(await appliedIn(pool)).toEqual(["a", "aa", "aaa"]);
+  });
+
   it("get every index from schemaSql, which locks no table that exists", async () => {
     const pool = await connect();
     expect(await count(pool, "pg_indexes where tablename like 'millrace%'")).toBe(12);
