@@ -152,10 +152,10 @@ export class GroupFollower {
         pass.notes.push(`group ${groupId} has members here, so it keeps its own offsets`);
       }
     }
-    await this.#expiries.follow(pass, [...expired.values()], (groupId, deleted) => {
-      for (const each of deleted) {
-        this.#copied.delete(keyOf(groupId, each));
-      }
+    await this.#expiries.follow(pass, [...expired.values()], {
+      hasMoved: (groupId, here) =>
+        this.#copied.get(keyOf(groupId, here))?.startsWith(positionOf(here)) === false,
+      forget: (groupId, here) => this.#copied.delete(keyOf(groupId, here)),
     });
     await this.#settings.follow(pass, { configs, followed, unplaced });
     await inParallel(

@@ -1,10 +1,11 @@
 // Copies the ends of holds, so that a group learns after a promotion what retention has deleted before it.
 
-import { endedHolds, expiredGroups, type HoldEnd, readOnlyReason } from "@millrace/controller";
+import { endedHolds, expiredGroups, type HoldEnd, mirrorsOf } from "@millrace/controller";
 import { isMillraceError } from "@millrace/protocol";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import type { GroupOffset } from "../../cluster-requests.js";
 import type { SourceView } from "../sources/source.js";
+import { topicsOf } from "../topics.js";
 import type { Pass } from "../workers/pass.js";
 
 /** Returns the source's rows under the ids here. A row waits until the copy has reached its offset. */
@@ -47,6 +48,13 @@ interface Expiry {
   readonly atMs: number;
 }
 
+/** What the mirror remembers of the offsets that it has copied. */
+interface Copies {
+  /** Whether the group has committed another position here since the last copy. */
+  hasMoved(groupId: string, here: GroupOffset): boolean;
+  forget(groupId: string, here: GroupOffset): void;
+}
+
 const nameOf = ({ atMs, groupId }: Expiry): string => `${atMs} ${groupId}`;
 
 /** Copies the expiries of groups. Such a group would otherwise start like a new one here, or skip deleted records. */
@@ -54,21 +62,14 @@ export class ExpiryFollower {
   /** The table is bounded, so a row that it has dropped must not be copied again in each pass. */
   #copied = new Set<string>();
 
-  /** @param onDeleted gets the offsets that a group had here before its expiry */
-  async follow(
-    pass: Pass,
-    expired: readonly Expiry[],
-    onDeleted: (groupId: string, offsets: readonly GroupOffset[]) => void,
-  ): Promise<void> {
+  async follow(pass: Pass, expired: readonly Expiry[], copies: Copies): Promise<void> {
     const added = expired.filter(
       (it) =>
         !this.#copied.has(nameOf(it)) &&
         (expiredGroups.get(pass.image, it.groupId) ?? -1) < it.atMs,
     );
     // A deletion forgets the group's expiry, so it comes first.
-    await inParallel(added, async ({ groupId }) =>
-      onDeleted(groupId, await deleteCopy(pass, groupId)),
-    );
+    await inParallel(added, ({ groupId }) => deleteCopy(pass, groupId, copies));
     if (added.length > 0) {
       await pass.broker.controller.submit("noteExpiredGroups", {
         groupIds: added.map(({ groupId }) => groupId),
@@ -79,24 +80,32 @@ export class ExpiryFollower {
   }
 }
 
-/** Resolves to the deleted offsets. A group that has members here, or reads this cluster's own topics, is no copy. */
-async function deleteCopy({ image, own }: Pass, groupId: string): Promise<readonly GroupOffset[]> {
+/** A group is no copy if it has members or commits here, or reads a topic that does not follow this source. */
+async function deleteCopy(
+  { image, mirror, own }: Pass,
+  groupId: string,
+  copies: Copies,
+): Promise<void> {
   try {
     const offsets = await own.offsets(groupId);
-    const isOwn = ({ topicId }: GroupOffset): boolean =>
-      readOnlyReason(image, topicId) === undefined;
-    if (offsets.length === 0 || offsets.some(isOwn)) {
-      return [];
+    if (offsets.length === 0) {
+      return;
     }
-    await own.deleteGroup(groupId);
-    return offsets;
+    const followed = [...mirrorsOf(image).values()]
+      .filter(({ remoteClusterId }) => remoteClusterId === mirror.remoteClusterId)
+      .flatMap((each) => topicsOf(image, each, "copying"));
+    const topicIds = new Set(followed.map(({ topic }) => topic.topicId));
+    if (offsets.every((here) => topicIds.has(here.topicId) && !copies.hasMoved(groupId, here))) {
+      await own.deleteGroup(groupId);
+      for (const here of offsets) {
+        copies.forget(groupId, here);
+      }
+    }
   } catch (error) {
-    if (
-      isMillraceError(error) &&
-      ["NON_EMPTY_GROUP", "UNSTABLE_OFFSET_COMMIT"].includes(error.code)
-    ) {
-      return [];
+    const isInUse =
+      isMillraceError(error) && ["NON_EMPTY_GROUP", "UNSTABLE_OFFSET_COMMIT"].includes(error.code);
+    if (!isInUse) {
+      throw error;
     }
-    throw error;
   }
 }
