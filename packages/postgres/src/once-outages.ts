@@ -4,7 +4,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { reasonOf } from "@millrace/protocol";
 import type { RecordContext } from "millrace";
-import type { QueueRecord, Section } from "millrace/internal";
+import { type QueueRecord, type Section, stopIfRunHasEnded } from "millrace/internal";
 import { type Connection, isLockTimeout } from "./connection.js";
 import { WARNING_INTERVAL_MS } from "./database.js";
 import type { PgPool } from "./pg-types.js";
@@ -17,6 +17,7 @@ export interface Call {
   readonly key: string;
   readonly job: Job | undefined;
   readonly section: Section | undefined;
+  readonly context: RecordContext | undefined;
   readonly signal: RecordContext["signal"] | undefined;
 }
 
@@ -136,6 +137,7 @@ export class Outages {
       await giveBack(job, call.section, outage);
       throw outage;
     }
+    stopIfRunHasEnded(call.context);
   }
 
   get #isExhausted(): boolean {

@@ -315,7 +315,7 @@ export function once<Item extends Handled, Result, Tx extends PgClient>(
     const identity = hashOf(item, id);
     const [key, signal] = [`${name} ${identity}`, context?.signal];
     const result = await inSection(item, key, (place) => {
-      const call = { ...place, key, signal };
+      const call = { ...place, context, key, signal };
       return outages.outlast(call, () => transact(item, context, identity, call));
     });
     await sweepIfDue(signal);

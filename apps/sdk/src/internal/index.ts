@@ -2,7 +2,7 @@
  * Names that only Millrace's own packages use. They may change in any release.
  * @packageDocumentation
  */
-export { QueueRecord, type Section } from "@millrace/client-consumer";
+export { QueueRecord, type Section, stopIfRunHasEnded } from "@millrace/client-consumer";
 export { closeLimit, withClientDefaults } from "@millrace/client-core";
 export { Client } from "../client.js";
 export { KeyLog } from "../keys/key-log.js";

@@ -13,8 +13,10 @@ import type {
   Cancel,
   KeyedRecordTransaction,
   PlatformAbortSignal,
+  RecordContext,
   Send,
 } from "./record-handler.js";
+import { stopReasons } from "./stop-reasons.js";
 
 export interface AttemptOptions {
   readonly record: ConsumerRecord;
@@ -24,6 +26,8 @@ export interface AttemptOptions {
   readonly number: number;
   /** Aborts when the right to work on the record ends: its partition moves, or its lock is lost. */
   readonly lease: AbortSignalLike;
+  /** Aborts when the run starts no more handlers, and only waits for the running ones. */
+  readonly runEnd?: AbortSignalLike | undefined;
   readonly send?: Send | undefined;
   readonly append?: Append | undefined;
   readonly cancel?: Cancel | undefined;
@@ -33,6 +37,13 @@ const noTransaction = (): never => {
   const message = "send, append and cancel are for run(handler, { transactional: true })";
   throw new MillraceError("INVALID_ARGUMENT", message, { fatal: false });
 };
+
+const OWNER = Symbol("attempt");
+
+/** Lets a handler that could wait for ever give way to the end of its run. Its signal then aborts, and its record comes again. */
+export function stopIfRunHasEnded(context: RecordContext | undefined): void {
+  (context as HandlerContext | undefined)?.[OWNER]?.stopIfRunHasEnded();
+}
 
 /** The handler's second argument. */
 class HandlerContext implements KeyedRecordTransaction {
@@ -52,6 +63,10 @@ class HandlerContext implements KeyedRecordTransaction {
 
   get signal(): PlatformAbortSignal {
     return this.#owner.takeSignal() as PlatformAbortSignal;
+  }
+
+  get [OWNER](): Attempt {
+    return this.#owner;
   }
 
   /** Makes `signal` an own property, because `{ ...context }` leaves out a getter of the class. */
@@ -76,11 +91,13 @@ export class Attempt {
   readonly context: KeyedRecordTransaction;
   readonly #lease: AbortSignalLike;
   readonly #stopping: AbortSignalLike;
+  readonly #runEnd: AbortSignalLike | undefined;
   /** Created when the handler takes its signal, which most handlers never do. */
   #controller: AbortControllerLike | undefined;
   #unlink: readonly (() => void)[] | undefined;
   #timeout: MillraceError | undefined;
   #isOver = false;
+  #hasGivenWay = false;
 
   /** @param stopping aborts when the reader's `close` tells its handlers to stop */
   constructor(options: AttemptOptions, stopping: AbortSignalLike) {
@@ -88,6 +105,7 @@ export class Attempt {
     this.list = options.list;
     this.#lease = options.lease;
     this.#stopping = stopping;
+    this.#runEnd = options.runEnd;
     this.context = new Proxy(new HandlerContext(this, options), copyable);
   }
 
@@ -98,7 +116,7 @@ export class Attempt {
 
   /** Whether the record has been taken away from the handler, which need not know that. */
   get isRevoked(): boolean {
-    return this.#stopping.aborted || this.#lease.aborted;
+    return this.#stopping.aborted || this.#lease.aborted || this.#hasGivenWay;
   }
 
   /** Whether the handler has taken its signal, and the signal has aborted before its end. */
@@ -119,6 +137,14 @@ export class Attempt {
   timeOut(error: MillraceError): void {
     this.#timeout = error;
     this.#controller?.abort(error);
+  }
+
+  stopIfRunHasEnded(): void {
+    if (this.#runEnd?.aborted === true) {
+      this.#hasGivenWay = true;
+      this.#controller ??= this.#createController();
+      this.#controller.abort(stopReasons.runEnded());
+    }
   }
 
   /** The handler has returned or thrown, so later events do not abort its signal. */

@@ -37,6 +37,7 @@ export const stopReasons = {
     ),
   consumerClosed: (): MillraceError =>
     reason("close", "ABORTED", "the consumer is closing, and the handler's time is over"),
+  runEnded: (): MillraceError => reason("close", "ABORTED", "the run has ended"),
   workerClosed: (): MillraceError =>
     reason("close", "INVALID_RECORD_STATE", "the worker is closing, and the job's time is over"),
   cutOff: (): MillraceError =>

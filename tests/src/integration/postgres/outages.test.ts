@@ -87,6 +87,28 @@ describe.skipIf(lacksPostgres())("an outage of PostgreSQL", { timeout: 60_000 },
       ]);
   });
 
+  it.each([
+    ["throws", (saving) => saving],
+    ["catches the error", (saving) => saving.catch(() => undefined)],
+  ])("ends a run at its signal, and keeps the record of a handler that %s", async (_, around) => {
+    const pool = await connect();
+    const network = await networkTo(pool);
+    const { client } = await openBroker();
+    await client.producer().send(order("a"));
+    const save = once(network.pool, "billing", (record, tx) => apply(tx, record.text()));
+    const consumer = client.consumer({ group: "billing", topics: "orders" });
+    const stop = new AbortController();
+    network.state = "refused";
+    const handler = (record, context) => {
+      stop.abort();
+      return around(save(record, context));
+    };
+    await consumer.run(handler, { retry, deadLetter: "dead", signal: stop.signal });
+    network.state = "open";
+    void consumer.run(save);
+    await expect.poll(() => appliedIn(pool)).toEqual(["a"]);
+  });
+
   it("finds the outcome of a commit whose response is lost", async () => {
     const pool = await connect();
     const network = await networkTo(pool);
