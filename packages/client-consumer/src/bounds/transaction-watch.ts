@@ -1,4 +1,4 @@
-// Finds out why a read to the end stands still. An open transaction below its bound shows in `health()`
+// Finds out why a read to the end does not advance. An open transaction below its bound shows in `health()`
 // and in the log. Its timeout limits the wait, except on a mirror that does not get its end.
 
 import { LASTING_MS } from "@millrace/client-core";

@@ -1,7 +1,7 @@
 // The response to an end that its broker cannot confirm, because it reaches neither the partition's
 // other replicas nor a controller. The others may have elected a new leader, and the reader first
 // looks for that one. If they are dead instead, `onUnconfirmedEnd` decides. It also decides about
-// the end of a mirror that stands still inside a transaction.
+// the end of a mirror that has stopped inside a transaction.
 
 import { MillraceError, type TopicPartition } from "@millrace/protocol";
 import type { ClientRuntime } from "@millrace/runtime";

@@ -9,8 +9,10 @@ import { withSites } from "../mirrors/sites.js";
 const readers = {
   async "an HTTP cursor"(simulation, site, from) {
     let cursor = from === "latest" ? "now" : "-1";
-    const read = async ({ name }) => {
+    const read = async ({ admin, name }) => {
       const seen = [];
+      // A broker of the previous release refuses more than 256 entries.
+      const entriesMax = (await admin.quorum.describe()).metadataVersion < 21 ? 256 : 512;
       for (let isAtEnd = false; !isAtEnd;) {
         const url = `http://${name}-1:9092/v1/topics/orders?offset=${cursor}`;
         const { status, body } = await simulation.node("browser").request(url);
@@ -18,6 +20,7 @@ const readers = {
         expect([200, 410]).toContain(status);
         seen.push(...(status === 410 ? ["gap"] : page.records.map(({ value }) => value)));
         [cursor, isAtEnd] = [page.cursor, status === 200 && page.records.length === 0];
+        expect(cursor.split("~").length - 1).toBeLessThanOrEqual(entriesMax);
       }
       return seen;
     };

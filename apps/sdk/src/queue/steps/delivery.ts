@@ -396,7 +396,7 @@ export class Delivery {
   }
 
   /**
-   * Stores the deadlines of new waits, which would otherwise begin anew in each delivery. The run is left
+   * Stores the deadlines of new waits, which would otherwise begin again in each delivery. The run is left
    * without waits, so that no note ends the delay of its outcome by hand.
    */
   async #suspendWaits(): Promise<void> {

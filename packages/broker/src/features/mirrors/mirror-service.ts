@@ -77,7 +77,7 @@ export class MirrorService {
     };
   }
 
-  /** As `Extensions.mirrorProblemOf`. */
+  /** Returns why a mirror's copy does not get the end of the transaction that is open since `sinceMs`. */
   problemOf(partition: Partition, sinceMs: number): string | undefined {
     const { controller, runtime } = this.#services.broker;
     const entry = entryOf(controller.image, partition.topicId);
