@@ -69,3 +69,14 @@ it("keeps the offsets that the group has committed here", () =>
     await expire();
     expect(await offsetsIn(us)).toEqual(["orders@3"]);
   }));
+
+it("keeps those offsets also if the group expires while the mirror is down", () =>
+  withExpiry(async ({ eu, simulation, us }, expire) => {
+    await us.admin.mirrors.create("orders", { from: eu.address });
+    await simulation.sleep(30_000);
+    await us.admin.alterGroupOffsets(group, [{ topic: "orders", partition: 0, offset: 3 }]);
+    us.host.hosts[0]?.crash({}, 10_000);
+    await expire();
+    await simulation.sleep(60_000);
+    expect(await offsetsIn(us)).toEqual(["orders@3"]);
+  }));

@@ -153,8 +153,8 @@ export class GroupFollower {
       }
     }
     await this.#expiries.follow(pass, [...expired.values()], {
-      hasMoved: (groupId, here) =>
-        this.#copied.get(keyOf(groupId, here))?.startsWith(positionOf(here)) === false,
+      isCopy: (groupId, here) =>
+        this.#copied.get(keyOf(groupId, here))?.startsWith(positionOf(here)),
       forget: (groupId, here) => this.#copied.delete(keyOf(groupId, here)),
     });
     await this.#settings.follow(pass, { configs, followed, unplaced });

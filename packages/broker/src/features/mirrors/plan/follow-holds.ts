@@ -50,8 +50,8 @@ interface Expiry {
 
 /** What the mirror remembers of the offsets that it has copied. */
 interface Copies {
-  /** Whether the group has committed another position here since the last copy. */
-  hasMoved(groupId: string, here: GroupOffset): boolean;
+  /** Whether this is the position of the last copy. Undefined after a restart, and for another mirror's topic. */
+  isCopy(groupId: string, here: GroupOffset): boolean | undefined;
   forget(groupId: string, here: GroupOffset): void;
 }
 
@@ -95,7 +95,8 @@ async function deleteCopy(
       .filter(({ remoteClusterId }) => remoteClusterId === mirror.remoteClusterId)
       .flatMap((each) => topicsOf(image, each, "copying"));
     const topicIds = new Set(followed.map(({ topic }) => topic.topicId));
-    if (offsets.every((here) => topicIds.has(here.topicId) && !copies.hasMoved(groupId, here))) {
+    const verdicts = offsets.map((it) => topicIds.has(it.topicId) && copies.isCopy(groupId, it));
+    if (verdicts.includes(true) && !verdicts.includes(false)) {
       await own.deleteGroup(groupId);
       for (const here of offsets) {
         copies.forget(groupId, here);
