@@ -3,6 +3,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { madeFor } from "@millrace/protocol";
 import { silentLogger } from "@millrace/runtime";
 import { Millrace, type RecordHandler, type RunOptions } from "millrace";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -138,9 +139,8 @@ describe("millrace dead", () => {
     await work("shipping", "payments", { count: 3, handler: fail, deadLetter: "payments-dead" });
     // As after a crash: the same failure was written twice.
     const [twin] = await read("payments-dead", 1);
-    await client
-      .producer()
-      .send({ topic: "payments-dead", value: "200001", headers: twin?.headers });
+    const headers = twin?.headers.map((header) => madeFor("send", header));
+    await client.producer().send({ topic: "payments-dead", value: "200001", headers });
     const list = await run("dead", "list", "payments-dead");
     expect(list.stdout).toMatch(/3 +payments .+Error: payment refused for order #/);
     const cause = ["--cause", "for order #"];
