@@ -94,6 +94,7 @@ export type {
   PauseOptions,
   QueueJob,
   QueueSettings,
+  QueueSettingsChange,
   RateLimit,
   RetryAllOptions,
   RunningLimits,

@@ -126,6 +126,7 @@ export {
 } from "./image/metadata-version.js";
 export { keyWord, PAUSED_TEXT_MAX, type PausedKeysChange } from "./image/paused-keys.js";
 export {
+  type QueueSetting,
   type QueueSettingName,
   type QueueSettingValues,
   queueSettings,

@@ -16,8 +16,10 @@ import * as keys from "./messages/keys.js";
 import * as nodes from "./messages/nodes.js";
 import * as jobs from "./messages/queues/jobs.js";
 import * as letters from "./messages/queues/letters.js";
+import * as previousSettings from "./messages/queues/previous-settings.js";
 import * as queueControl from "./messages/queues/queue-control.js";
 import * as definitions from "./messages/queues/queue-definitions.js";
+import * as queueSettings from "./messages/queues/queue-settings.js";
 import * as queues from "./messages/queues/queues.js";
 import * as schedules from "./messages/queues/schedules.js";
 import * as scheduling from "./messages/queues/scheduling.js";
@@ -277,15 +279,20 @@ const adminApis = () =>
     alterMirror: forClients(1041, mirrors.alterMirrorRequest, mirrors.alterMirrorResponse),
     findRecord: forClients(1100, recordIds.findRecordRequest, recordIds.findRecordResponse),
     describeQueue: forClients(1053, queues.describeQueueRequest, queues.describeQueueResponse),
+    configureQueue: forClients(
+      1260,
+      queueSettings.configureQueueRequest,
+      queueSettings.configureQueueResponse,
+    ),
     alterQueueSettings: forClients(
       1120,
-      queueControl.alterQueueSettingsRequest,
-      queueControl.alterQueueSettingsResponse,
+      previousSettings.alterQueueSettingsRequest,
+      previousSettings.alterQueueSettingsResponse,
     ),
     describeQueueSettings: forClients(
       1121,
-      queueControl.describeQueueSettingsRequest,
-      queueControl.describeQueueSettingsResponse,
+      queueSettings.describeQueueSettingsRequest,
+      queueSettings.describeQueueSettingsResponse,
     ),
     listQueueJobs: forClients(
       1122,
@@ -311,7 +318,11 @@ const adminApis = () =>
     countJobs: forClients(1174, jobs.countJobsRequest, jobs.countJobsResponse),
     listEndedJobs: forClients(1200, jobs.listEndedJobsRequest, jobs.listEndedJobsResponse),
     countDoneJobs: forClients(1202, jobs.countDoneJobsRequest, jobs.countDoneJobsResponse),
-    limitQueue: forClients(1127, queueControl.limitQueueRequest, queueControl.limitQueueResponse),
+    limitQueue: forClients(
+      1127,
+      previousSettings.limitQueueRequest,
+      previousSettings.limitQueueResponse,
+    ),
     listLimitedKeys: forClients(
       1128,
       queueControl.listLimitedKeysRequest,

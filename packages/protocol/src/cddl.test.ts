@@ -32,8 +32,10 @@ import * as keys from "./messages/keys.js";
 import * as nodes from "./messages/nodes.js";
 import * as jobs from "./messages/queues/jobs.js";
 import * as letters from "./messages/queues/letters.js";
+import * as previousSettings from "./messages/queues/previous-settings.js";
 import * as queueControl from "./messages/queues/queue-control.js";
 import * as definitions from "./messages/queues/queue-definitions.js";
+import * as queueSettings from "./messages/queues/queue-settings.js";
 import * as queues from "./messages/queues/queues.js";
 import * as schedules from "./messages/queues/schedules.js";
 import * as scheduling from "./messages/queues/scheduling.js";
@@ -109,6 +111,8 @@ function modules(): MessageModule[] {
     "groups/groups": groups,
     "queues/queues": queues,
     "queues/queue-control": queueControl,
+    "queues/queue-settings": queueSettings,
+    "queues/previous-settings": previousSettings,
     "queues/jobs": jobs,
     "queues/letters": letters,
     "queues/scheduling": scheduling,

@@ -263,6 +263,7 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
     rateLimit: null,
     removesRateLimit: false,
   }),
+  configureQueue: () => ({ groupId: GROUP, settings: { paused: false } }),
   describeQueueSettings: () => ({ groupId: GROUP, catchesUp: false }),
   listQueueJobs: ({ topicId }) => ({
     groupId: GROUP,

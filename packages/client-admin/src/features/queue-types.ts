@@ -4,31 +4,13 @@ import type { Duration } from "@millrace/client-core";
 import type { Offset, TimestampMs } from "@millrace/protocol";
 import type { CallOptions } from "../calls/call.js";
 
+export type { QueueSettings, QueueSettingsChange } from "@millrace/protocol";
+
 /** The most jobs that all workers of a queue together start in any period. */
 export interface RateLimit {
   readonly max: number;
   /** The length of the period, from 100 ms to 24 days. */
   readonly perMs: Duration;
-}
-
-/** The pause and the limits of a queue. */
-export interface QueueSettings {
-  readonly paused: boolean;
-  readonly rateLimit: { readonly max: number; readonly perMs: number } | null;
-  /** The most jobs that all workers together run at once. It is absent without that limit. */
-  readonly maxRunning?: number;
-  /** The most jobs with one key that run at once. It is absent without that limit. */
-  readonly maxRunningPerKey?: number;
-  /** Jobs start in the order of their priorities. It is absent otherwise. */
-  readonly prioritized?: boolean;
-  /** Whether `retention.ms` spares unfinished jobs. If it is absent, the topic with the queue's name spares them. */
-  readonly keepUnfinished?: boolean;
-  /** The most jobs with one key that start in any period. It is absent without that limit. */
-  readonly limitPerKey?: { readonly max: number; readonly perMs: number };
-  /** The keys whose jobs do not start. It is absent without any. */
-  readonly pausedKeys?: readonly Uint8Array[];
-  /** How long a job stays with a silent worker. It is absent if the broker's default applies. */
-  readonly lockMs?: number;
 }
 
 /** Options of `queues.pause()` and `queues.resume()`. */

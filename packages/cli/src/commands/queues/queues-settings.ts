@@ -1,6 +1,6 @@
 // `millrace queues pause`, `resume`, `prioritize`, `keep-unfinished` and `limit`.
 
-import type { Admin, QueueAdmin, RateLimit } from "@millrace/client-admin";
+import type { Admin, QueueAdmin } from "@millrace/client-admin";
 import { isMillraceError } from "@millrace/protocol";
 import { type Command, Option } from "commander";
 import { assuming } from "../../assumptions.js";
@@ -181,7 +181,7 @@ export const queuesKeepUnfinishedCommand: Definition = (command) =>
 interface LimitOptions extends Options {
   readonly maxRunning?: number | "none";
   readonly maxRunningPerKey?: number | "none";
-  readonly perKey?: RateLimit | "none";
+  readonly perKey?: ReturnType<typeof parseRateLimit>;
   readonly lock?: number | "none";
 }
 
@@ -190,29 +190,21 @@ const orNull = <Limit>(limit: Limit | "none"): Limit | null => (limit === "none"
 async function limitQueue(
   context: CommandContext,
   queue: string,
-  rate: RateLimit | "none" | undefined,
+  rate: LimitOptions["perKey"],
   options: LimitOptions,
 ): Promise<void> {
   const { signal } = context;
   const limits = {
+    rateLimit: orNull(rate),
     maxRunning: orNull(options.maxRunning),
     maxRunningPerKey: orNull(options.maxRunningPerKey),
     limitPerKey: orNull(options.perKey),
     lockMs: orNull(options.lock),
   };
-  const limitsRunning = Object.values(limits).some((limit) => limit !== undefined);
-  if (rate === undefined && !limitsRunning) {
+  if (Object.values(limits).every((limit) => limit === undefined)) {
     throw usageError("Give a rate, --max-running, --max-running-per-key, --per-key or --lock.");
   }
-  await alter(context, queue, options, async (queues) => {
-    // These go first, because they are refused for a queue with several partitions.
-    if (limitsRunning) {
-      await queues.setLimits(queue, limits, { signal });
-    }
-    if (rate !== undefined) {
-      await queues.setRateLimit(queue, orNull(rate), { signal });
-    }
-  });
+  await alter(context, queue, options, (queues) => queues.configure(queue, limits, { signal }));
 }
 
 export const queuesLimitCommand: Definition = (command) =>

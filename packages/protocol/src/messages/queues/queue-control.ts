@@ -49,60 +49,7 @@ export const queueRateLimit = map({
   perMs: integer(RATE_PERIOD_MS_MIN, 0x7fffffff),
 });
 
-const jobKeys = array(bytes(CHOSEN_KEY_BYTES_MAX), PAUSED_KEYS_MAX);
-
-export const alterQueueSettingsRequest = map({
-  groupId,
-  /** null: no change. */
-  paused: nullable(boolean),
-  /** The new limit, or null. */
-  rateLimit: nullable(queueRateLimit),
-  /** Whether a `rateLimit` of null removes the limit. */
-  removesRateLimit: boolean,
-});
-
-export const alterQueueSettingsResponse = map({});
-
-export const describeQueueSettingsRequest = map({
-  groupId,
-  /** The node first catches up with the controller. */
-  catchesUp: boolean,
-});
-
-export const describeQueueSettingsResponse = /* @__PURE__ */ withOptional<
-  | "createdTopics"
-  | "maxRunning"
-  | "maxRunningPerKey"
-  | "prioritized"
-  | "keepUnfinished"
-  | "expiresUnfinished"
-  | "limitPerKey"
-  | "pausedKeys"
-  | "lockMs"
->()(
-  map({
-    paused: boolean,
-    rateLimit: nullable(queueRateLimit),
-    /** The most jobs that run at once. */
-    maxRunning: ifAny(count),
-    /** The most jobs with one key that run at once. */
-    maxRunningPerKey: ifAny(count),
-    /** Jobs start in the order of their priorities. */
-    prioritized: ifAny(boolean),
-    /** `retention.ms` deletes no unfinished job, in any of the queue's topics. */
-    keepUnfinished: ifAny(boolean),
-    /** `retention.ms` deletes unfinished jobs, also in the topic of the queue's name. */
-    expiresUnfinished: ifAny(boolean),
-    /** The existing topics that the queue has created. */
-    createdTopics: ifAny(array(topicName)),
-    /** The rate limit of each key. */
-    limitPerKey: ifAny(queueRateLimit),
-    /** The keys whose jobs do not start. */
-    pausedKeys: ifAny(jobKeys),
-    /** The queue's own length of a lock. */
-    lockMs: ifAny(milliseconds),
-  }),
-);
+export const jobKeys = array(bytes(CHOSEN_KEY_BYTES_MAX), PAUSED_KEYS_MAX);
 
 /** -1 means no limit. */
 const retentionMs = integer(-1);
@@ -131,45 +78,6 @@ export const raiseRetentionResponse = map({
   /** `kept`: the topic has a shorter retention that an operator has set. */
   outcome: oneOf("raised", "enough", "kept"),
 });
-
-export const limitQueueRequest = /* @__PURE__ */ withOptional<
-  | "prioritized"
-  | "keepUnfinished"
-  | "expiresUnfinished"
-  | "limitPerKey"
-  | "lockMs"
-  | "pauseKeys"
-  | "resumeKeys"
->()(
-  map({
-    groupId,
-    /** The most jobs that run at once. 0 removes the limit, and null changes nothing. */
-    maxRunning: nullable(integer(0, RUNNING_LIMIT_MAX)),
-    /** The same for the jobs of each key. */
-    maxRunningPerKey: nullable(integer(0, RUNNING_LIMIT_MAX)),
-    /** Whether jobs start in the order of their priorities. */
-    prioritized: ifAny(boolean),
-    /** Whether `retention.ms` deletes no unfinished job. False only ends a former true. */
-    keepUnfinished: ifAny(boolean),
-    /** Whether `retention.ms` deletes unfinished jobs, also in the topic of the queue's name. */
-    expiresUnfinished: ifAny(boolean),
-    /** The rate limit of each key. null removes it. */
-    limitPerKey: ifAny(nullable(queueRateLimit)),
-    /** The length of a lock. null returns to the broker's default. */
-    lockMs: ifAny(nullable(integer(LOCK_MS_MIN, LOCK_MS_MAX))),
-    /** The keys that join the paused ones. */
-    pauseKeys: ifAny(jobKeys),
-    /** The keys that leave the paused ones. */
-    resumeKeys: ifAny(jobKeys),
-  }),
-);
-
-export const limitQueueResponse = /* @__PURE__ */ withOptional<"isWhole">()(
-  map({
-    /** Always true. Only an SDK of 0.11.0 reads it. */
-    isWhole: ifAny(boolean),
-  }),
-);
 
 export const queuePermitsRequest = map({
   groupId,

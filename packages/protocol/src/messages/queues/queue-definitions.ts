@@ -1,37 +1,10 @@
 // The creation and the deletion of a defined queue, which is a group and its topics (ADR 49).
 
-import { array, boolean, integer, map, nullable, oneOf, text, withOptional } from "../../schema.js";
+import { array, map, nullable, oneOf, text } from "../../schema.js";
 import { int32, textMap, topicId, topicName } from "../fields.js";
-import {
-  ifAny,
-  LOCK_MS_MAX,
-  LOCK_MS_MIN,
-  queueRateLimit,
-  RUNNING_LIMIT_MAX,
-} from "./queue-control.js";
+import { queueSettingsChange } from "./queue-settings.js";
 
 const TOPICS_MAX = 8;
-
-/** An absent setting stays as it is, and null removes one. */
-const definedSettings = /* @__PURE__ */ withOptional<
-  | "rateLimit"
-  | "maxRunning"
-  | "maxRunningPerKey"
-  | "limitPerKey"
-  | "lockMs"
-  | "prioritized"
-  | "keepUnfinished"
->()(
-  map({
-    rateLimit: ifAny(nullable(queueRateLimit)),
-    maxRunning: ifAny(nullable(integer(1, RUNNING_LIMIT_MAX))),
-    maxRunningPerKey: ifAny(nullable(integer(1, RUNNING_LIMIT_MAX))),
-    limitPerKey: ifAny(nullable(queueRateLimit)),
-    lockMs: ifAny(nullable(integer(LOCK_MS_MIN, LOCK_MS_MAX))),
-    prioritized: ifAny(boolean),
-    keepUnfinished: ifAny(boolean),
-  }),
-);
 
 export const ensureQueueRequest = map({
   /** The name of the queue, its topic and its group. */
@@ -52,7 +25,7 @@ export const ensureQueueRequest = map({
     }),
     TOPICS_MAX,
   ),
-  settings: definedSettings,
+  settings: queueSettingsChange,
 });
 
 export const ensureQueueResponse = map({

@@ -12,7 +12,8 @@ import { asPart } from "../../../../requests/execute.js";
 import type { Call } from "../../../../requests/operation.js";
 import { demandSuccess } from "../../../cluster-requests.js";
 import type { QueueBroker } from "../../services.js";
-import { applySettings, askCoordinator } from "./defined-settings.js";
+import { applySettings } from "./defined-settings.js";
+import { askCoordinator } from "./operations.js";
 import { raiseRetention } from "./raise-retention.js";
 
 type Request = RequestOf<"ensureQueue">;

@@ -2,34 +2,21 @@
 // permission to change it.
 
 import { queueObjects } from "@millrace/controller";
-import type { RequestOf } from "@millrace/protocol";
+import { isMillraceError, type RequestOf } from "@millrace/protocol";
 import { asPart } from "../../../../requests/execute.js";
 import type { Call } from "../../../../requests/operation.js";
 import type { QueueBroker } from "../../services.js";
 import { QueueSettings } from "../../settings/queue-settings.js";
-import { limitQueue } from "./limit-operations.js";
-import { alterQueueSettings } from "./operations.js";
+import { configureQueue } from "./configure-queue.js";
+import { askCoordinator } from "./operations.js";
+import { configureAtPreviousRelease } from "./previous-release.js";
+import { checkedEntries, storedText } from "./setting-entries.js";
 
 type Request = RequestOf<"ensureQueue">;
 type Settings = Request["settings"];
 type Name = keyof Settings;
 
-const COORDINATOR_TIMEOUT_MS = 15_000;
-
-/** Sends a request as a node, so the caller's rights must have been checked. */
-export async function askCoordinator<
-  Api extends "alterQueueSettings" | "createQueue" | "limitQueue",
->(
-  { groups, nodes }: QueueBroker,
-  api: Api,
-  request: RequestOf<Api>,
-): Promise<{ readonly body: Record<string, never> }> {
-  const options = { channel: "control", timeoutMs: COORDINATOR_TIMEOUT_MS } as const;
-  await nodes.request(await groups.locate(request.groupId), api, request, options);
-  return { body: {} };
-}
-
-const textOf = (value: Settings[Name] = null): string =>
+const textOf = (value: Settings[Name]): string =>
   value !== null && typeof value === "object"
     ? `${value.max} jobs in ${value.perMs} ms`
     : String(value);
@@ -53,16 +40,14 @@ export async function applySettings(
 ): Promise<string[]> {
   const stored = new QueueSettings(groupId, broker).values;
   const expires = queueObjects.get(broker.controller.image, groupId)?.expiresUnfinished === true;
-  const actual = {
-    ...stored,
-    prioritized: stored.prioritized === true,
-    keepUnfinished: stored.keepUnfinished ?? !expires,
-  };
+  const actual: Settings = { ...stored, keepUnfinished: stored.keepUnfinished ?? !expires };
   // A sender only turns flags on.
-  const given = (Object.keys(wanted) as Name[]).filter((name) =>
-    role === "sender" ? wanted[name] === true : wanted[name] !== undefined,
+  const given = checkedEntries(wanted).filter(
+    ({ name }) => role !== "sender" || wanted[name] === true,
   );
-  const differing = given.filter((name) => textOf(wanted[name]) !== textOf(actual[name]));
+  const differing = given
+    .filter(({ name, setting, value }) => value !== storedText(setting, actual[name]))
+    .map(({ name }) => name);
   const hidden = call.access.problemOf("describe", "group", groupId);
   const forbidden = call.access.problemOf("alterConfigs", "group", groupId);
   if (role !== "sender" && given.length > 0 && hidden !== undefined) {
@@ -81,44 +66,26 @@ export async function applySettings(
   // Even the default is stored, because a rollback needs it.
   const isImplied = wanted.keepUnfinished === true && stored.keepUnfinished === undefined;
   const changed = [...differing, ...(isImplied ? (["keepUnfinished"] as const) : [])];
-  await change(
-    broker,
-    groupId,
-    Object.fromEntries(changed.map((name) => [name, wanted[name]])),
-    call,
-  );
+  if (changed.length > 0) {
+    const settings = Object.fromEntries(changed.map((name) => [name, wanted[name]]));
+    await asPart(broker, call, {
+      name: "configureQueue",
+      operation: { ...configureQueue, handle: atCoordinator },
+      request: { groupId, settings },
+    });
+  }
   return [];
 }
 
-async function change(
+async function atCoordinator(
   broker: QueueBroker,
-  groupId: string,
-  { rateLimit, ...limits }: Settings,
-  call: Call,
-): Promise<void> {
-  if (rateLimit !== undefined) {
-    const request = { groupId, paused: null, rateLimit, removesRateLimit: rateLimit === null };
-    const handle = () => askCoordinator(broker, "alterQueueSettings", request);
-    await asPart(broker, call, {
-      name: "alterQueueSettings",
-      operation: { ...alterQueueSettings, handle },
-      request,
-    });
-  }
-  if (Object.keys(limits).length > 0) {
-    const { keepUnfinished, maxRunning, maxRunningPerKey } = limits;
-    const request = {
-      ...limits,
-      groupId,
-      maxRunning: maxRunning === null ? 0 : (maxRunning ?? null),
-      maxRunningPerKey: maxRunningPerKey === null ? 0 : (maxRunningPerKey ?? null),
-      expiresUnfinished: keepUnfinished === undefined ? undefined : !keepUnfinished,
-    };
-    const handle = () => askCoordinator(broker, "limitQueue", request);
-    await asPart(broker, call, {
-      name: "limitQueue",
-      operation: { ...limitQueue, handle },
-      request,
-    });
-  }
+  request: RequestOf<"configureQueue">,
+): Promise<{ readonly body: Record<string, never> }> {
+  await askCoordinator(broker, "configureQueue", request).catch((error: unknown) => {
+    if (!isMillraceError(error) || error.code !== "UNSUPPORTED_VERSION") {
+      throw error;
+    }
+    return configureAtPreviousRelease(broker, request);
+  });
+  return { body: {} };
 }

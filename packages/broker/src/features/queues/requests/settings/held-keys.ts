@@ -3,10 +3,12 @@
 
 import { JOB_PREVIEW_BYTES, pasteable, type ResponseOf } from "@millrace/protocol";
 import { Budget, createTextDecoder } from "@millrace/runtime";
+import type { NativeOperation } from "../../../../handlers/base/handler.js";
 import { BatchCursor } from "../../../../partitions/batch-cursor.js";
 import { UNCOMMITTED } from "../../../../partitions/partition.js";
 import type { QueuePartition } from "../../delivery/queue-partition.js";
 import type { QueueBroker } from "../../services.js";
+import { readerRights } from "../rights.js";
 
 type HeldKey = ResponseOf<"listLimitedKeys">["keys"][number];
 
@@ -14,9 +16,10 @@ const READ_BYTES = new Budget("queue.limits.read.bytes", 32 * 1024);
 /** A queue's pages hold 32 MiB, with 8 bytes for a job and 300 for a page. These take half of that together. */
 const WARNED_JOBS = 1_000_000;
 const WARNED_PAGES = 28_000;
+const LISTED_KEYS_MAX = 100;
 
 /** Lists the keys that are paused or at a limit, the one with the most waiting jobs first. */
-export async function heldKeys(
+async function heldKeys(
   { compute }: QueueBroker["runtime"],
   queue: QueuePartition,
   most: number,
@@ -35,6 +38,17 @@ export async function heldKeys(
   }
   return keys;
 }
+
+export const listLimitedKeys: NativeOperation<"listLimitedKeys", QueueBroker> = {
+  authorize: readerRights,
+  audit: "none",
+  quota: "time",
+  async handle({ partitions, queues, runtime }, request) {
+    const queue = queues.find(request.groupId, partitions.led(request.topicId, request.partition));
+    const keys = queue?.window === undefined ? [] : await heldKeys(runtime, queue, LISTED_KEYS_MAX);
+    return { body: { keys } };
+  },
+};
 
 const workOf = (groupId: string): { operation: string; subject: string } => ({
   operation: "holding back the jobs of a queue's key",

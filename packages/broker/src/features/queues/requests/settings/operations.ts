@@ -1,15 +1,8 @@
-// The requests that set, read and enforce a queue's pause and rate limit.
+// The requests that read a queue's settings, and enforce its rate limit.
 
-import {
-  brokersInService,
-  type QueueSettingName,
-  queueObjects,
-  queueSettings,
-  rateLimitText,
-} from "@millrace/controller";
+import { brokersInService, queueObjects } from "@millrace/controller";
 import { MillraceError, type RequestOf } from "@millrace/protocol";
 import type { NativeOperation } from "../../../../handlers/base/handler.js";
-import { groupText } from "../../../../requests/audit-texts.js";
 import { ofGroup } from "../../../../requests/authorization.js";
 import type { QueueBroker } from "../../services.js";
 import { createdTopicsOf } from "../../settings/queue-object.js";
@@ -17,29 +10,15 @@ import { QueueSettings } from "../../settings/queue-settings.js";
 
 /** A broker that does not confirm a change within this time applies it when it has caught up. */
 const CONFIRM_TIMEOUT_MS = 2_000;
+const COORDINATOR_TIMEOUT_MS = 15_000;
 
-export type Given = { readonly groupId: string } & {
-  readonly [Name in QueueSettingName]?: boolean | number | string | null | undefined;
-};
-
-/** Returns the entries for a request's fields that are named as settings. Null changes nothing. */
-export const changesOf = (given: Given): { key: string; value: string }[] =>
-  Object.entries(queueSettings).flatMap(([name, { key }]) => {
-    const value = given[name as QueueSettingName] ?? null;
-    return value === null ? [] : { key, value: String(value) };
-  });
-
-export const auditTexts = (given: Given): string[] =>
-  changesOf(given).map(({ key, value }) => `${groupText(given.groupId)} ${key}=${value}`);
-
-const givenIn = ({
-  rateLimit,
-  removesRateLimit,
-  ...rest
-}: RequestOf<"alterQueueSettings">): Given => ({
-  ...rest,
-  rateLimit: rateLimit !== null || removesRateLimit ? rateLimitText(rateLimit) : null,
-});
+/** Sends a request as a node, so the caller's rights must have been checked. */
+export async function askCoordinator<
+  Api extends "alterQueueSettings" | "configureQueue" | "createQueue" | "limitQueue",
+>({ groups, nodes }: QueueBroker, api: Api, request: RequestOf<Api>): Promise<void> {
+  const options = { channel: "control", timeoutMs: COORDINATOR_TIMEOUT_MS } as const;
+  await nodes.request(await groups.locate(request.groupId), api, request, options);
+}
 
 /** Resolves when every broker that can be reached applies the group's current settings. */
 export async function whenApplied(
@@ -62,30 +41,6 @@ export async function assertQueue(broker: QueueBroker, groupId: string): Promise
     throw new MillraceError("GROUP_ID_NOT_FOUND", message);
   }
 }
-
-export const alterQueueSettings: NativeOperation<"alterQueueSettings", QueueBroker> = {
-  authorize: { group: "alterConfigs", whole: ofGroup },
-  audit: (request) => auditTexts(givenIn(request)),
-  quota: "time",
-  async handle(broker, request) {
-    const { groupId } = request;
-    await assertQueue(broker, groupId);
-    const settings = new QueueSettings(groupId, broker);
-    if (settings.values.rateLimit === null && request.rateLimit !== null) {
-      await broker.rateLimits.begin(groupId, request.rateLimit);
-    }
-    try {
-      const changes = changesOf(givenIn(request));
-      await broker.controller.submit("alterGroupConfig", { groupId, changes, validateOnly: false });
-    } finally {
-      if (settings.values.rateLimit === null) {
-        await broker.rateLimits.forget(groupId);
-      }
-    }
-    await whenApplied(broker, groupId);
-    return { body: {} };
-  },
-};
 
 export const describeQueueSettings: NativeOperation<"describeQueueSettings", QueueBroker> = {
   authorize: { group: "describe", whole: ofGroup },
