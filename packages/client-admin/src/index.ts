@@ -51,7 +51,6 @@ export {
   countStates,
   endOf,
   findJob,
-  removedBefore,
   resultOf,
 } from "./features/jobs/job-answers.js";
 export {

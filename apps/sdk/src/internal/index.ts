@@ -10,7 +10,7 @@ export { keyOn } from "../keys/key-on.js";
 export { EncodedResult, resultSerdeOf } from "../queue/encoded-result.js";
 export { Queue } from "../queue/queue.js";
 export { noSteps } from "../queue/steps/job-steps.js";
-export { type Runs, removeWithChildren, runsOn } from "../queue/steps/runs-on.js";
+export { type Runs, runsOn } from "../queue/steps/runs-on.js";
 export { decodeValue, encodeValue } from "../queue/steps/values.js";
 export {
   type PartSchema,

@@ -588,22 +588,71 @@ describe("children", () => {
     },
   );
 
-  it.each(["the SDK", "the command line"])(
-    "end with a parent that %s removes, and so do theirs",
+  const removals = {
+    remove: (jobId) => client.queue(agents).remove(jobId),
+    clear: () => client.queue(agents).clear(),
+    "the clear of a key": () => client.queue(agents).clear({ key: "acme" }),
+    "the admin client's list": async () => {
+      const { queues } = client.admin();
+      await queues.remove("agents", await queues.jobs("agents", { state: "retrying" }));
+    },
+    "queues remove": (jobId) => cli("queues", "remove", "agents", jobId),
+    "queues clear": () => cli("queues", "clear", "agents", "--yes"),
+  };
+
+  it.each(Object.keys(removals))(
+    "end with a parent that leaves by %s, and so do theirs",
     async (by) => {
       const chapters = defineQueue("chapters", { steps: true, result: json() });
       void client.queue(chapters).work(fanOut(2));
-      const { jobId, queue } = await start(fanOut(2, chapters));
+      const { jobId } = await start(fanOut(2, chapters), { key: "acme" });
       await drain();
       await drain(chapters);
       expect(await client.queue(pages).counts()).toMatchObject({ waiting: 4 });
-      await (by === "the SDK" ? queue.remove(jobId) : cli("queues", "remove", "agents", jobId));
+      await removals[by](jobId);
       await drain();
       await drain(chapters);
       expect(await client.queue(chapters).counts()).toMatchObject({ waiting: 0, retrying: 0 });
       expect(await client.queue(pages).counts()).toMatchObject({ waiting: 0 });
     },
   );
+
+  it("go on while a cleared parent has no worker, which the command line says", async () => {
+    const { queue, worker } = await start(fanOut(3));
+    await drain();
+    await worker.close();
+    const { stderr } = await cli("queues", "clear", "agents", "--yes");
+    expect(stderr).toContain("has no worker");
+    expect(await client.queue(pages).counts()).toMatchObject({ waiting: 3 });
+    void queue.work(fanOut(1));
+    await expect.poll(async () => (await client.queue(pages).counts()).waiting).toBe(0);
+  });
+
+  it("get no wake job for a cleared backlog that has never started", async () => {
+    const { queue, worker } = await start(fanOut(3), { id: "started" });
+    await drain();
+    await client.admin().queues.pause("agents", { key: "acme" });
+    await Promise.all(range(1_200).map(() => queue.add({}, { key: "acme" })));
+    await expect
+      .poll(async () => (await client.admin().queues.limitedKeys("agents"))[0]?.waiting)
+      .toBe(1_200);
+    await worker.close();
+    const before = (await broker.records("agents-wakes")).length;
+    expect(await queue.clear()).toBe(1_201);
+    expect(await broker.records("agents-wakes")).toHaveLength(before + 1);
+  });
+
+  it("do not keep a parent from being removed while its wake jobs are refused", async () => {
+    const { jobId, queue } = await start(fanOut(3));
+    await drain();
+    await cli("topics", "alter", "agents-wakes", "--set", "cleanup.policy=compact", "--yes");
+    expect(await queue.remove(jobId)).toBe(true);
+    expect(await client.queue(pages).counts()).toMatchObject({ waiting: 3 });
+    await cli("topics", "alter", "agents-wakes", "--set", "cleanup.policy=delete", "--yes");
+    await expect
+      .poll(async () => (await client.queue(pages).counts()).waiting, { timeout: 20_000 })
+      .toBe(0);
+  });
 
   it.each([1, 3])("of a run end when %i jobs have replaced it", async (count) => {
     const { queue, worker } = await start(fanOut(3), { id: "report" });

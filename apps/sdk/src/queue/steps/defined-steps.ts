@@ -78,14 +78,6 @@ export class DefinedSteps {
     };
   }
 
-  remove(jobId: string, options: CallOptions): Promise<boolean> {
-    const { admin } = this.#parts;
-    const job = { topic: this.#definition.name, jobId };
-    return this.#hasSteps
-      ? this.#parts.runs.remove(admin, job, options)
-      : admin.queues.remove(job.topic, job, options);
-  }
-
   /** Returns undefined for a queue without steps. */
   ofWorker(
     consumerOf: (queue: string) => QueueConsumer,
@@ -100,7 +92,6 @@ export class DefinedSteps {
     return {
       runs,
       keepMs,
-      query,
       wakes: new WakeJobs(runs, admin, query),
       wakeConsumer: consumerOf(wakesQueueOf(name)),
       childJobs: (given, options) => childJobsOf(childQueueOf(given), name, options),

@@ -25,8 +25,6 @@ export interface DeliveryHost extends Pick<CallHost, "job" | "log" | "nowMs" | "
   readRun(): Promise<RunReader>;
   /** Aborts the signals of the steps that still run. */
   abortSteps(): void;
-  /** Has the children of the runs removed that this job has replaced. */
-  endReplaced(): Promise<void> | undefined;
   wake(): Promise<unknown>;
   warn(message: string, error?: unknown): void;
 }
@@ -117,9 +115,6 @@ export class Delivery {
           "STEPS_LOST",
           "some of the job's stored steps have been deleted or lost, so it could repeat them; add the job again to start afresh",
         );
-      }
-      if (history.last === undefined) {
-        await this.#host.endReplaced();
       }
       if (!this.#mustStop()) {
         new Promise((resolve) => resolve(handler())).then(

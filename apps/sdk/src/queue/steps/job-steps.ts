@@ -1,6 +1,5 @@
 // Gives a handler's job its steps, and runs the handler as a delivery.
 
-import type { JobQuery } from "@millrace/client-admin";
 import type { HeldJob, RecordContext } from "@millrace/client-consumer";
 import {
   duration,
@@ -17,8 +16,6 @@ import {
   firstRecordIn,
   JOB_TOKEN_HEADER,
   jobIdAt,
-  parseIdMark,
-  RECORD_MARK_HEADER,
   reasonOf,
   runIdOf,
 } from "@millrace/protocol";
@@ -106,12 +103,11 @@ type Host = ChildHost & DeliveryHost & { hurriedUntilMs: number; isInStep: boole
 export interface StepOptions {
   readonly runs: QueueRuns;
   readonly keepMs: number | undefined;
-  readonly query: JobQuery;
   childJobs(queue: unknown, options: ChildOptions): ChildJobs;
 }
 
 export function runWithSteps(
-  { childJobs, keepMs, query, runs }: StepOptions,
+  { childJobs, keepMs, runs }: StepOptions,
   {
     context,
     held,
@@ -171,10 +167,6 @@ export function runWithSteps(
       }),
     commit: (...append) => runs.commit(...append),
     note: (note) => runs.note(runId, { jobId }, note),
-    endReplaced: () =>
-      parseIdMark(jobId, record.header(RECORD_MARK_HEADER) ?? "")?.rule === "replace"
-        ? runs.endReplaced(query, jobId, record)
-        : undefined,
     wake: () => runs.wake(runId),
     warn: (message, error) => runs.warn(message, error),
     scopeOf: (step) => ({

@@ -1,17 +1,8 @@
 // The runs of one queue on one client: their keys, their notes, and the wake jobs that follow a note.
 
-import {
-  type Admin,
-  type CallOptions,
-  type JobIdentifier,
-  type JobQuery,
-  type QueueJob,
-  removedBefore,
-  runOfJob,
-} from "@millrace/client-admin";
 import { brokersNowMs, type ClusterClient } from "@millrace/client-core";
 import type { KeyedTransaction, Transaction } from "@millrace/client-producer";
-import { type JobRecord, reasonOf, stepsTopicOf } from "@millrace/protocol";
+import { reasonOf, stepsTopicOf } from "@millrace/protocol";
 import type { AbortSignalLike, Clock, Logger } from "@millrace/runtime";
 import type { KeyLog } from "../../keys/key-log.js";
 import type { TracedStep, Tracing } from "../../tracing.js";
@@ -31,9 +22,6 @@ export interface StepsClient {
   };
   readonly traceStep: Tracing["traceStep"];
 }
-
-export type JobAdmin = Pick<Admin, "queues">;
-export type JobToRemove = JobIdentifier | QueueJob;
 
 const WARNING_INTERVAL_MS = 60_000;
 
@@ -138,33 +126,6 @@ export class QueueRuns {
         { queue: this.queue, ...(error !== undefined && { error: reasonOf(error) }) },
         message,
       );
-    }
-  }
-
-  /** Removes a job, or the unfinished ones of an id. A wake job then removes their children. */
-  async remove({ queues }: JobAdmin, job: JobToRemove, options: CallOptions): Promise<boolean> {
-    const name =
-      "offset" in job ? { topic: job.topic, partition: job.partition, offset: job.offset } : job;
-    const status = await queues.job(this.queue, name, options);
-    const isRemoved = await queues.remove(this.queue, job, options);
-    const runId = runOfJob(status);
-    // A repeated call completes an interrupted one.
-    if (runId !== undefined && (isRemoved || status.state === "removed")) {
-      await this.wake(runId, options.signal);
-    }
-    return isRemoved;
-  }
-
-  /** Wakes the runs that this job has replaced, so that their children are removed. */
-  async endReplaced(query: JobQuery, jobId: string, record: JobRecord): Promise<void> {
-    for (let job = await removedBefore(query, jobId, record); job;) {
-      const runId = runOfJob(job) as string;
-      const { history } = await this.read(runId);
-      if (history.hasOpenChildren) {
-        await this.wake(runId);
-      }
-      // A run that has stored anything has ended its own predecessors.
-      job = history.last ? undefined : await removedBefore(query, jobId, job);
     }
   }
 }

@@ -1,13 +1,13 @@
 // A queue's runs for the command line, the dashboard and the test broker, which have no definition of it.
 
-import type { CallOptions, JobStatus } from "@millrace/client-admin";
+import type { JobStatus } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
 import { MillraceError, stepsTopicOf, wakesQueueOf } from "@millrace/protocol";
 import { keyOn } from "../../keys/key-on.js";
 import { hasCode } from "../error-codes.js";
 import { notify } from "./notifications.js";
-import { type JobAdmin, type JobToRemove, QueueRuns } from "./queue-runs.js";
+import { QueueRuns } from "./queue-runs.js";
 import { type StepsOfJob, stepsOfJob } from "./queue-steps.js";
 import { noteOf } from "./values.js";
 
@@ -67,15 +67,4 @@ export async function runsOn(cluster: ClusterClient, queue: string): Promise<Run
       notify: (job, name, value) => notify(runs, job, noteOf(name, value)),
     }
   );
-}
-
-/** Removes a job of any queue. If it has children, a worker then removes those. */
-export async function removeWithChildren(
-  { admin, cluster }: { readonly admin: JobAdmin; readonly cluster: ClusterClient },
-  queue: string,
-  job: JobToRemove,
-  options: CallOptions = {},
-): Promise<boolean> {
-  const runs = await queueRunsOn(cluster, queue);
-  return await (runs?.remove(admin, job, options) ?? admin.queues.remove(queue, job, options));
 }

@@ -71,12 +71,10 @@ export class WakeJobs {
       if (children === undefined) {
         continue;
       }
-      const { hasSteps, queue } = children.added;
+      const { queue } = children.added;
       await mapBounded(unfinishedOf(children), (index) => {
         const job = { topic: queue, jobId: childIdPrefix(runId, name) + index };
-        return hasSteps
-          ? this.#runs.of(queue).remove(this.#admin, job, {})
-          : this.#admin.queues.remove(queue, job);
+        return this.#admin.queues.remove(queue, job);
       }).catch((error: unknown) => (isMissing(error) ? [] : Promise.reject(error)));
     }
   }

@@ -6,7 +6,7 @@ import type { Isolation, Partition } from "../../partitions/partition.js";
 import type { AttemptHistory } from "./jobs/attempt-history.js";
 import type { QueueNotes } from "./jobs/job-notes.js";
 import type { QueueHolder } from "./jobs/queue-holder.js";
-import type { QueueWindow } from "./jobs/queue-window.js";
+import type { QueueWindow, Span } from "./jobs/queue-window.js";
 import type { QueueGate } from "./settings/queue-gate.js";
 import type { QueueSettings } from "./settings/queue-settings.js";
 import type { QueueStore } from "./storage/queue-store.js";
@@ -31,8 +31,18 @@ export type FindDelayed = (
   recordId: string,
 ) => Promise<ResponseOf<"findScheduled"> | undefined>;
 
-export interface QueueResources {
+/** The calls of a queue that concern other topics. */
+export interface QueuePeers {
   readonly findDelayed: FindDelayed;
+  /** Has the children of these removed jobs removed too. The removal is stored after the promise. */
+  wakeRemoved(
+    groupId: string,
+    partition: Partition,
+    spans: readonly Span[],
+  ): Promise<unknown> | undefined;
+}
+
+export interface QueueResources extends QueuePeers {
   readonly runtime: ServerRuntime;
   readonly partition: Partition;
   readonly settings: QueueSettings;
@@ -56,6 +66,8 @@ export interface OpenQueue extends QueueResources {
   wakeAt(atMs: number): void;
   /** Finishes the records that the log has deleted. */
   dropDeleted(): void;
+  /** Reports removed jobs that may have started. Call it in the turn of their removal. */
+  noteRemoved(spans: readonly Span[]): void;
   storeLater(): void;
   /** Resolves when all changes so far are durable. */
   storeNow(): Promise<void>;

@@ -17,7 +17,7 @@ import { withAdmin } from "../../with-admin.js";
 
 type Steps = Awaited<ReturnType<Runs["stepsOf"]>>;
 
-const runsOf = async (client: ClusterClient, queue: string): Promise<Runs | undefined> =>
+export const runsOf = async (client: ClusterClient, queue: string): Promise<Runs | undefined> =>
   (await import("millrace/internal")).runsOn(client, queue);
 
 /** A user who may not read the steps still sees the job's state. */

@@ -16,6 +16,7 @@ import { showRemoval } from "../../terminal/removal.js";
 import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";
 import { onlyTopicOf } from "./only-topic.js";
+import { runsOf } from "./queue-steps.js";
 import { retryFailed } from "./retry-failed.js";
 
 interface Options extends ClientOptions {
@@ -26,13 +27,32 @@ interface Options extends ClientOptions {
   readonly key?: string;
 }
 
+interface Clients {
+  readonly admin: Admin;
+  readonly client: ClusterClient;
+}
+
 interface NamedJobs {
   readonly queue: string;
   readonly jobIds: readonly string[];
 }
 
-function reportRemoved({ terminal }: CommandContext, options: Options, removed: number): void {
+async function reportRemoved(
+  { signal, terminal }: CommandContext,
+  { admin, client }: Clients,
+  { queue, removed }: { readonly queue: string; readonly removed: number },
+  options: Options,
+): Promise<void> {
   terminal.out(options.json ? jsonText({ removed }) : `Removed ${counted(removed, "job")}.`);
+  // The removal has succeeded, so a failed look must not fail the command.
+  const isUnserved = async (): Promise<boolean> =>
+    (await runsOf(client, queue)) !== undefined &&
+    (await admin.describeGroup(queue, { signal })).members.length === 0;
+  if (removed > 0 && (await isUnserved().catch(() => false))) {
+    terminal.note(
+      `The queue ${escapeControls(queue)} has no worker. Any children of the removed jobs go on until one starts and removes them.`,
+    );
+  }
 }
 
 function reportRetried(
@@ -53,24 +73,23 @@ function reportRetried(
 }
 
 /** Calls `change` once for each id. @returns the ids for which it has resolved to false */
-function changeByIds(
+async function changeByIds(
   context: CommandContext,
+  admin: Admin,
   { jobIds, queue }: NamedJobs,
   options: Options,
-  change: (job: JobIdentifier, admin: Admin, client: ClusterClient) => Promise<boolean>,
+  change: (job: JobIdentifier) => Promise<boolean>,
 ): Promise<string[]> {
-  return withAdmin(context, options, async (admin, client) => {
-    const topic =
-      options.topic ??
-      (await onlyTopicOf(context, admin, queue, "Name the jobs' topic with --topic."));
-    const unchanged: string[] = [];
-    for (const jobId of new Set(jobIds)) {
-      if (!(await change({ topic, jobId }, admin, client))) {
-        unchanged.push(jobId);
-      }
+  const topic =
+    options.topic ??
+    (await onlyTopicOf(context, admin, queue, "Name the jobs' topic with --topic."));
+  const unchanged: string[] = [];
+  for (const jobId of new Set(jobIds)) {
+    if (!(await change({ topic, jobId }))) {
+      unchanged.push(jobId);
     }
-    return unchanged;
-  });
+  }
+  return unchanged;
 }
 
 function refuseUnchanged(jobIds: readonly string[], kind: string): void {
@@ -87,24 +106,28 @@ async function remove(
   jobIds: readonly string[],
   options: Options,
 ): Promise<void> {
-  const { removeWithChildren } = await import("millrace/internal");
-  const unchanged = await changeByIds(context, { queue, jobIds }, options, (job, admin, cluster) =>
-    removeWithChildren({ admin, cluster }, queue, job, { signal: context.signal }),
-  );
-  reportRemoved(context, options, new Set(jobIds).size - unchanged.length);
-  refuseUnchanged(unchanged, "unfinished job");
+  await withAdmin(context, options, async (admin, client) => {
+    const unchanged = await changeByIds(context, admin, { queue, jobIds }, options, (job) =>
+      admin.queues.remove(queue, job, { signal: context.signal }),
+    );
+    const removed = new Set(jobIds).size - unchanged.length;
+    await reportRemoved(context, { admin, client }, { queue, removed }, options);
+    refuseUnchanged(unchanged, "unfinished job");
+  });
 }
 
 async function retryByIds(
   context: CommandContext,
+  { admin, client }: Clients,
   jobs: NamedJobs,
   options: Options,
 ): Promise<void> {
   const { signal, terminal } = context;
+  const { queues } = admin;
   const { queue } = jobs;
   let due = 0;
   let failed = 0;
-  const unchanged = await changeByIds(context, jobs, options, async (job, { queues }, client) => {
+  const unchanged = await changeByIds(context, admin, jobs, options, async (job) => {
     if (await queues.retryNow(queue, job, { signal })) {
       due += 1;
       return true;
@@ -159,10 +182,10 @@ async function retry(
   if (jobIds.length > 0 ? all : !all && !failed) {
     throw usageError("Name the jobs by their ids, or else pass --all or --failed.");
   }
-  if (!all && !failed) {
-    return await retryByIds(context, { queue, jobIds }, options);
-  }
   await withAdmin(context, options, async (admin, client) => {
+    if (!all && !failed) {
+      return await retryByIds(context, { admin, client }, { queue, jobIds }, options);
+    }
     const due = all
       ? await admin.queues.retryAll(queue, { topic, signal: context.signal })
       : undefined;
@@ -194,16 +217,9 @@ async function clear(context: CommandContext, queue: string, options: Options): 
     const question = `Clear ${subject}the queue ${escapeControls(queue)}?`;
     if (await isConfirmed(context, options, question, "changed")) {
       const states = ["waiting", "retrying", ...(ownsTopic ? ["delayed" as const] : [])] as const;
-      reportRemoved(
-        context,
-        options,
-        await admin.queues.clear(queue, {
-          topic,
-          states,
-          signal,
-          ...(key !== undefined && { key }),
-        }),
-      );
+      const chosen = { topic, states, signal, ...(key !== undefined && { key }) };
+      const removed = await admin.queues.clear(queue, chosen);
+      await reportRemoved(context, { admin, client }, { queue, removed }, options);
     }
   });
 }

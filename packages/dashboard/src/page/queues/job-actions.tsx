@@ -1,15 +1,14 @@
 // Runs or removes one job that is in its topic. A removal cannot be undone, so it asks first.
 
 import type { QueueJob } from "millrace";
-import { removeWithChildren } from "millrace/internal";
 import type { JSX } from "preact";
-import { admin, cluster } from "../data/cluster.js";
+import { admin } from "../data/cluster.js";
 import { attempt, Button, notify } from "../ui/bits.js";
 import { Dialog, Form } from "../ui/dialog.js";
 import { shownId } from "./shown-id.js";
 
 export const REMOVAL =
-  "Removed jobs do not run again, and get no dead letter. Their records stay in the topic.";
+  "Removed jobs do not run again, and get no dead letter. Their records stay in the topic. If they have children, a worker of this queue removes those, and they go on while it has none.";
 export const ABORT = "A running job has its signal aborted.";
 
 export function JobButtons(props: {
@@ -47,7 +46,7 @@ export function RemoveDialog(props: {
   const { groupId, job, onClose } = props;
   const name = shownId(job.jobId);
   const submit = async (): Promise<void> => {
-    const isRemoved = await removeWithChildren({ admin, cluster: cluster() }, groupId, job);
+    const isRemoved = await admin.queues.remove(groupId, job);
     notify(`${name} ${isRemoved ? "is removed" : "had ended already"}.`);
     onClose();
   };

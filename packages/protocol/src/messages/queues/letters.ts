@@ -191,7 +191,7 @@ export const readBatchesResponse = map({
 });
 
 export const findNamesRequest = /* @__PURE__ */ withOptional<
-  "jobIds" | "failedOffsets" | "places"
+  "jobIds" | "failedOffsets" | "keys" | "places"
 >()(
   map({
     topicId,
@@ -201,13 +201,15 @@ export const findNamesRequest = /* @__PURE__ */ withOptional<
     jobIds: sparse(array(jobId, ANY_LENGTH), []),
     /** The offsets of failed records, whose letters are wanted. */
     failedOffsets: sparse(array(offset, ANY_LENGTH), []),
+    /** Keys of a topic with `key.index`. */
+    keys: sparse(array(jobId, ANY_LENGTH), []),
     /** `[offset, timestamp]` of records that the partition once had. */
     places: sparse(array(tuple({ offset, timestamp: safeInteger }), ANY_LENGTH), []),
   }),
 );
 
 export const findNamesResponse = map({
-  /** For each of `jobIds`, and then of `failedOffsets`, the offsets whose records may have it. */
+  /** For each of `jobIds`, and then of `failedOffsets`, the offsets whose records may have it. The first offset of each of `keys` follows. */
   offsets: array(array(offset, ANY_LENGTH), ANY_LENGTH),
   /** For each of `places`, whether the log has lost the record, so that another one can have its offset. */
   areLost: array(boolean, ANY_LENGTH),

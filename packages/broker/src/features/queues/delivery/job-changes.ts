@@ -85,6 +85,10 @@ export class JobChanges {
           await this.#queue.runtime.clock.sleep(LETTER_CHECK_MS);
         }
         results[index] = change === jobChanges.remove ? this.#remove(record) : this.#retry(record);
+        // A repeated removal completes an interrupted one.
+        if (change === jobChanges.remove && results[index] !== changeResults.unchanged) {
+          this.#queue.noteRemoved([one(offset)]);
+        }
       }
     }
     return results;
@@ -99,6 +103,9 @@ export class JobChanges {
     const pendingBefore = window.pendingRemovals().length;
     const unread = removes && sweep.waiting ? unreadOffsets(window, this.#queue.nowMs()) : [];
     const spans = this.#sweepDelivered(sweep, { first: from, last: stepEnd - 1 });
+    if (removes) {
+      this.#queue.noteRemoved(spans);
+    }
     const undelivered = { first: window.next, last: stepEnd - 1 };
     const takesUndelivered = removes && sweep.waiting && lengthOf(undelivered) > 0;
     if (takesUndelivered) {
@@ -141,6 +148,8 @@ export class JobChanges {
     }
     if (window.find(offset)?.holder?.memberId === memberId) {
       completeRemoval(window, offset);
+      // The handler may have added children since its removal.
+      this.#queue.noteRemoved([one(offset)]);
       notes.endAttempt(one(offset), true);
     }
     return true;

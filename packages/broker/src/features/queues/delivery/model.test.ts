@@ -94,6 +94,7 @@ function openLeader(world) {
     notes: new JobNotes().of("group", partition),
     ...{ isolation: () => 1, awaitsClaims: () => false, nowMs: clock.monotonicMs },
     ...{ wake: nothing, wakeAt: nothing, storeLater: nothing, assertOpen: nothing, warn: nothing },
+    noteRemoved: nothing,
     storeNow: () => Promise.resolve(store()),
   };
   const locks = new QueueLocks(queue);

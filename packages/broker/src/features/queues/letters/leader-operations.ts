@@ -7,7 +7,7 @@ import { BatchCursor } from "../../../partitions/batch-cursor.js";
 import { COMMITTED, type Partition, UNCOMMITTED } from "../../../partitions/partition.js";
 import { InternalProducer } from "../../../partitions/producers/internal-producer.js";
 import { NODE_PRINCIPAL } from "../../../security/access.js";
-import { jobName, letterName, offsetsOfNames } from "../answers/leader/named-records.js";
+import { jobName, keyName, letterName, offsetsOfNames } from "../answers/leader/named-records.js";
 import type { QueueBroker } from "../services.js";
 import { caughtUp } from "../storage/refusals.js";
 
@@ -70,10 +70,15 @@ async function lostAmong(
 
 export const findNames: NativeOperation<"findNames", QueueBroker> = {
   ...ofNodes,
-  async handle(broker, { failedOffsets = [], jobIds = [], places = [], ...request }) {
+  async handle(broker, { failedOffsets = [], jobIds = [], keys = [], places = [], ...request }) {
     const partition = caughtUp(broker.partitions.led(request.topicId, request.partition));
     const names = [...jobIds.map(jobName), ...failedOffsets.map((it) => letterName(String(it)))];
-    const offsets = await offsetsOfNames(broker, partition, names, { from: 0 });
+    const offsets = [
+      ...(await offsetsOfNames(broker, partition, names, { from: 0 })),
+      ...(keys.length === 0
+        ? []
+        : await offsetsOfNames(broker, partition, keys.map(keyName), { from: 0, limit: 1 })),
+    ];
     return { body: { offsets, areLost: await lostAmong(broker, partition, places) } };
   },
 };

@@ -294,6 +294,7 @@ export class Replacements {
       counts.removed += removed.pending.has(offset) ? 0 : 1;
       removed.complete(offset);
       removed.addFinished(spans);
+      this.#queue.noteRemoved(spans);
       outcomes.forgetBefore(removed.trim());
       notes.endAttempt(one(offset), true);
     }

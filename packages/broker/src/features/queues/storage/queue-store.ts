@@ -61,6 +61,7 @@ export class QueueStore {
   readonly #name: Omit<Request, "step" | "stateEpoch" | "sequence" | "position">;
   #stateEpoch = -1;
   #sequence = 0;
+  readonly #precedents: Promise<unknown>[] = [];
   #freeingCount = 0;
   #formerLeaseEndMs = Number.NEGATIVE_INFINITY;
   #failure: MillraceError | undefined;
@@ -117,6 +118,13 @@ export class QueueStore {
     return this.#next;
   }
 
+  /** Lets the next write wait for work that must be durable before it. That work must not reject. */
+  writeAfter(work: Promise<unknown> | undefined): void {
+    if (work !== undefined) {
+      this.#precedents.push(work);
+    }
+  }
+
   /** Runs work that lets retention go on. Meanwhile, writes may use the reserve of a full disk. */
   async freeingSpace<T>(work: () => Promise<T>): Promise<T> {
     this.#freeingCount += 1;
@@ -146,6 +154,9 @@ export class QueueStore {
   }
 
   async #persist(snapshot: () => Snapshot): Promise<void> {
+    if (this.#precedents.length > 0) {
+      await Promise.all(this.#precedents.splice(0));
+    }
     const { clock, stalls } = this.#services.runtime;
     const work = { operation: "storing a queue's state", subject: this.#name.groupId };
     const isStored = await retry(

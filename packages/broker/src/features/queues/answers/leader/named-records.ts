@@ -56,6 +56,13 @@ export const letterName = (offset: string): RecordName => ({
   headers: [LETTER_OFFSET_HEADER],
 });
 
+/** A record's key, on a topic with `key.index`. Only the index can find it. */
+export const keyName = (key: string): RecordName => ({
+  bytes: textBytes(key),
+  kinds: [nameKinds.key],
+  headers: [],
+});
+
 export interface NamedQuery {
   readonly partition: Partition;
   readonly isolation: Isolation;

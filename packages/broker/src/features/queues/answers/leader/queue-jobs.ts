@@ -94,18 +94,23 @@ export function statusOf(
   };
 }
 
-export function jobOf(
-  { headers, key, offset, timestamp, value }: DecodedRecord,
-  status: Status,
-): Job {
+/** Returns the ids that a job's headers claim. */
+export function idsOf({ headers }: DecodedRecord): Pick<Job, "recordId" | "token"> {
   const id = headers.findLast((header) => header.key === RECORD_ID_HEADER)?.value;
   const token = headers.findLast((header) => header.key === JOB_TOKEN_HEADER)?.value;
+  return {
+    recordId: id ? decoder.decode(id.subarray(0, RECORD_ID_BYTES_MAX)) : null,
+    token: asJobToken(token && decoder.decode(token.subarray(0, RECORD_ID_BYTES_MAX))),
+  };
+}
+
+export function jobOf(record: DecodedRecord, status: Status): Job {
+  const { headers, key, offset, timestamp, value } = record;
   return {
     ...status,
     offset,
     timestamp,
-    recordId: id ? decoder.decode(id.subarray(0, RECORD_ID_BYTES_MAX)) : null,
-    token: asJobToken(token && decoder.decode(token.subarray(0, RECORD_ID_BYTES_MAX))),
+    ...idsOf(record),
     first: namedFirstRecord(headers),
     priority: priorityIn(headers),
     key: copyOf(key, JOB_PREVIEW_BYTES),
