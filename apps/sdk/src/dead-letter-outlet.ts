@@ -1,7 +1,7 @@
 // How the consumers of a client write their dead letters. Every record that a consumer can read
 // must fit: a large one is compressed, and if that is not enough the topic's limit is raised.
 
-import type { Admin } from "@millrace/client-admin";
+import { type Admin, declareTopicRole } from "@millrace/client-admin";
 import type { DeadLetter, DeadLetterProducer } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
 import { withIdleTimeouts } from "@millrace/client-core";
@@ -15,7 +15,6 @@ import {
   RecordBatchBuilder,
   reasonOf,
 } from "@millrace/protocol";
-import { claimQueueTopic } from "./claim-queue-topic.js";
 
 const LIMIT = "max.message.bytes";
 /** A dead letter is larger than its record by the headers that tell its story. */
@@ -39,6 +38,11 @@ interface Clients {
   readonly aroundSend?: AroundSend | undefined;
 }
 
+interface Reader {
+  readonly sources: readonly string[];
+  readonly group: string;
+}
+
 export function createOutlet(client: Clients): DeadLetterProducer {
   let quick: Producer | undefined;
   let largeLetterProducer: Producer | undefined;
@@ -57,12 +61,12 @@ export function createOutlet(client: Clients): DeadLetterProducer {
     );
     return quick.send(letter);
   };
-  /** A dead-letter topic that is deleted meanwhile is created again for the same sources. */
-  const sourcesOf = new Map<string, readonly string[]>();
+  /** A dead-letter topic that is deleted meanwhile is created again for the same reader. */
+  const readers = new Map<string, Reader>();
   return {
-    prepare(topic, sources) {
-      sourcesOf.set(topic, sources);
-      return createTopic(client, topic, sources);
+    prepare(topic, sources, group = "") {
+      readers.set(topic, { sources, group });
+      return prepareTopic(client, topic, { sources, group });
     },
     async send(given) {
       // With the time of a wrong clock, the letter would be refused, or deleted as old.
@@ -78,7 +82,8 @@ export function createOutlet(client: Clients): DeadLetterProducer {
         if (hasCode(error, ...tooLarge)) {
           await raiseLimit(client, letter);
         } else if (hasCode(error, "UNKNOWN_TOPIC_OR_PARTITION")) {
-          await createTopic(client, letter.topic, sourcesOf.get(letter.topic) ?? []);
+          const reader = readers.get(letter.topic) ?? { sources: [], group: "" };
+          await prepareTopic(client, letter.topic, reader);
         } else {
           throw error;
         }
@@ -89,11 +94,21 @@ export function createOutlet(client: Clients): DeadLetterProducer {
   };
 }
 
+/** A topic that its reader reads too has other records than letters, which the role would hold. */
+async function prepareTopic(client: Clients, topic: string, reader: Reader): Promise<void> {
+  const { group: owner, sources } = reader;
+  const isCreated = await createTopic(client, topic, sources);
+  if (!sources.includes(topic)) {
+    await declareTopicRole(client.cluster, { topic, role: "letters", owner, isCreated });
+  }
+}
+
+/** Resolves to false if the topic exists. */
 async function createTopic(
   client: Clients,
   topic: string,
   sources: readonly string[],
-): Promise<void> {
+): Promise<boolean> {
   const { cluster } = client;
   const found = await cluster.retry(
     () => Promise.all(sources.map((source) => cluster.metadata.topic(source))),
@@ -105,21 +120,19 @@ async function createTopic(
   // Compaction by a default of the cluster would delete open letters that share a key.
   const config = { "cleanup.policy": "delete", [LIMIT]: bytes };
   try {
-    const created = await admin.createTopic(topic, { config });
-    const [source = ""] = sources;
-    if (sources.length === 1 && topic === `${source}-dead`) {
-      await claimQueueTopic(cluster, source, created);
-    }
+    await admin.createTopic(topic, { config });
+    return true;
   } catch (error) {
     // An existing topic may have any limit, because `raiseLimit` adjusts it.
     if (hasCode(error, "TOPIC_ALREADY_EXISTS")) {
-      return;
+      return false;
     }
     // A user that may not create the topic can still write to an existing one.
     if (!hasCode(error, "TOPIC_AUTHORIZATION_FAILED")) {
       throw error;
     }
     await admin.describeTopic(topic).catch(() => Promise.reject(error));
+    return false;
   }
 }
 

@@ -105,6 +105,8 @@ export interface Extensions extends PartitionExtensions {
     position: Position,
     endOffset: Offset,
   ) => Position;
+  /** Resolves to whether a restore could bring back a topic of this name. It may read every backup. */
+  readonly hasBackupOf?: (topic: string) => Promise<boolean>;
   readonly holds?: Holds;
   readonly stepHolds?: StepHolds;
   /** Tells whether a led partition has dead letters; undefined if that is unknown. Only `has` reads the log. */

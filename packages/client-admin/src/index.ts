@@ -218,6 +218,7 @@ export type {
   PartitionReassignment,
 } from "./topics/replicas.js";
 export type { TopicPartitions } from "./topics/topic-names.js";
+export { alterTopicRole, declareTopicRole } from "./topics/topic-roles.js";
 // Topics
 export type {
   ConfigValue,

@@ -51,6 +51,7 @@ export {
   type QueueChange,
   queueObjects,
 } from "./commands/features/queue-objects.js";
+export { rolesOfQueue, topicOfQueue } from "./commands/features/queue-roles.js";
 export {
   type CommandName,
   type CommandRequest,
@@ -74,6 +75,11 @@ export { KEY_INDEX_KEY, keyCheckProblems, keyChecks } from "./commands/topics/ke
 export { DEDUPLICATION_KEY, partitionsAddedAtMs } from "./commands/topics/record-ids.js";
 export { replayBoundsOf } from "./commands/topics/replayed-topics.js";
 export { segmentsFollowRetention } from "./commands/topics/retention-segments.js";
+export {
+  declaredChange,
+  hasCopiedRetention,
+  type RoleChange,
+} from "./commands/topics/topic-roles.js";
 export { Controller } from "./controller.js";
 export { faultTimeoutOf, SLOW_DISK_MS } from "./fitness/find-faults.js";
 export { applyRecord } from "./image/apply.js";
@@ -139,6 +145,7 @@ export {
   stricterValues,
   valuesInForce,
 } from "./image/start-up-values.js";
+export { letterStanding, roleOf, topicRoles } from "./image/topic-roles.js";
 export { mayHaveUniqueSchedules } from "./image/unique-schedules.js";
 export { type BrokerConfigKey, configText } from "./keys/broker-key.js";
 export {

@@ -8,6 +8,7 @@ import * as fitness from "./messages/cluster/fitness.js";
 import * as holds from "./messages/cluster/holds.js";
 import * as replicas from "./messages/cluster/replicas.js";
 import * as stats from "./messages/cluster/stats.js";
+import * as roles from "./messages/cluster/topic-roles.js";
 import * as topics from "./messages/cluster/topics.js";
 import * as groups from "./messages/groups/groups.js";
 import * as work from "./messages/groups/work.js";
@@ -245,6 +246,12 @@ const adminApis = () =>
       queueControl.claimQueueTopicRequest,
       queueControl.claimQueueTopicResponse,
     ),
+    declareTopicRole: forClients(
+      1270,
+      roles.declareTopicRoleRequest,
+      roles.declareTopicRoleResponse,
+    ),
+    alterTopicRole: forClients(1271, roles.alterTopicRoleRequest, roles.alterTopicRoleResponse),
     raiseRetention: forClients(
       1203,
       queueControl.raiseRetentionRequest,

@@ -22,6 +22,7 @@ import * as fitness from "./messages/cluster/fitness.js";
 import * as holds from "./messages/cluster/holds.js";
 import * as replicas from "./messages/cluster/replicas.js";
 import * as stats from "./messages/cluster/stats.js";
+import * as roles from "./messages/cluster/topic-roles.js";
 import * as topics from "./messages/cluster/topics.js";
 import * as fields from "./messages/fields.js";
 import * as groupRecords from "./messages/groups/group-records.js";
@@ -104,6 +105,7 @@ function modules(): MessageModule[] {
   const files = {
     fields,
     hello,
+    "cluster/topic-roles": roles,
     "cluster/topics": topics,
     "records/produce": produce,
     "records/fetch": fetchMessages,

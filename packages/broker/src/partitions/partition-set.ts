@@ -16,6 +16,7 @@ import {
   segmentsFollowRetention,
   type TopicImage,
   topicConfig,
+  topicRoles,
 } from "@millrace/controller";
 import {
   type LeaderEpoch,
@@ -458,7 +459,8 @@ export class PartitionSet {
       this.#followLeadership(partition);
     }
     // The listeners' work grows with the metadata, and there may be very many groups and queues.
-    if (!records.every((record) => groupConfigs.owns(record) || queueObjects.owns(record))) {
+    const quiet = [groupConfigs, queueObjects, topicRoles];
+    if (!records.every((record) => quiet.some((table) => table.owns(record)))) {
       this.#noteOnlyCopies();
       for (const listener of this.#configListeners) {
         listener();

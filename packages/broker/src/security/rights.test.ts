@@ -317,6 +317,8 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
     cursor: null,
   }),
   raiseRetention: () => ({ topic: TOPIC, retentionMs: -1, validateOnly: true }),
+  declareTopicRole: () => ({ topic: TOPIC, role: "letters", owner: GROUP, isCreated: false }),
+  alterTopicRole: () => ({ topic: TOPIC, role: "none", owner: "" }),
   claimQueueTopic: ({ topicId }) => ({ queue: TOPIC, topicId }),
   listEndedJobs: () => ({
     groupId: GROUP,

@@ -1,6 +1,6 @@
 // Topics and their replicas: retries for logs that could not be created, and their metrics.
 
-import { minInsyncReplicas, type TopicImage } from "@millrace/controller";
+import { letterStanding, minInsyncReplicas, type TopicImage } from "@millrace/controller";
 import { hasLetterSuffix } from "@millrace/protocol";
 import { deletionTime } from "@millrace/runtime";
 import { logFaultReporter } from "../monitoring/log-faults.js";
@@ -69,7 +69,9 @@ function addTopics(text: MetricsText, { config, controller, partitions }: PartCo
 /** A counter would hide the letters before its first scrape. Only topics with letters have a series, so it needs no limit. */
 function addDeadLetters(text: MetricsText, { controller, partitions, runtime }: PartContext): void {
   for (const { name, partitions: images, topicId } of controller.image.topicsById.values()) {
-    const newestMs = (hasLetterSuffix(name) ? images : [])
+    const standing = letterStanding(controller.image, topicId);
+    const hasLetters = standing === "guessed" ? hasLetterSuffix(name) : standing === "declared";
+    const newestMs = (hasLetters ? images : [])
       .map(({ partition }) => partitions.hosted(topicId, partition))
       .reduce((most, it) => Math.max(most, it?.isLeading ? it.log.newestTimestamp : -1), -1);
     if (newestMs >= 0) {

@@ -16,11 +16,13 @@ export interface DeadLetterCount {
   readonly isExpiring?: true;
   /** The letters behind the last mark that the topic has deleted. Absent if there is none. */
   readonly deleted?: number;
+  /** Set if no role says that it is a dead-letter topic. */
+  readonly isGuessed?: true;
   /** The reason why the topic could not be checked. */
   readonly failure: string | null;
 }
 
-export function countDeadLetters(
+export async function countDeadLetters(
   context: AdminContext,
   { groups, nodes, topics }: ClusterTraffic,
   signal: AbortSignalLike,
@@ -35,17 +37,24 @@ export function countDeadLetters(
     const isLikely = (hasOldNode || !isLed) && isLikelyLetterTopic(name);
     return (isKnown || isLikely) && (records > 0 || !isLed) ? name : [];
   });
-  return mapBounded(names.sort(), async (topic) => {
+  const counts = await mapBounded(names.sort(), async (topic): Promise<DeadLetterCount | []> => {
     try {
       const { body } = await call(context, { signal }, (attempt) =>
         context.client.request("any", "countLetters", { topic }, attempt),
       );
-      const { deleted, isExpiring, open, unread } = body;
-      const warnings = { ...(isExpiring && { isExpiring }), ...(deleted > 0 && { deleted }) };
-      return { topic, open, isUpperBound: unread > 0, ...warnings, failure: null };
+      const { deleted, isExpiring, open, standing, unread } = body;
+      const warnings = {
+        ...(isExpiring && { isExpiring }),
+        ...(deleted > 0 && { deleted }),
+        ...(standing === "guessed" && { isGuessed: true as const }),
+      };
+      return standing === "none"
+        ? []
+        : { topic, open, isUpperBound: unread > 0, ...warnings, failure: null };
     } catch (error) {
       const failure = signal.aborted ? "no response in time" : reasonOf(error);
       return { topic, open: null, isUpperBound: false, failure };
     }
   });
+  return counts.flat();
 }

@@ -89,6 +89,7 @@ function describedTopic(topic: Topic, figures: Figures): Outcome<TopicDescriptio
     replicationFactor,
     config,
     partitions: partitions.map((partition) => figures.get(keyOf(topic, partition)) ?? partition),
+    ...(topic.role && { role: topic.role }),
     ...(topic.backup && { backup: topic.backup }),
     ...(topic.readOnlyReason !== undefined && { readOnlyReason: topic.readOnlyReason }),
   }));

@@ -12,7 +12,13 @@ import type {
   TimestampMs,
   TopicId,
 } from "@millrace/protocol";
-import { gates, MillraceError, reasonOf, topicNameProblem } from "@millrace/protocol";
+import {
+  gates,
+  MillraceError,
+  reasonOf,
+  type TopicRole,
+  topicNameProblem,
+} from "@millrace/protocol";
 import { printable, settlesWithin } from "@millrace/runtime";
 import {
   type AdminContext,
@@ -148,6 +154,8 @@ export interface TopicDescription {
   readonly replicationFactor: number;
   readonly config: readonly TopicConfigEntry[];
   readonly partitions: readonly PartitionDescription[];
+  /** What the topic is for, and whose it is. Absent until a queue, a reader or an operator has said so. */
+  readonly role?: TopicRole | undefined;
   /** The reason why a mirror keeps clients from writing, with the remedy; absent if they can. */
   readonly readOnlyReason?: string | undefined;
   /** The topic's size in the object store, and the time of its last complete backup. */

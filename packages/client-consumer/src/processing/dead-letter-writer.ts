@@ -54,7 +54,7 @@ export class DeadLetterWriter {
 
   /** Creates the topic, as soon as that is possible. @throws MillraceError why it never will be */
   async prepare(topic: string, sources: readonly string[]): Promise<void> {
-    const { backoff, outlet, runtime, signal } = this.#options;
+    const { backoff, groupId, outlet, runtime, signal } = this.#options;
     const { clock, logger } = runtime;
     const work = { operation: "creating the dead-letter topic", topic };
     const retrying = (error: unknown): void => {
@@ -73,7 +73,7 @@ export class DeadLetterWriter {
         isRetriable: (error) => isMillraceError(error) && new MillraceError(error.code).retriable,
         report: { retrying, resolved: () => this.#preparation.succeeded() },
       },
-      () => underSignal(outlet.prepare(topic, sources), signal),
+      () => underSignal(outlet.prepare(topic, sources, groupId), signal),
     );
   }
 

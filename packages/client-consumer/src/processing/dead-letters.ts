@@ -26,8 +26,8 @@ export interface DeadLetter {
 
 /** How a consumer writes. The client that makes the consumer provides it. */
 export interface DeadLetterProducer {
-  /** Creates the topic if it does not exist, for records from `sources`. @throws MillraceError */
-  prepare(topic: string, sources: readonly string[]): Promise<void>;
+  /** Creates the topic if it does not exist, for the records from `sources` that fail in `group`. @throws MillraceError */
+  prepare(topic: string, sources: readonly string[], group?: string): Promise<void>;
   /** Resolves when the record is stored. @throws MillraceError */
   send(letter: DeadLetter): Promise<unknown>;
   /** For transactional runs of a group's members. */

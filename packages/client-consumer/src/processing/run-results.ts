@@ -222,8 +222,8 @@ export class RunResults {
   }
 
   /** For dead letters, which are results as well. */
-  prepare(topic: string, sources: readonly string[]): Promise<void> {
-    return (this.#config.outlet ?? noOutlet).prepare(topic, sources);
+  prepare(topic: string, sources: readonly string[], group?: string): Promise<void> {
+    return (this.#config.outlet ?? noOutlet).prepare(topic, sources, group);
   }
 
   /**

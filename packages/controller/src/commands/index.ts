@@ -45,6 +45,7 @@ import {
 import { indexTopic } from "./topics/indexed-topics.js";
 import { endKeyCheck } from "./topics/key-index.js";
 import { enableRecordIds } from "./topics/record-ids.js";
+import { alterTopicRoles } from "./topics/topic-roles.js";
 
 export const commands = {
   registerBroker,
@@ -80,6 +81,7 @@ export const commands = {
   indexTopic,
   endKeyCheck,
   alterQueue,
+  alterTopicRoles,
   claimRetention,
   deleteQueue,
   raiseRetention,

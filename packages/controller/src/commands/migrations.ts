@@ -6,6 +6,7 @@ import { type MetadataImage, topicConfig } from "../image/metadata-image.js";
 import { type MetadataRecord, topicConfigRecord } from "../image/metadata-record.js";
 import { CONSUMER_OFFSETS_TOPIC } from "../image/metadata-topic.js";
 import { BASE_VERSION, versionRecords } from "../image/metadata-version.js";
+import { roleMigrations } from "./features/queue-roles.js";
 import { LAG_KEY, REPLAYED_TOPICS, replayBoundsOf, SEGMENT_KEY } from "./topics/replayed-topics.js";
 
 /**
@@ -18,9 +19,13 @@ const formerSegmentBytes: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** A registered broker of an older release does not hold the version back: it is refused when it returns. */
-export const migrationRecords = (image: MetadataImage): readonly MetadataRecord[] => [
+export const migrationRecords = (
+  image: MetadataImage,
+  nowMs: number,
+): readonly MetadataRecord[] => [
   ...versionRecords(image, BASE_VERSION),
   ...missingReplayBounds(image),
+  ...roleMigrations(image, nowMs),
 ];
 
 /** A size that an operator has set stays. */

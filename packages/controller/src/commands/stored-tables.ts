@@ -7,6 +7,7 @@ import { groupConfigs } from "../image/group-config.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { reportedValues, valuesInForce } from "../image/start-up-values.js";
 import type { DeclaredTable } from "../image/stored-table.js";
+import { topicRoles } from "../image/topic-roles.js";
 import { uniqueSchedulesFlag } from "../image/unique-schedules.js";
 import { mirroredTopicsTable, mirrorsTable } from "../mirrors/mirror-entries.js";
 import { schemaIds } from "../mirrors/schema-id-range.js";
@@ -62,6 +63,7 @@ const tables: readonly DeclaredTable[] = [
   strandedReplicas,
   tightDisks,
   tokenTables,
+  topicRoles,
   users,
   valuesInForce,
   wantedReplicas,

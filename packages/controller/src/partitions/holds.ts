@@ -13,6 +13,7 @@ import {
 } from "@millrace/protocol";
 import type { MetadataImage } from "../image/metadata-image.js";
 import { json, storedTable, storedTables } from "../image/stored-table.js";
+import { letterStanding } from "../image/topic-roles.js";
 import type { Problem } from "./problem.js";
 
 const endedHoldSchema = map({
@@ -73,6 +74,7 @@ export function holdRefusalOf(image: MetadataImage, topicId: TopicId): string | 
   }
   const { kind, nodeId, offset, partition } = row;
   const { name } = held;
+  const isGuessed = letterStanding(image, held.topicId) === "guessed";
   const texts = {
     jobs: [
       "unfinished job",
@@ -80,7 +82,7 @@ export function holdRefusalOf(image: MetadataImage, topicId: TopicId): string | 
     ],
     letters: [
       "open dead letter",
-      `Retry the letters with ${pasteable`millrace dead replay ${name}`}, or remove them with ${pasteable`millrace dead drop ${name}`}`,
+      `Retry the letters with ${pasteable`millrace dead replay ${name}`}, or remove them with ${pasteable`millrace dead drop ${name}`}${isGuessed ? `. If it is no dead-letter topic: ${pasteable`millrace topics role ${name} --clear`}` : ""}`,
     ],
     steps: [
       "unfinished or failed job with the step",

@@ -73,11 +73,3 @@ export const resultsTopicOf = (queue: string): string => `${queue}-results`;
 export const stepsTopicOf = (queue: string): string => `${queue}-steps`;
 
 export const deadLetterTopicOf = (queue: string): string => `${queue}-dead`;
-
-/** Returns the names that the topics of a defined queue have. */
-export const topicsOfQueue = (queue: string): string[] => [
-  queue,
-  resultsTopicOf(queue),
-  stepsTopicOf(queue),
-  deadLetterTopicOf(queue),
-];

@@ -106,6 +106,11 @@ export async function provision(
     const bytes = Math.max(...catalog.settings(LIMIT).values()) + GROWTH_BYTES;
     await catalog.ensure(deadLetter, 1, { "cleanup.policy": "delete", [LIMIT]: bytes });
   }
+  // A record may have come from a dead-letter topic, and keep a letter's headers.
+  await Promise.all(internal.map(({ name }) => catalog.declare(name, "none", application)));
+  if (deadLetter !== undefined && !existing.has(deadLetter)) {
+    await catalog.declare(deadLetter, "letters", application);
+  }
   return {
     layout,
     topicIds: new Map([...catalog.found].map(([name, { topicId }]) => [name, topicId])),

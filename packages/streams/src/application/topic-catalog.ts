@@ -1,6 +1,11 @@
 // Describes and creates topics, and remembers their descriptions.
 
-import { Admin, type ConfigValue, type TopicDescription } from "@millrace/client-admin";
+import {
+  Admin,
+  type ConfigValue,
+  declareTopicRole,
+  type TopicDescription,
+} from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { ifExists } from "./manifest.js";
@@ -8,10 +13,12 @@ import { ifExists } from "./manifest.js";
 export class TopicCatalog {
   readonly found = new Map<string, TopicDescription>();
   readonly #admin: Admin;
+  readonly #client: ClusterClient;
   readonly #signal: AbortSignalLike;
 
   constructor(client: ClusterClient, signal: AbortSignalLike) {
     this.#admin = new Admin({ client });
+    this.#client = client;
     this.#signal = signal;
   }
 
@@ -38,6 +45,13 @@ export class TopicCatalog {
       });
     }
     return existing ?? (await this.describe(name));
+  }
+
+  /** Gives a described topic its role, unless it has one from this owner. */
+  async declare(topic: string, role: "letters" | "none", owner: string): Promise<void> {
+    if (this.found.has(topic) && this.found.get(topic)?.role?.owner !== owner) {
+      await declareTopicRole(this.#client, { topic, role, owner, isCreated: false });
+    }
   }
 
   async alter(name: string, set: Record<string, ConfigValue>): Promise<void> {

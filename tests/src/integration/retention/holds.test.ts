@@ -1,39 +1,15 @@
 // Retention and what groups and dead letters still need. The jobs of queues are in keep-unfinished.test.ts.
 
-import { loadMirrors } from "@millrace/broker";
 import { planRemoval } from "@millrace/client-admin";
 import { defineQueue, json, Millrace } from "millrace";
 import { Streams } from "millrace/streams";
 import { describe, expect, it } from "vitest";
 import { DAY_MS, fillDisks, passDays } from "../../harnesses/sim/holds/calendar.js";
-import { Shell } from "../../harnesses/sim/operator/shell.js";
 import { Site } from "../../harnesses/sim/site.js";
-import { simulated } from "../sdk/sdk-world.js";
-import { evicted, hostOf, stateOf, tiered, values } from "../tiering/fixtures.js";
+import { evicted, hostOf, tiered, values } from "../tiering/fixtures.js";
+import { quick, scenario, shell } from "./scenario.js";
 
-await loadMirrors();
-const shell = await Shell.open();
-
-const quick = { "log.retention.check.interval.ms": "1000", "log.cleaner.backoff.ms": "1000" };
 const LARGE = "x".repeat(100_000);
-
-function scenario(body, { broker = {}, ...options } = {}) {
-  return simulated(
-    (scene) => {
-      const { prod, simulation } = scene.world;
-      const target = { runtime: simulation.node("desk").runtime(), bootstrap: prod.address };
-      return body({
-        ...scene,
-        prod,
-        admin: prod.admin,
-        days: (count) => passDays(simulation, prod, count, ["app-0", "bucket", "desk"]),
-        cli: (command) => shell.run(command, target),
-        startOf: async (topic = "orders") => (await stateOf(scene.world, topic)).logStartOffset,
-      });
-    },
-    { ...options, broker: { ...quick, ...broker } },
-  );
-}
 
 /** Runs a group to the end, and resolves to what it has read. */
 async function exported(client, options = {}) {

@@ -6,16 +6,11 @@ import {
   type HoldEnd,
   type HoldRefusal,
   holdRefusals,
-  queueObjects,
   type RefusalChange,
+  roleOf,
+  topicOfQueue,
 } from "@millrace/controller";
-import {
-  deadLetterTopicOf,
-  type NodeId,
-  stepsTopicOf,
-  type TopicId,
-  wakesQueueOf,
-} from "@millrace/protocol";
+import { type NodeId, queueTopicNames, type TopicId } from "@millrace/protocol";
 import { askDisks } from "../../nodes/ask-disks.js";
 import type { Partition } from "../../partitions/partition.js";
 import type { Steps } from "../../requests/caller.js";
@@ -43,9 +38,6 @@ interface Measured extends HeldBytes {
   /** Absent for steps, which retention never deletes. */
   readonly held?: HeldLog;
 }
-
-/** By the kind of a hold: the topic beside a queue's own that can have it. */
-const sideTopics = { jobs: wakesQueueOf, letters: deadLetterTopicOf, steps: stepsTopicOf };
 
 export class HoldBounds {
   readonly #broker: HoldsBroker;
@@ -156,13 +148,10 @@ export class HoldBounds {
     }
     const { image } = this.#broker.controller;
     const { kind, offset } = firm;
-    const sideTopicOf = sideTopics[kind];
-    const queue = topic.slice(0, -sideTopicOf("").length);
-    const isOfQueue =
-      topic === sideTopicOf(queue) &&
-      queueObjects.has(image, queue) &&
-      (kind !== "jobs" || image.topicsByName.has(stepsTopicOf(queue)));
-    const refused = (isOfQueue ? image.topicsByName.get(queue)?.topicId : undefined) ?? topicId;
+    const { owner = "", role = "jobs" } = roleOf(image, topicId) ?? {};
+    const isOfQueue = Object.values(queueTopicNames(owner)).includes(topic) && role !== "none";
+    const refused =
+      (isOfQueue ? topicOfQueue(image, owner, "jobs")?.topicId : undefined) ?? topicId;
     return [[refused, { topicId, partition, kind, offset, nodeId }]];
   }
 

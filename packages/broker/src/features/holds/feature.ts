@@ -18,7 +18,7 @@ export function holds(
   broker: FeatureContext & Partial<QueueShares>,
 ): RunningFeature<keyof typeof operations> {
   const rules = new HoldRules(broker);
-  const letters = new LetterPartitions(broker.runtime.compute);
+  const letters = new LetterPartitions(broker);
   const parts = {
     rules,
     bounds: new HoldBounds(broker),

@@ -1,9 +1,11 @@
-// Tells the partitions with dead letters from others. Letters have no marks until the first one is finished.
+// Tells the partitions with dead letters from others. The topic's role decides. Without one, the first
+// records are searched for a letter, because readers of 0.11.0 declare nothing.
 
-import { deadLetterHeaders, type Offset } from "@millrace/protocol";
-import type { Compute } from "@millrace/runtime";
+import { letterStanding } from "@millrace/controller";
+import { Letter, type Offset } from "@millrace/protocol";
 import { BatchCursor } from "../../partitions/batch-cursor.js";
 import { COMMITTED, type Partition } from "../../partitions/partition.js";
+import type { HoldsBroker } from "./services.js";
 
 /** Other records may precede the first letter, such as those of a test. The search passes this much of them. */
 const BATCHES_MAX = 1_000;
@@ -19,15 +21,19 @@ interface Search {
 }
 
 export class LetterPartitions {
-  readonly #compute: Compute;
+  readonly #broker: HoldsBroker;
   readonly #searches = new WeakMap<Partition, Search>();
 
-  constructor(compute: Compute) {
-    this.#compute = compute;
+  constructor(broker: HoldsBroker) {
+    this.#broker = broker;
   }
 
   /** Returns what `has` would resolve to, unless that needs a read. */
   known(partition: Partition): boolean | undefined {
+    const standing = letterStanding(this.#broker.controller.image, partition.topicId);
+    if (standing !== "guessed") {
+      return standing === "declared";
+    }
     const { batches, bytes, hasLetter, next } = this.#searchOf(partition);
     const isOver =
       batches >= BATCHES_MAX || bytes >= BYTES_MAX || next >= partition.lastStableOffset;
@@ -36,14 +42,16 @@ export class LetterPartitions {
 
   /** Resolves to undefined if a read fails. */
   async has(partition: Partition): Promise<boolean | undefined> {
-    const cursor = new BatchCursor(partition, this.#compute, BYTES_MAX);
+    const cursor = new BatchCursor(partition, this.#broker.runtime.compute, BYTES_MAX);
     try {
       while (this.known(partition) === undefined) {
         const search = this.#searchOf(partition);
         const batch = await cursor.get(search.next, COMMITTED);
         const first = batch.offsets[batch.indexOf(search.next)];
-        const { headers = [] } = (first === undefined ? undefined : batch.record(first)) ?? {};
-        search.hasLetter ||= headers.some(({ key }) => key === deadLetterHeaders.topic);
+        const record = first === undefined ? undefined : batch.record(first);
+        // A letter that names its own topic has been sent back there.
+        const { topic = partition.topic } = (record && new Letter(record).origin) ?? {};
+        search.hasLetter ||= topic !== partition.topic;
         search.next = Math.max(search.next, batch.header.lastOffset + 1);
         search.batches += 1;
         search.bytes += batch.bytes.length;

@@ -159,9 +159,12 @@ export class RecordHolds implements Holds {
   #stillHolds(partition: Partition, { groupId, kind, offset }: Holder): boolean {
     const { jobs, rules } = this.#parts;
     const from = Math.max(offset, partition.logStartOffset);
+    const keeps = rules.keeps(partition.topic, "retention.ms");
     return kind === "jobs"
       ? rules.queuesOf(partition.topic).includes(groupId) && !jobs?.isPast(partition, groupId, from)
-      : rules.keeps(partition.topic, "retention.ms").letters;
+      : isFirm({ kind })
+        ? keeps.letters
+        : keeps.letters || keeps.groups;
   }
 
   #overdue(held: HeldLog, where: "disk" | "tier"): Release[] {
@@ -174,7 +177,8 @@ export class RecordHolds implements Holds {
 
   #canHaveHolders(topic: string): boolean {
     const { rules } = this.#parts;
-    return rules.keeps(topic, "retention.ms").letters || rules.queuesOf(topic).length > 0;
+    const { groups, letters } = rules.keeps(topic, "retention.ms");
+    return letters || groups || rules.queuesOf(topic).length > 0;
   }
 
   /** A mirror's copy and a topic that is being restored may not have their positions yet. */

@@ -1,6 +1,11 @@
 // Which holders a topic has, by its settings. A limit that an operator has chosen goes before a hold.
 
-import { clusterTopicDefaults, hasOperatorsRetention, topicConfig } from "@millrace/controller";
+import {
+  clusterTopicDefaults,
+  hasOperatorsRetention,
+  letterStanding,
+  topicConfig,
+} from "@millrace/controller";
 import type { HoldKind } from "@millrace/protocol";
 import { keepingQueues, type QueuesOfTopic } from "../queues/shared.js";
 import type { HoldsBroker } from "./services.js";
@@ -44,12 +49,13 @@ export class HoldRules {
     const { config, controller } = this.#broker;
     const { image } = controller;
     const found = image.topicsByName.get(topic);
-    const letters =
+    const waits =
       found?.isInternal === false &&
       !(key === "retention.ms"
         ? hasOperatorsRetention(image, found)
         : topicConfig(image, topic).has(key));
     const isChosen = key in config.topicDefaults || key in clusterTopicDefaults(image, topic);
-    return { letters, groups: letters && !isChosen };
+    const letters = waits && letterStanding(image, found.topicId) !== "none";
+    return { letters, groups: waits && !isChosen };
   }
 }

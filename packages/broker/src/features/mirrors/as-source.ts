@@ -17,6 +17,7 @@ import { MillraceError, type RequestOf, type ResponseOf } from "@millrace/protoc
 import type { LeaderStandings } from "../../fitness/leader-check.js";
 import { historyOf } from "../../history/topic-history.js";
 import type { Access } from "../../security/access.js";
+import { shownRoleOf } from "../../security/shown-role.js";
 import { createdTopicsOf, keepingQueues } from "../queues/shared.js";
 import { OwnDelayLog } from "../scheduling/shared.js";
 import { entryOf, isOriginal } from "./phases.js";
@@ -55,6 +56,7 @@ export async function describeSource(
     .filter(({ name }) => access.may("read", "topic", name))
     .map((topic) => ({
       ...describeTopic(broker, topic, standingOf),
+      role: shownRoleOf(image, topic.topicId, access),
       delayedRecords: delayed.get(topic.topicId) ?? 0,
     }));
   const keepersOf = keepingQueues(image);
@@ -114,7 +116,7 @@ function describeTopic(
   broker: MirrorBroker,
   topic: TopicImage,
   standingOf: LeaderStandings,
-): Omit<Description["topics"][number], "delayedRecords"> {
+): Omit<Description["topics"][number], "delayedRecords" | "role"> {
   const { image } = broker.controller;
   const { name, topicId } = topic;
   const entry = entryOf(image, topicId);

@@ -42,7 +42,10 @@ export function objectStorage(broker: FeatureContext): RunningFeature<keyof type
   return {
     operations: withServices({ ...broker, backups: service }, operations),
     kafkaOperations: {},
-    extensions: { remoteLogs: () => started?.tiering.remoteLogs },
+    extensions: {
+      remoteLogs: () => started?.tiering.remoteLogs,
+      hasBackupOf: async (topic) => (await service).restores.hasBackupOf(topic),
+    },
     async metrics(text) {
       const { ageMs, problem, tiering } = await service;
       text.add("millrace_backup_age_seconds", ageMs / 1000);

@@ -1,13 +1,7 @@
 // This node's statistics, which `millrace top` and the dashboard share.
 
 import type { TopicImage } from "@millrace/controller";
-import {
-  encodeCbor,
-  isLikelyLetterTopic,
-  MillraceError,
-  type ResponseOf,
-  topicStats,
-} from "@millrace/protocol";
+import { encodeCbor, MillraceError, type ResponseOf, topicStats } from "@millrace/protocol";
 import type { LogStatus } from "@millrace/storage";
 import type { Needs } from "../../broker-services.js";
 import { idleMsOf, lagOf } from "../../coordinators/group-lags.js";
@@ -116,11 +110,9 @@ async function letterTopicsOf(
 ): Promise<string[]> {
   const own = led.filter(({ topic }) => !topic.startsWith("__"));
   const unknown = own.filter((partition) => letters?.known(partition) === undefined);
-  const rank = ({ log, topic }: Partition): number =>
-    isLikelyLetterTopic(topic) ? -1 : log.sizeBytes;
   const endMs = clock.monotonicMs() + COUNTING_MS_MAX;
   await inParallel(
-    unknown.sort((one, other) => rank(one) - rank(other)),
+    unknown.sort((one, other) => one.log.sizeBytes - other.log.sizeBytes),
     async (partition) => {
       if (letters !== undefined && clock.monotonicMs() < endMs) {
         await within(clock, COUNTING_MS_MAX, letters.has(partition)).catch(() => undefined);

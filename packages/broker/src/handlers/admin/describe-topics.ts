@@ -16,6 +16,7 @@ import { evictionWaitOf } from "../../partitions/log-life/eviction-wait.js";
 import { topicConfigValues } from "../../partitions/topic-config-values.js";
 import { topicResource } from "../../requests/authorization.js";
 import type { Access } from "../../security/access.js";
+import { shownRoleOf } from "../../security/shown-role.js";
 import type { NativeOperation } from "../base/handler.js";
 import { heldPartitionsOf, outlookOf, shownHold } from "./topic-retention.js";
 
@@ -69,6 +70,7 @@ async function found(broker: Services, topic: TopicImage, access: Access): Promi
     errorCode: 0,
     errorMessage: null,
     isInternal: topic.isInternal,
+    role: shownRoleOf(broker.controller.image, topic.topicId, access),
     readOnlyReason: readOnlyReason(broker.controller.image, topic.topicId),
     replicationFactor: topic.partitions[0] === undefined ? 0 : goalOf(topic.partitions[0]).length,
     config: config.map(({ key, value, source }) => ({ key, value, source })),

@@ -49,9 +49,9 @@ async function deleteQueue(
       : { delayedJobs: 0, schedules: [], otherGroups: [] };
     const losses = `${counted(jobs, "unfinished job")}, ${describeLosses(dependents)}`;
     const keepsDeadLetters = options.keepDeadLetters === true;
-    const { foreign, own } = await sideTopicsOf({ admin, client }, name, {
+    const { foreign, own } = await sideTopicsOf({ admin, client, signal }, name, {
+      existing,
       keepsDeadLetters,
-      signal,
     });
     const wakes = [wakesQueueOf(name)].filter(
       (it) => existing.has(it) && own.includes(stepsTopicOf(name)),

@@ -24,6 +24,11 @@ export const topicsEntries: readonly CatalogueEntry[] = [
     load: async () => (await import("./topics-alter.js")).topicsAlterCommand,
   },
   {
+    path: ["topics", "role"],
+    summary: "show, set or clear what a topic is for, such as dead letters",
+    load: async () => (await import("./topics-role.js")).topicsRoleCommand,
+  },
+  {
     path: ["topics", "add-partitions"],
     summary: "give a topic more partitions; keyed records may go elsewhere from then on",
     load: async () => (await import("./topics-add-partitions.js")).topicsAddPartitionsCommand,

@@ -13,6 +13,7 @@ import type { Column } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";
 import { throwFirstFailure } from "./item-failures.js";
+import { roleText } from "./topics-role.js";
 
 interface DescribeOptions extends ClientOptions {
   readonly allConfigs?: boolean;
@@ -147,6 +148,9 @@ function printTopic(
   terminal.out(`  ${details.join("  ")}`);
   if (durability !== undefined) {
     terminal.out(`  ${cell("Durability", durability)}`);
+  }
+  if (topic.role !== undefined) {
+    terminal.out(`  ${cell("Role", roleText(topic.role))}`);
   }
   if (topic.backup !== undefined) {
     const { sizeBytes, timeMs } = topic.backup;

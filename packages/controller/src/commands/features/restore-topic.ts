@@ -26,6 +26,8 @@ import { type CommandContext, type CommandOutcome, refusal } from "../command.js
 import { createTopics } from "../topics/create-topics.js";
 import { flagDefinedRetention, RETENTION_KEY } from "../topics/defined-retention.js";
 import { noteCopiedIds } from "../topics/record-ids.js";
+import { type RoleChange, roleChangeRecord } from "../topics/topic-roles.js";
+import { alterQueue } from "./queue-objects.js";
 
 /** The metadata keeps the outcomes of this many restores, for the clients that wait for them. */
 const ENDED_MAX = 100;
@@ -40,6 +42,9 @@ export interface BeginRestoreRequest {
   readonly config: Readonly<Record<string, string>>;
   /** The `retention.ms` in `config` is that of a queue's definition. */
   readonly isRetentionDefined?: boolean;
+  readonly role?: Omit<RoleChange, "topicId"> | undefined;
+  /** The queue that had created the topic, and may delete it. */
+  readonly creator?: string | undefined;
   /** The topic's history. Its last branch is the restore's, and gets its starts from the parts. */
   readonly origin: MirroredTopic;
 }
@@ -49,11 +54,13 @@ export function beginRestore(
   image: MetadataImage,
   {
     config,
+    creator,
     isRetentionDefined,
     origin,
     partitions,
     replicationFactor: wanted,
     restore,
+    role,
     wantedReplicas = null,
   }: BeginRestoreRequest,
   context: CommandContext,
@@ -75,11 +82,17 @@ export function beginRestore(
   }
   const openParts = partitions + restore.internalParts.length;
   const entry = restoreRecord(topicId, { ...restore, openParts, state: "running", problem: null });
+  const claim =
+    creator === undefined
+      ? undefined
+      : alterQueue(image, { groupId: creator, newTopicIds: [topicId] });
   const records = [
     entry,
     mirroredTopicRecord(topicId, origin),
     ...created.records,
     wantedReplicasRecord(topicId, wantedReplicas),
+    ...(role ? [roleChangeRecord({ ...role, topicId }, context.nowMs)] : []),
+    ...(claim?.ok ? claim.records : []),
     ...(isRetentionDefined ? [flagDefinedRetention(topicId, Number(config[RETENTION_KEY]))] : []),
   ];
   return { ok: true, records, response: topicId };

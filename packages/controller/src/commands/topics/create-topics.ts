@@ -32,12 +32,14 @@ import {
   type TopicPolicy,
 } from "../command.js";
 import { alterQueue } from "../features/queue-objects.js";
+import { definedRole } from "../features/queue-roles.js";
 import { tieringProblem } from "../features/tiering.js";
 import { ReplicaRoom } from "../replica-room.js";
 import { newTopicPolicy, policyFor } from "../settings/effective-policy.js";
 import { defaultReplicationFactor, minInsyncDefault } from "../settings/replication-defaults.js";
 import { flagDefinedRetention, RETENTION_KEY } from "./defined-retention.js";
 import { flagNewTopic } from "./retention-segments.js";
+import { roleChangeRecord } from "./topic-roles.js";
 
 /** By partition. */
 export type ChosenReplicas = readonly (readonly NodeId[])[];
@@ -128,21 +130,23 @@ export function createTopics(
     }
     return { ...success, name: topic.name, topicId, ...shape };
   });
-  return { ok: true, records: [...records, ...queueRecords(image, request, response)], response };
+  const ofQueue = queueRecords(image, request, response, context.nowMs);
+  return { ok: true, records: [...records, ...ofQueue], response };
 }
 
-/** Records that the new topics may be deleted with their queue, and that its definition has set their retention. */
+/** Records the roles of the new topics, that they may be deleted with their queue, and that its definition has set their retention. */
 function queueRecords(
   image: MetadataImage,
   { topics }: CreateTopicsRequest,
   created: readonly CreatedTopic[],
+  nowMs: number,
 ): MetadataRecord[] {
   const groupId = topics[0]?.queue;
   if (groupId === undefined) {
     return [];
   }
-  const own = created.flatMap(({ topicId }, index) =>
-    topicId === null ? [] : { topicId, retentionMs: topics[index]?.config[RETENTION_KEY] },
+  const own = created.flatMap(({ name, topicId }, index) =>
+    topicId === null ? [] : { name, topicId, retentionMs: topics[index]?.config[RETENTION_KEY] },
   );
   if (own.length === 0) {
     return [];
@@ -151,6 +155,7 @@ function queueRecords(
   // A queue works without its object.
   return [
     ...(claim.ok ? claim.records : []),
+    ...own.map((topic) => roleChangeRecord(definedRole(image, groupId, topic), nowMs)),
     ...own.flatMap(({ retentionMs, topicId }) =>
       retentionMs === undefined ? [] : flagDefinedRetention(topicId, Number(retentionMs)),
     ),

@@ -2,6 +2,7 @@
 
 import type { MetadataImage, TopicImage } from "../../image/metadata-image.js";
 import type { MetadataRecord } from "../../image/metadata-record.js";
+import { forgetRole } from "../../image/topic-roles.js";
 import { pinnedPartitions, unpinRecords } from "../../partitions/pins.js";
 import { forgetWantedReplicas } from "../../partitions/wanted-replicas.js";
 import { type CommandOutcome, failure, type ItemResult, success } from "../command.js";
@@ -41,6 +42,7 @@ export function deleteTopics(
     records.push(
       { kind: "removeTopic", body: { topicId } },
       ...forgetPartitionsAdded(image, topicId),
+      ...forgetRole(image, topicId),
       ...forgetHolds(image, topicId),
       ...forgetKeyCheck(image, topicId),
       ...forgetIndexedTopic(image, topicId),

@@ -133,7 +133,7 @@ export const describeStatsResponse = /* @__PURE__ */ withOptional<
     heldLogs: sparse<readonly Infer<typeof heldLog>[] | undefined>(array(heldLog), undefined),
     /** With `groups`: those for which retention has stopped waiting, and which have not moved on. */
     endedHolds: sparse<readonly Infer<typeof endedHold>[] | undefined>(array(endedHold), undefined),
-    /** With `topics`: those in whose led partitions the node has found dead letters. */
+    /** With `topics`: those with the role `letters`, and those without a role in whose led partitions the node has found some. */
     letterTopics: sparse<readonly string[] | undefined>(array(text(249)), undefined),
     topics: array(topicStats),
   }),

@@ -30,6 +30,7 @@ import {
 } from "../fields.js";
 import { stamp } from "../records/history.js";
 import { type HeldPartition, heldPartition, type PartitionHold, partitionHold } from "./holds.js";
+import { type TopicRole, topicRole } from "./topic-roles.js";
 
 export const metadataRequest = map({
   /** By name; null: all topics (if `topicIds` is empty, too). */
@@ -237,6 +238,8 @@ export const topicDescription = map({
   config: topicFields.config,
   /** Absent if the topic has no backup. */
   backup: sparse<TopicBackup>(topicBackup, undefined),
+  /** Absent until a client or an operator has said what the topic is for. */
+  role: sparse<TopicRole | undefined>(topicRole, undefined),
   /** The reason why a mirror keeps clients from writing; absent if they can write. */
   readOnlyReason: sparse<string | undefined>(text(), undefined),
   /** The data that the request's `retention` would free now, for each partition that this broker leads and that is not tiered. */
@@ -251,6 +254,7 @@ export const topicDescription = map({
     readonly keptJobs?: KeptJobs;
     readonly held?: readonly HeldPartition[] | undefined;
     readonly backup?: TopicBackup;
+    readonly role?: TopicRole | undefined;
     readonly readOnlyReason?: string | undefined;
   }
 >;

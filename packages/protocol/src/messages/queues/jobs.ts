@@ -280,6 +280,8 @@ export const countLettersResponse = map({
   deleted: sparse(integer(0), 0),
   /** An open letter is older than half the topic's own `retention.ms`, which waits for no letter. */
   isExpiring: sparse(boolean, false),
+  /** "guessed": no role says that the topic has letters. "none": its role says that it has none, and the counts are 0. */
+  standing: sparse(oneOf("declared", "guessed", "none"), "declared"),
 });
 
 export const readFailuresRequest = /* @__PURE__ */ withOptional<"wantsCount">()(

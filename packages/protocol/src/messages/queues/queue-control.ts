@@ -54,6 +54,7 @@ export const jobKeys = array(bytes(CHOSEN_KEY_BYTES_MAX), PAUSED_KEYS_MAX);
 /** -1 means no limit. */
 const retentionMs = integer(-1);
 
+/** Only clients of 0.11.0 send it. */
 export const claimQueueTopicRequest = /* @__PURE__ */ withOptional<"retentionMs">()(
   map({
     queue: topicName,

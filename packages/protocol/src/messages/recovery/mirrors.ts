@@ -15,6 +15,7 @@ import {
   withOptional,
 } from "../../schema.js";
 import { textMap } from "../../text-map.js";
+import { type TopicRole, topicRole } from "../cluster/topic-roles.js";
 import { count, int32, safeInteger, topicId, topicName } from "../fields.js";
 import { groupId } from "../groups/groups.js";
 import { topicHistory } from "../records/history.js";
@@ -220,6 +221,7 @@ export const describeMirrorSourceResponse = /* @__PURE__ */ withOptional<
         inheritsRetention: sparse<boolean | undefined>(boolean, undefined),
         /** A queue's definition has set the topic's `retention.ms`, which therefore ends no hold. */
         hasDefinedRetention: sparse<boolean | undefined>(boolean, undefined),
+        role: sparse<TopicRole | undefined>(topicRole, undefined),
         /** The partitions in which retention has stopped waiting for groups. */
         endedHolds: sparse<readonly Infer<typeof endedHold>[] | undefined>(
           array(endedHold),

@@ -73,6 +73,7 @@ export class KafkaSource implements Source {
         inheritsRetention: false,
         hasDefinedRetention: false,
         endedHolds: undefined,
+        role: undefined,
         lineage: [],
         isMirror: false,
         generation: 0,

@@ -125,3 +125,8 @@ export async function chooseBackup(
   }
   return found;
 }
+
+export async function hasBackupOf(context: BackupContext, topic: string): Promise<boolean> {
+  const backups = backupsOf(await context.openArchive(), { topic, atMs: null }, []);
+  return (await backups.next()).value !== undefined;
+}

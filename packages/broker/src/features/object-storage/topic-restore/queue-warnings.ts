@@ -2,7 +2,7 @@
 
 import type { MetadataImage } from "@millrace/controller";
 import { groupConfig, queueObjects, queueSettings } from "@millrace/controller";
-import { pasteable, topicsOfQueue, wakesQueueOf } from "@millrace/protocol";
+import { pasteable, queueTopicNames } from "@millrace/protocol";
 import type { Found } from "./backup-choice.js";
 
 export function queueWarnings(
@@ -19,7 +19,7 @@ export function queueWarnings(
       ? pasteable`millrace topics restore ${topic}`
       : pasteable`millrace topics restore ${topic} --at ${new Date(atMs).toISOString()}`;
   const sideTopics = queueObjects.has(backup.image, name)
-    ? [...topicsOfQueue(name), wakesQueueOf(name)].filter((topic) => topic !== name)
+    ? Object.values(queueTopicNames(name)).filter((topic) => topic !== name)
     : [];
   const warnings = sideTopics
     .filter((topic) => backup.image.topicsByName.has(topic) && !image.topicsByName.has(topic))

@@ -25,6 +25,7 @@ import { stepsOf } from "../../states.js";
 import { isDamage } from "../archive/archive.js";
 import { type Backup, openBackup } from "../backups/backups.js";
 import { type BackupContext, PARALLEL_TRANSFERS, problemText } from "../uploads/uploader.js";
+import { hasBackupOf } from "./backup-choice.js";
 import { beginRestore } from "./begin.js";
 import { loadRecords } from "./load-records.js";
 import { endOf, entriesOf, type Part } from "./part.js";
@@ -65,6 +66,10 @@ export class TopicRestores {
   /** Serves `restoreTopic`. The caller's permissions apply to the import of schemas. */
   begin(request: RequestOf<"restoreTopic">, caller: Caller): Promise<ResponseOf<"restoreTopic">> {
     return beginRestore(this.#context, request, caller);
+  }
+
+  hasBackupOf(topic: string): Promise<boolean> {
+    return hasBackupOf(this.#context, topic);
   }
 
   async #run(): Promise<void> {

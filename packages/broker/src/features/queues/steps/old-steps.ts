@@ -5,7 +5,7 @@
 // and a retry writes the job before it finishes the letter. So one pass sees every such run if it takes the
 // queue's position first, and the queue's end last.
 
-import { holdRefusals, readOnlyReason, type TopicImage } from "@millrace/controller";
+import { holdRefusals, readOnlyReason, roleOf, type TopicImage } from "@millrace/controller";
 import {
   type DecodedRecord,
   deadLetterMarksGroup,
@@ -20,7 +20,6 @@ import {
   parseFirstRecord,
   RECORD_ID_HEADER,
   REPLAY_FIRST_HEADER,
-  stepsTopicOf,
 } from "@millrace/protocol";
 import { deletionTime, SharedRun } from "@millrace/runtime";
 import type { StepHolds } from "../../../extensions.js";
@@ -42,7 +41,6 @@ import {
 const TRIM_TIMEOUT_MS = 4_000;
 /** The time for which a pass waits for the transactions that were open at a log's end. */
 const TRANSACTIONS_MS = 10_000;
-const SUFFIX = stepsTopicOf("");
 
 /** Returns the bytes of the segments from a run's first record on that are older than its `keepMs`. */
 function oldSegmentBytes(partition: Partition, run: Run, nowMs: number): number {
@@ -100,9 +98,9 @@ export class OldSteps implements StepHolds {
   #led(): (readonly [TopicImage, Partition])[] {
     const { controller, partitions } = this.#broker;
     return [...controller.image.topicsById.values()]
-      .filter(({ name }) => name.endsWith(SUFFIX))
       .flatMap((topic) => partitions.ledOf(topic).map((partition) => [topic, partition] as const))
-      .filter(([, { log }]) => log.config.hasKeyIndex);
+      .filter(([, { log }]) => log.config.hasKeyIndex)
+      .filter(([{ topicId }]) => roleOf(controller.image, topicId)?.role === "steps");
   }
 
   async #trimAll(): Promise<void> {
@@ -127,16 +125,20 @@ export class OldSteps implements StepHolds {
       nodeId,
       runtime: { clock },
     } = this.#broker;
-    const name = steps.name.slice(0, -SUFFIX.length);
-    // A topic may be missing because it is about to be restored. A mirror's copy follows its source.
+    const name = roleOf(image, steps.topicId)?.owner ?? "";
+    // A mirror's copy follows its source.
     const [queue, dead] = [name, deadLetterTopicOf(name)].map((it) => image.topicsByName.get(it));
-    if (!queue || !dead || [steps, queue, dead].some((it) => readOnlyReason(image, it.topicId))) {
+    if ([steps, queue, dead].some((it) => it && readOnlyReason(image, it.topicId))) {
       return false;
     }
     const nowMs = deletionTime(clock);
     const log = await PeerLog.open(this.#broker, steps, partition.partition);
     const { bytes, end, runs } = await oldRunsIn(recordsFrom(log, 0, clock), nowMs);
-    const needed = runs.size === 0 ? new Set<string>() : await this.#needed(queue, dead, runs);
+    if (runs.size > 0 && (await this.#mayReturn([name, deadLetterTopicOf(name)]))) {
+      return false;
+    }
+    const needed =
+      runs.size === 0 || !queue ? new Set<string>() : await this.#needed(queue, dead, runs);
     const [origin, first] =
       [...runs].find(([id, run]) => needed.has(id) || isYoung(run, nowMs)) ?? [];
     this.#holds.delete(partition);
@@ -171,8 +173,23 @@ export class OldSteps implements StepHolds {
     return first === undefined && runs.size === RUNS_MAX;
   }
 
+  /** Resolves to whether one of the topics is missing, and a restore could bring it back. */
+  async #mayReturn(names: readonly string[]): Promise<boolean> {
+    const { controller, extensions } = this.#broker;
+    for (const name of names) {
+      if (!controller.image.topicsByName.has(name) && (await extensions.hasBackupOf?.(name))) {
+        return true;
+      }
+    }
+    return false;
+  }
+
   /** Resolves to those of the runs whose job can still be delivered. */
-  async #needed(queue: TopicImage, dead: TopicImage, runs: OldRuns["runs"]): Promise<Set<string>> {
+  async #needed(
+    queue: TopicImage,
+    dead: TopicImage | undefined,
+    runs: OldRuns["runs"],
+  ): Promise<Set<string>> {
     const needed = new Set<string>();
     const note = (letter: Letter, own: string | undefined): void => {
       const first = parseFirstRecord(queue.name, letter.text(REPLAY_FIRST_HEADER));
@@ -188,8 +205,8 @@ export class OldSteps implements StepHolds {
       }
     };
     const positions = await this.#positions(queue.name, queue);
-    const marks = await this.#positions(deadLetterMarksGroup(dead), dead);
-    for await (const { record } of this.#behind(dead, marks)) {
+    const marks = dead && (await this.#positions(deadLetterMarksGroup(dead), dead));
+    for await (const { record } of dead && marks ? this.#behind(dead, marks) : []) {
       const letter = new Letter(record);
       note(letter, letter.place && jobIdAt(letter.place));
     }

@@ -7,7 +7,6 @@ import { isRefusal } from "../../data/errors.js";
 import { count } from "../../data/format.js";
 import { type Polled, usePolling } from "../../data/polling.js";
 import { link, route } from "../../data/router.js";
-import { deadLetterTopicOf } from "../../data/shared.js";
 import { useWork } from "../../data/use-work.js";
 import { Empty, Pending, Snippet } from "../../ui/bits.js";
 import { LetterList } from "./letter-list.js";
@@ -18,18 +17,18 @@ const code = `await consumer.run(handle, {
   deadLetter: "orders-dead",
 });`;
 
-/** A user who may not read the cluster's statistics gets the topics by their names. */
+/** A user who may not read the cluster's statistics gets the topics by their roles. */
 function useLetterTopics(): Polled<
   readonly { readonly topic: string; readonly open: number | null }[]
 > {
   const work = useWork();
   const isRefused = isRefusal(work.error);
   const named = usePolling(
-    async () => (isRefused ? await admin.listTopics() : []),
+    async () => (isRefused ? await admin.describeTopics() : []),
     5_000,
     isRefused,
   );
-  const topics = named.data?.filter(({ name }) => name.endsWith(deadLetterTopicOf("")));
+  const topics = named.data?.filter((it) => it.ok && it.role?.role === "letters");
   return isRefused
     ? { data: topics?.map(({ name }) => ({ topic: name, open: null })), error: named.error }
     : { data: work.data?.deadLetters, error: work.error };

@@ -2,7 +2,12 @@
 
 import { errorFromItem } from "@millrace/client-core";
 import type { TopicImage } from "@millrace/controller";
-import { hasOperatorsRetention, topicConfig, visibleTopic } from "@millrace/controller";
+import {
+  hasOperatorsRetention,
+  letterStanding,
+  topicConfig,
+  visibleTopic,
+} from "@millrace/controller";
 import {
   deadLetterMarksGroup,
   deadLetterTopicOf,
@@ -140,11 +145,15 @@ export const countLetters: NativeOperation<"countLetters", QueueBroker> = {
   async handle(broker, request) {
     await catchUp(broker);
     const topic = demandTopic(broker, request.topic);
+    const standing = letterStanding(broker.controller.image, topic.topicId);
+    if (standing === "none") {
+      return { body: { open: 0, unread: 0, deleted: 0, isExpiring: false, standing } };
+    }
     const [{ count, unread }, losses] = await Promise.all([
       countOpen(broker, "", topic),
       lossesOf(broker, topic),
     ]);
-    return { body: { open: count, unread, ...losses } };
+    return { body: { open: count, unread, ...losses, standing } };
   },
 };
 

@@ -2,8 +2,8 @@
 // sender may have no right to find the queue's coordinator. Each part needs the rights of its own request,
 // and has that request's entry in the audit log.
 
-import { isHidden, visibleTopic } from "@millrace/controller";
-import { MillraceError, pasteable, type RequestOf, topicsOfQueue } from "@millrace/protocol";
+import { isHidden, readOnlyReason, rolesOfQueue, visibleTopic } from "@millrace/controller";
+import { MillraceError, pasteable, queueTopicNames, type RequestOf } from "@millrace/protocol";
 import { type TopicConfigKeyName, topicConfigKeys } from "@millrace/storage";
 import { createTopics } from "../../../../handlers/admin/create-topics.js";
 import type { NativeOperation } from "../../../../handlers/base/handler.js";
@@ -12,6 +12,7 @@ import { asPart } from "../../../../requests/execute.js";
 import type { Call } from "../../../../requests/operation.js";
 import { demandSuccess } from "../../../cluster-requests.js";
 import type { QueueBroker } from "../../services.js";
+import { declareRoles } from "../../settings/declare-roles.js";
 import { applySettings } from "./defined-settings.js";
 import { askCoordinator } from "./operations.js";
 import { raiseRetention } from "./raise-retention.js";
@@ -23,7 +24,8 @@ const CREATION_TIMEOUT_MS = 20_000;
 
 /** @throws MillraceError `INVALID_REQUEST` */
 export function demandOwnTopics(queue: string, names: readonly string[]): void {
-  const foreign = names.find((name) => !topicsOfQueue(queue).includes(name));
+  const { wakes: _aQueueOfItsOwn, ...own } = queueTopicNames(queue);
+  const foreign = names.find((name) => !Object.values(own).includes(name));
   if (foreign !== undefined) {
     throw new MillraceError(
       "INVALID_REQUEST",
@@ -56,6 +58,8 @@ export const ensureQueue: NativeOperation<"ensureQueue", QueueBroker> = {
     if (!access.problemOf("read", "group", queue) && !access.problemOf("read", "topic", queue)) {
       await askCoordinator(broker, "createQueue", { groupId: queue, topicId, partitions: null });
     }
+    // This precedes a raise of the retention, which is compared with that of the letters.
+    await declareUsed(broker, request, call);
     const warnings = await applySettings(broker, request, call);
     for (const topic of role === "sender" ? [] : topics) {
       const conflict = conflictOf(broker, queue, topic, call);
@@ -72,6 +76,22 @@ export const ensureQueue: NativeOperation<"ensureQueue", QueueBroker> = {
     return { body: { topicId, warnings, conflict: null } };
   },
 };
+
+/** Gives the queue's existing topics their roles, as far as the caller may use them for it. */
+function declareUsed(broker: QueueBroker, { queue, topics }: Request, call: Call): Promise<void> {
+  const { image } = broker.controller;
+  const mayUse = (name: string): boolean =>
+    call.access.may("write", "topic", name) ||
+    (name === queue && call.access.may("read", "topic", name));
+  const used = topics
+    .filter((topic) => mayUse(topic.name) && conflictOf(broker, queue, topic, call) === undefined)
+    .map(({ name }) => name);
+  const roles = rolesOfQueue(image, queue, used);
+  return declareRoles(
+    broker,
+    roles.filter(({ topicId }) => readOnlyReason(image, topicId) === undefined),
+  );
+}
 
 /** A start that is stored during a restore would replace the restored one, and finished jobs would run again. */
 function demandVisible({ controller: { image } }: QueueBroker, { topics }: Request): void {
