@@ -12,6 +12,7 @@ import { printList, printTable } from "../../terminal/results.js";
 import type { Column } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";
+import { parseQueueParts, queueIn } from "./queue-parts.js";
 import { parseRight } from "./wording.js";
 
 type RuleOptions = ClientOptions & { readonly deny?: boolean; readonly literal?: boolean };
@@ -34,16 +35,20 @@ function noteEnforcement({ terminal }: CommandContext, listing: AclListing): voi
   }
 }
 
-const rulesOf = (
+function rulesOf(
   principal: string,
   words: readonly string[],
   { deny, literal }: RuleOptions,
-): AclRule[] =>
-  parseRight(words, literal).map((each) => ({
-    principal,
-    effect: deny ? "deny" : "allow",
-    ...each,
-  }));
+): AclRule[] {
+  const queue = queueIn(words);
+  if (queue !== undefined && deny) {
+    throw usageError(
+      "--deny takes a topic or a group, because the parts of a queue share their rights",
+    );
+  }
+  const rights = queue === undefined ? parseRight(words, literal) : parseQueueParts(words, queue);
+  return rights.map((each) => ({ principal, effect: deny ? "deny" : "allow", ...each }));
+}
 
 const columns: readonly Column<AclRule>[] = [
   { title: "User", value: (rule) => escapeControls(rule.principal) },
@@ -124,6 +129,12 @@ async function removeAcls(
   options: RuleOptions & { readonly yes?: boolean },
 ): Promise<void> {
   const { signal, terminal } = context;
+  if (queueIn(words) !== undefined) {
+    throw usageError(
+      "the parts of a queue are stored as plain ACLs, which other parts may need too",
+      `Remove single ones of \`${pasteable`millrace acls list ${principal}`}\`, or remove all and add the other parts again.`,
+    );
+  }
   const named = words.length === 0 ? undefined : rulesOf(principal, words, options);
   const isAll = named === undefined;
   const question = `Delete all ACLs of ${principal}?`;
@@ -193,7 +204,10 @@ export const aclsAddCommand: Definition = (command) =>
   command
     .argument("<user>", user)
     .hint("unknown option", DASH_HINT)
-    .argument("<right...>", right)
+    .argument(
+      "<right...>",
+      `${right}; or parts in a queue: sender, worker, viewer, notifier, operator, parent or child, as in sender,viewer queue:mails`,
+    )
     .option("--deny", "deny the operations; a deny overrides every allow")
     .option("--literal", literal)
     .clientOptions()
@@ -201,6 +215,7 @@ export const aclsAddCommand: Definition = (command) =>
       "millrace acls add billing read 'topic:orders-*'",
       "millrace acls add billing read group:billing",
       "millrace acls add shop write,create topic:orders",
+      "millrace acls add mailer worker queue:mails",
       "millrace acls add prometheus describe cluster",
       "millrace acls add alice everything",
       "millrace acls add -- -Xq3 read topic:orders   # a name with a leading dash",
