@@ -15,6 +15,7 @@ import {
   type Member,
   memberCountOf,
 } from "../state/group-state.js";
+import { shownOffsets } from "../state/shown-offsets.js";
 
 export function list(state: GroupState): GroupDecision<"list"> {
   return {
@@ -57,15 +58,14 @@ export interface GroupOverview {
 /** All groups, without asking the log: for figures, not for decisions. */
 export function* overview(state: GroupState): Generator<GroupOverview, void, void> {
   for (const [groupId, group] of state.groups) {
-    const { epoch, offsets } = group;
     yield {
       groupId,
       type: typeOf(group),
       protocolType: group.classic?.protocolType ?? typeOf(group),
       state: stateOf(state, groupId, group),
       memberCount: memberCountOf(group),
-      epoch,
-      offsets,
+      epoch: group.epoch,
+      offsets: shownOffsets(group),
     };
   }
 }

@@ -190,13 +190,14 @@ const appliers: Appliers = {
     fill(state, sizeOfOffset(body) - sizeOf(before, sizeOfOffset));
     // Copy `progress`: as a view it would keep the whole buffer alive.
     const progress = body.progress === null ? null : body.progress.slice();
-    const { leaderEpoch, metadata, offset, positionEpoch } = body;
+    const { isDormant, leaderEpoch, metadata, offset, positionEpoch } = body;
     topic.set(partition, {
       offset,
       leaderEpoch,
       metadata,
       progress,
       positionEpoch,
+      ...(isDormant && { isDormant }),
       committedAtMs: timestampMs,
       reachedAtMs,
     });

@@ -174,6 +174,50 @@ describe("a restored topic", () => {
       ]);
     }));
 
+  it.each(["group", "queue"])("changes no live %s with a copy, until a member reads that", (mode) =>
+    World.run(async (world) => {
+      const { prod, simulation } = world;
+      const { admin } = prod;
+      await using client = clientOf(world);
+      await admin.createTopic(TOPIC, { partitions: 1 });
+      const handled = [];
+      const read = (topics) => {
+        const consumer = client.consumer({
+          group: "billing",
+          topics,
+          ...(mode === "queue" && { mode }),
+        });
+        void consumer.run((record) => void handled.push(`${record.topic} ${record.text()}`));
+        return consumer;
+      };
+      const work = async (topic, ...texts) => {
+        await prod.write(topic, texts);
+        const consumer = read(topic);
+        await simulation.sleep(10_000);
+        await consumer.close();
+      };
+      await work(TOPIC, "a");
+      await prod.write(TOPIC, ["b"]);
+      await admin.backups.create();
+      await work(TOPIC, "c");
+      const before = await admin.listGroupOffsets("billing");
+
+      await admin.restoreTopic(TOPIC, { as: "copy" });
+      prod.host.hosts[0].crash({ powerLoss: true }, 1_000);
+      await simulation.sleep(10_000);
+      expect(await admin.listGroupOffsets("billing")).toEqual(before);
+      const request = { groupId: "billing" };
+      const { body } = await prod.client.request("any", "describeWork", request);
+      expect(body.groups).toMatchObject([{ topics: [TOPIC], lag: 0 }]);
+
+      await work("copy", "d");
+      expect(handled.slice(3)).toEqual(["copy b", "copy d"]);
+      expect((await admin.listGroupOffsets("billing")).map(({ topic }) => topic).sort()).toEqual(
+        ["copy", TOPIC].sort(),
+      );
+    }),
+  );
+
   it.each(["none", "gzip"])(
     "keeps a replay with its group under another name (%s)",
     (compression) =>

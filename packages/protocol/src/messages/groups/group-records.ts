@@ -4,6 +4,7 @@
 
 import {
   array,
+  boolean,
   bytes,
   type Infer,
   integer,
@@ -41,7 +42,7 @@ export const offsetRecordKey = tuple({
   topicId: uuid,
   partition: count,
 });
-export const offsetRecord = /* @__PURE__ */ withOptional<"firstCommittedAtMs">()(
+export const offsetRecord = /* @__PURE__ */ withOptional<"firstCommittedAtMs" | "isDormant">()(
   tuple({
     /** The offset of the next record to process. It was committed at the record's timestamp. */
     offset: integer(0),
@@ -52,6 +53,8 @@ export const offsetRecord = /* @__PURE__ */ withOptional<"firstCommittedAtMs">()
     /** The time of the offset's first commit, if this one repeats it or has `positionEpoch`. It is only for display. */
     firstCommittedAtMs: sparse<number | undefined>(safeInteger, undefined),
     positionEpoch,
+    /** A restore has put the offset into a copy that the group has not read since. Only a request for its partition shows it. */
+    isDormant: sparse<boolean | undefined>(boolean, undefined),
   }),
 );
 
