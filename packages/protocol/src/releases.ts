@@ -41,4 +41,6 @@ export const gates = {
     subject: "more partitions for a compacted topic without allowReordering (--allow-reordering)",
   },
   longCursors: { version: 21, subject: "a cursor of more than 128 partitions" },
+  /** An older broker would retry the job without it. */
+  retryFrom: { version: 21, subject: "a retry from a step" },
 } as const satisfies Record<string, Gate>;

@@ -15,6 +15,8 @@ export const RECORD_MARK_HEADER = "__record.mark";
 
 /** Names one send of a record, in the topic for which it was issued (send-id.ts). */
 export const SEND_ID_HEADER = "__send.id";
+/** Holds when an outbox's row was inserted, as decimal microseconds of the database's clock. Only a row with an id of its sender's has it. */
+export const SEND_TIME_HEADER = "__send.at";
 
 // Appends
 
@@ -76,6 +78,8 @@ export const REPLAY_ORIGIN_HEADER = "__dlq.replay.of";
 export const REPLAY_FIRST_HEADER = "__dlq.replay.first";
 /** Names the request that has stored a replay, so that its repetition finds the record. */
 export const REPLAY_REQUEST_HEADER = "__dlq.replay.request";
+/** Names the step from which the retry of a job goes on. */
+export const REPLAY_FROM_HEADER = "__dlq.replay.from";
 /** Ties the target to the replay's key and value. */
 export const REPLAY_SEAL_HEADER = "__dlq.replay.seal";
 

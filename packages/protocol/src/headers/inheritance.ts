@@ -56,6 +56,7 @@ const table = (): Record<ControlHeader, Keepers> => ({
   // Steps are appends, and the broker cannot tell who has made a header.
   [names.STEP_HEADER]: ["append", "letter", "import"],
   [names.SEND_ID_HEADER]: ofIdentity,
+  [names.SEND_TIME_HEADER]: ofIdentity,
   [names.RESENT_HEADER]: ofIdentity,
   [names.JOB_TOKEN_HEADER]: ofIdentity,
   [names.JOB_FOLLOWS_HEADER]: ofIdentity,
@@ -70,6 +71,7 @@ const table = (): Record<ControlHeader, Keepers> => ({
   [names.REPLAY_TARGET_HEADER]: ofFailure,
   [names.REPLAY_ORIGIN_HEADER]: ofFailure,
   [names.REPLAY_FIRST_HEADER]: ofFailure,
+  [names.REPLAY_FROM_HEADER]: ofFailure,
   [names.REPLAY_REQUEST_HEADER]: ofFailure,
   [names.REPLAY_SEAL_HEADER]: ofFailure,
   [names.LETTER_STORE_HEADER]: ofFailure,

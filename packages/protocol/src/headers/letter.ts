@@ -2,6 +2,7 @@
 // set them, so each field may be absent or malformed.
 
 import { decodeUtf8 } from "@millrace/runtime";
+import { MAX_MESSAGE_BYTES_DEFAULT } from "../limits.js";
 import type { DecodedRecord, RecordHeader } from "../record-batch/record.js";
 import {
   deadLetterHeaders,
@@ -26,6 +27,16 @@ import { replayOriginText, replayTargetText, sealOf } from "./replay-target.js";
  */
 export const originalHeaders = (headers: readonly RecordHeader[]): readonly RecordHeader[] =>
   headersOfCopy(keptBy("letter", headers));
+
+/** A dead letter is larger than its record by the headers that tell its story. */
+export const LETTER_STORY_BYTES: number = 16 * 1024;
+
+/** Returns the settings of a new dead-letter topic, whose sources have these values of `max.message.bytes`. */
+export const letterTopicConfig = (limits: readonly number[]): Record<string, string> => ({
+  // Compaction by a default of the cluster would delete open letters that share a key.
+  "cleanup.policy": "delete",
+  "max.message.bytes": String(Math.max(MAX_MESSAGE_BYTES_DEFAULT, ...limits) + LETTER_STORY_BYTES),
+});
 
 /** The readers of a replay, and the id that it keeps as a job. Without a group, all readers get it. */
 export interface ReplayAddress {

@@ -10,6 +10,14 @@ import { murmur2 } from "../bytes/murmur2.js";
 import { asJobToken, type JobRecord, jobIdAt, parseJobRecord } from "./job-id.js";
 
 export const STEP_VERSION = 1;
+/** A worker that passed over a record of the type `forget` would answer calls with the forgotten outcomes. */
+const FORGET_VERSION = 2;
+
+export const stepVersionOf = (type: string): number =>
+  type === "forget" ? FORGET_VERSION : STEP_VERSION;
+
+export const isStepVersion = (version: unknown): boolean =>
+  version === STEP_VERSION || version === FORGET_VERSION;
 
 const encoder = createTextEncoder();
 

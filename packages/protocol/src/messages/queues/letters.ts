@@ -106,7 +106,15 @@ export const listLettersResponse = map({
 });
 
 export const settleLettersRequest = /* @__PURE__ */ withOptional<
-  "jobId" | "to" | "allow" | "isForAll" | "withHeld" | "isDryRun" | "hasRetries" | "repeatAgeMs"
+  | "jobId"
+  | "from"
+  | "to"
+  | "allow"
+  | "isForAll"
+  | "withHeld"
+  | "isDryRun"
+  | "hasRetries"
+  | "repeatAgeMs"
 >()(
   map({
     /** A dead-letter topic whose first partition this broker leads. */
@@ -122,6 +130,8 @@ export const settleLettersRequest = /* @__PURE__ */ withOptional<
     repeatAgeMs: ifAny(integer(0)),
     /** Chooses the job that `findJob` gives for this id, if it has failed. The filter names its `group` and `source`. */
     jobId: ifAny(jobId),
+    /** With `jobId`: the step from which the job goes on. The retry has it in the header `__dlq.replay.from`. */
+    from: ifAny(text(150)),
     /** The topic for all records, in place of each letter's source. */
     to: ifAny(topicName),
     /** The sources that the caller vouches for. */
