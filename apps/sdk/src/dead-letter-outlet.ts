@@ -10,6 +10,8 @@ import { loadResults, type Producer, type ProducerOptions } from "@millrace/clie
 import {
   type ErrorName,
   isMillraceError,
+  LETTER_STORY_BYTES,
+  letterTopicConfig,
   MAX_MESSAGE_BYTES_DEFAULT,
   MillraceError,
   RecordBatchBuilder,
@@ -17,8 +19,6 @@ import {
 } from "@millrace/protocol";
 
 const LIMIT = "max.message.bytes";
-/** A dead letter is larger than its record by the headers that tell its story. */
-const STORY_BYTES = 16 * 1024;
 /** The time for one attempt. A consumer tries again by itself, and logs why it has to. */
 const ATTEMPT_MS = 10_000;
 
@@ -115,10 +115,8 @@ async function createTopic(
     { timeoutMs: ATTEMPT_MS, isIdleTimeout: true },
   );
   const limits = found.map(({ maxMessageBytes }) => maxMessageBytes);
-  const bytes = Math.max(MAX_MESSAGE_BYTES_DEFAULT, ...limits) + STORY_BYTES;
   const admin = client.admin();
-  // Compaction by a default of the cluster would delete open letters that share a key.
-  const config = { "cleanup.policy": "delete", [LIMIT]: bytes };
+  const config = letterTopicConfig(limits);
   try {
     await admin.createTopic(topic, { config });
     return true;
@@ -140,7 +138,7 @@ async function createTopic(
 async function raiseLimit(client: Clients, letter: DeadLetter): Promise<void> {
   const { topic } = letter;
   const { metadata, runtime } = client.cluster;
-  const bytes = RecordBatchBuilder.estimateBytes(letter) + STORY_BYTES;
+  const bytes = RecordBatchBuilder.estimateBytes(letter) + LETTER_STORY_BYTES;
   await metadata.refresh([topic]);
   if ((await metadata.topic(topic)).maxMessageBytes >= bytes) {
     return;

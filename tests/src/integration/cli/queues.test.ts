@@ -284,8 +284,8 @@ it("deletes an empty side topic only if the queue made it, and never a shared on
   void worker.run(() => 1);
   await expect.poll(topics).toEqual(["exam-results", "sums", "sums-dead", "sums-results"]);
   await worker.close();
-  await client.queue(defineQueue("exam")).ready();
   await client.admin().createTopic("exam-dead", { partitions: 1 });
+  await client.queue(defineQueue("exam")).ready();
   for (const source of ["exam", "orders"]) {
     const headers = [{ key: "__dlq.errors.topic", value: source }];
     await client.producer().send({ topic: "exam-dead", value: "failed", headers });

@@ -52,7 +52,7 @@ it("leaves no setting behind a deleted queue", () =>
     await admin.queues.pause("reports");
     await admin.queues.pause("reports", { key: "acme" });
     expect(JSON.parse(await run("queues delete reports --yes --json"))).toMatchObject({
-      deletedTopics: ["reports-results"],
+      deletedTopics: ["reports-results", "reports-dead"],
     });
     expect(await admin.listTopics()).toEqual([]);
     expect(await admin.listGroups()).toEqual([]);
@@ -63,7 +63,7 @@ it("deletes a queue beside brokers of the previous release", () =>
   simulated(
     async ({ client }) => {
       await client.queue(defineQueue("mails")).ready();
-      const request = { queue: "mails", topics: ["mails"] };
+      const request = { queue: "mails", topics: ["mails", "mails-dead"] };
       await deleteDefinedQueue(Client.clusterOf(client), request, {});
       expect(await client.admin().listTopics()).toEqual([]);
     },

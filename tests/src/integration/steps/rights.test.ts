@@ -67,7 +67,6 @@ it("runs a job with children and a notification", () =>
     });
     const first = clientOf(site);
     await Promise.all([books, pages].map((it) => first.queue(it).ready()));
-    await admin.createTopics(["books-dead", "pages-dead"].map((name) => ({ name })));
     await first.close();
     await admin.users.create("root", "the superuser's password");
     await admin.acls.add([

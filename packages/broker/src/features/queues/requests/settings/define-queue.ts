@@ -2,8 +2,15 @@
 // sender may have no right to find the queue's coordinator. Each part needs the rights of its own request,
 // and has that request's entry in the audit log.
 
-import { isHidden, readOnlyReason, rolesOfQueue, visibleTopic } from "@millrace/controller";
-import { MillraceError, pasteable, queueTopicNames, type RequestOf } from "@millrace/protocol";
+import { isHidden, readOnlyReason, roleOf, rolesOfQueue, visibleTopic } from "@millrace/controller";
+import {
+  deadLetterTopicOf,
+  letterTopicConfig,
+  MillraceError,
+  pasteable,
+  queueTopicNames,
+  type RequestOf,
+} from "@millrace/protocol";
 import { type TopicConfigKeyName, topicConfigKeys } from "@millrace/storage";
 import { createTopics } from "../../../../handlers/admin/create-topics.js";
 import type { NativeOperation } from "../../../../handlers/base/handler.js";
@@ -73,9 +80,32 @@ export const ensureQueue: NativeOperation<"ensureQueue", QueueBroker> = {
         throw forbidden;
       }
     }
+    if (role === "owner") {
+      await createLetterTopic(broker, { request, topicId }, call);
+    }
     return { body: { topicId, warnings, conflict: null } };
   },
 };
+
+/** Spares the workers the right to create it. An owner without that right leaves it to them. Wake jobs never fail. */
+async function createLetterTopic(
+  broker: QueueBroker,
+  { request, topicId }: { readonly request: Request; readonly topicId: string },
+  call: Call,
+): Promise<void> {
+  const { image } = broker.controller;
+  const name = deadLetterTopicOf(request.queue);
+  const isNeeded =
+    !image.topicsByName.has(name) &&
+    roleOf(image, topicId)?.role !== "wakes" &&
+    readOnlyReason(image, topicId) === undefined;
+  if (isNeeded && call.access.may("create", "topic", name)) {
+    const config = letterTopicConfig([broker.partitions.maxBatchBytes(request.queue)]);
+    const topics = [{ name, partitions: -1, config, needs: [], retentionOption: null }];
+    await createMissing(broker, { ...request, topics }, call);
+    await declareUsed(broker, { ...request, topics }, call);
+  }
+}
 
 /** Gives the queue's existing topics their roles, as far as the caller may use them for it. */
 function declareUsed(broker: QueueBroker, { queue, topics }: Request, call: Call): Promise<void> {
