@@ -13,7 +13,7 @@
 //   3. A new job never overtakes a job of its key that is held back. `mustWait` decides that for the
 //      plain and the ranked order.
 //
-// A new job is also held back if its key has started a job recently, and a backlog follows. So each busy
+// A new or woken job is also held back if its key has started a job recently, and a backlog follows. So each busy
 // key gets a subqueue. The subqueues take turns, and so do the jobs that return and the new ones.
 //
 // Keys are compared by a hash of 35 bits. Two keys with the same hash share one limit.
@@ -24,8 +24,9 @@ import { assertInvariant } from "@millrace/runtime";
 import TinyQueue from "tinyqueue";
 import type { OpenBatch } from "../../../partitions/batch-cursor.js";
 import { PAGE_OFFSETS, standsForKey } from "../jobs/job-page.js";
+import { stateOf } from "../jobs/job-states.js";
 import type { ParkedRange } from "../jobs/parked-jobs.js";
-import type { Offer, Span } from "../jobs/queue-window.js";
+import { lengthOf, type Offer, type Span } from "../jobs/queue-window.js";
 import { holdBack } from "../jobs/transitions.js";
 import type { OpenQueue } from "../open-queue.js";
 import { KeyBuckets } from "./key-buckets.js";
@@ -98,6 +99,8 @@ export class KeyLimit {
   #rests = noRests();
   #recent = new Set<number>();
   #lessRecent = new Set<number>();
+  /** The jobs that the last turn has returned to the window. */
+  #returned: readonly Span[] = [];
   /** The end of the readable log at the last `update`. */
   #end: Offset = 0;
 
@@ -109,7 +112,7 @@ export class KeyLimit {
   /** Whether keys count. The jobs that a past setting has held back keep their key's order, as after a pause. */
   get isSet(): boolean {
     const { gate, window } = this.#queue;
-    return this.#hasSetting || (window.parked.subqueues.size > 0 && !gate.values.prioritized);
+    return this.#takesTurns || (window.parked.subqueues.size > 0 && !gate.values.prioritized);
   }
 
   /** Follows the settings, the time and the log's end. Call it before each choice of a job. */
@@ -242,6 +245,7 @@ export class KeyLimit {
     if (returned.length > 0) {
       window.bringBack(returned);
       this.#owed = returned.length;
+      this.#returned = returned;
     }
   }
 
@@ -272,12 +276,7 @@ export class KeyLimit {
 
   /** Whether a job should join its key's subqueue, so that the keys behind it get their turns. */
   yieldsTurn(offset: Offset, keyHash: number): boolean {
-    return (
-      this.#hasSetting &&
-      this.#end - offset > SHORT_BACKLOG + 1 &&
-      (this.#recent.has(keyHash) || this.#lessRecent.has(keyHash)) &&
-      !this.#queue.store.arePagesFull
-    );
+    return this.#end - offset > SHORT_BACKLOG + 1 && this.#mayYield(keyHash);
   }
 
   /**
@@ -370,6 +369,34 @@ export class KeyLimit {
     return (maxRunningPerKey ?? limitPerKey ?? pausedKeys) !== undefined;
   }
 
+  get #takesTurns(): boolean {
+    return this.#hasSetting || this.#queue.gate.isOfWakes;
+  }
+
+  #mayYield(keyHash: number): boolean {
+    return (
+      this.#takesTurns &&
+      (this.#recent.has(keyHash) || this.#lessRecent.has(keyHash)) &&
+      !this.#queue.store.arePagesFull
+    );
+  }
+
+  /** Like `yieldsTurn`, for a job whose postponement has ended. Its backlog is the other due jobs. */
+  #yieldsAfterWait(offset: Offset, keyHash: number): boolean {
+    // A job that has returned has no attempt either, and would yield again and again.
+    const hasReturned = this.#returned.some(({ first, last }) => first <= offset && offset <= last);
+    const nowMs = this.#queue.nowMs();
+    let due = 0;
+    return (
+      !hasReturned &&
+      this.#mayYield(keyHash) &&
+      this.#queue.window.ranges.some((range) => {
+        due += stateOf(range, nowMs) === "waiting" ? lengthOf(range) : 0;
+        return due > SHORT_BACKLOG + 1;
+      })
+    );
+  }
+
   get #limit(): number {
     return this.#queue.gate.values.maxRunningPerKey ?? NEVER;
   }
@@ -391,11 +418,11 @@ export class KeyLimit {
     if (hasHadTurn) {
       return this.#isAtLimit(keyHash, more);
     }
-    // A job that has returned has no attempt either, and would yield again and again.
-    const isNew = offset >= window.next && !gate.values.prioritized;
-    return (
-      (isNew && this.yieldsTurn(offset, keyHash)) || this.mustWait(offset, keyHash, keyHash, more)
-    );
+    const yields =
+      offset < window.next
+        ? this.#yieldsAfterWait(offset, keyHash)
+        : !gate.values.prioritized && this.yieldsTurn(offset, keyHash);
+    return yields || this.mustWait(offset, keyHash, keyHash, more);
   }
 
   #runningOf(keyHash: number): number {

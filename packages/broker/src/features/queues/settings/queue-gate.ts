@@ -46,6 +46,10 @@ export class QueueGate {
     this.values = settings.values;
   }
 
+  get isOfWakes(): boolean {
+    return this.#settings.isOfWakes;
+  }
+
   get isLimited(): boolean {
     return this.values.rateLimit !== null;
   }

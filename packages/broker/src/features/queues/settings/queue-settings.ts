@@ -7,6 +7,7 @@ import {
   type QueueSettingValues,
   queueSettings,
   resetDurationMs,
+  roleOf,
 } from "@millrace/controller";
 import {
   EARLIEST_TIMESTAMP,
@@ -61,6 +62,13 @@ export class QueueSettings {
       this.#parsed = { config, values: Object.fromEntries(entries) };
     }
     return this.#parsed.values;
+  }
+
+  /** Whether the jobs wake the runs of another queue. Their keys take turns without a setting. */
+  get isOfWakes(): boolean {
+    const { image } = this.#broker.controller;
+    const topic = image.topicsByName.get(this.#groupId);
+    return topic !== undefined && roleOf(image, topic.topicId)?.role === "wakes";
   }
 
   get lockMs(): number {
