@@ -51,6 +51,7 @@ export {
   countStates,
   endOf,
   findJob,
+  jobBefore,
   resultOf,
 } from "./features/jobs/job-answers.js";
 export {

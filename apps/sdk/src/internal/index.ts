@@ -8,6 +8,7 @@ export { Client } from "../client.js";
 export { KeyLog } from "../keys/key-log.js";
 export { keyOn } from "../keys/key-on.js";
 export { EncodedResult, resultSerdeOf } from "../queue/encoded-result.js";
+export type { JobsOfId, KnownJob } from "../queue/jobs-of-id.js";
 export { Queue } from "../queue/queue.js";
 export { noSteps } from "../queue/steps/job-steps.js";
 export { type Runs, runsOn } from "../queue/steps/runs-on.js";

@@ -54,11 +54,17 @@ const failedJobsOf = (
 export function retryJobs(
   parts: QueueParts,
   query: JobQuery,
-  { jobId, ...filter }: LetterFilter & { readonly jobId?: string },
+  {
+    from,
+    jobId,
+    ...filter
+  }: LetterFilter & { readonly jobId?: string; readonly from?: string | undefined },
 ): Promise<number> {
   const work = parts.workers
     .whenFailuresStored(jobId === undefined ? filter.jobIds : [jobId])
-    .then(() => settleFailedJobs(failedJobsOf(parts, query), { action: "replay", jobId, filter }))
+    .then(() =>
+      settleFailedJobs(failedJobsOf(parts, query), { action: "replay", jobId, from, filter }),
+    )
     .then(({ count }) => count);
   // A close waits for the call.
   parts.lookUps.add(Promise.allSettled([work]).then(() => undefined));

@@ -146,11 +146,13 @@ async function deserialize<Data>(
 }
 
 /** A broker adds the headers of a short value only on request. */
-async function readContent<Data>(
+export async function readContent(
   { offset, partition, timestamp, topic, value, valueBytes }: QueueJob,
-  { cluster, query, signal }: DataSource<Data>,
+  { cluster, query }: Pick<DataSource<unknown>, "cluster" | "query">,
+  asksBroker: boolean = (value?.length ?? 0) >= valueBytes,
 ): Promise<Content | undefined> {
-  if ((value?.length ?? 0) >= valueBytes) {
+  const { signal } = query.options;
+  if (asksBroker) {
     const { content, status } = await findJob(
       query,
       { topic, partition, offset },

@@ -10,6 +10,7 @@ import {
 } from "@millrace/client-core";
 import {
   deadLetterHeaders,
+  gates,
   isMillraceError,
   LETTER_PLACES_MAX,
   Letter,
@@ -268,7 +269,9 @@ class Settling {
       firstAtMs ??= clock.monotonicMs();
       requestId ??= base64Of(random.fill(new Uint8Array(12)));
       const request = { ...query, topicId, cursor, requestId, repeatAgeMs };
-      const { body } = await client.request(owner, "settleLetters", request, { signal, timeoutMs });
+      const gate = query.from === undefined ? undefined : gates.retryFrom;
+      const options = { gate, signal, timeoutMs };
+      const { body } = await client.request(owner, "settleLetters", request, options);
       [requestId, cursor] = [body.outcomes.length > 0 ? undefined : requestId, body.next];
       this.#add(body);
       if (body.errorCode !== 0) {

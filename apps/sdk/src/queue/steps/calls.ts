@@ -1,6 +1,7 @@
 // The four kinds of calls. Each tells its delivery what to do next, by the history alone, until an outcome is stored.
 
 import type { HeldJob, Section, WriteScope } from "@millrace/client-consumer";
+import { stepIdPrefixOf } from "@millrace/protocol";
 import { type AbortControllerLike, createAbortController } from "@millrace/runtime";
 import type { Outcome } from "./history.js";
 import type { Decision, RunLog } from "./run-log.js";
@@ -10,6 +11,8 @@ import { decodeValue, encodeValue, storedError } from "./values.js";
 /** The parts of a delivery that its calls use. */
 export interface CallHost {
   readonly runId: string;
+  /** The job's origin, which a restore and a resend leave as it is. */
+  readonly origin: string;
   /** The generated id of the job's record. */
   readonly place: string;
   readonly log: RunLog;
@@ -72,12 +75,13 @@ export class Step implements Call {
 
   async #try(section: Section): Promise<void> {
     const host = this.#host;
-    const { job, log, place, runId } = host;
+    const { job, log, origin, place, runId } = host;
     const { kind, name } = this;
     const [attempt, startedAt] = [log.history.triesOf(name, place).length + 1, host.nowMs()];
+    const after = log.history.nextNumber;
     let controller: AbortControllerLike | undefined;
     const context = {
-      id: `${runId}/${name}`,
+      id: `${stepIdPrefixOf(origin, runId)}/${name}`,
       attempt,
       get signal() {
         if (controller === undefined) {
@@ -106,14 +110,16 @@ export class Step implements Call {
           kind,
           error: storedError(error),
           startedAt,
+          after,
           ...retry,
         }));
       }
       return;
     }
     if (hasEnded()) {
-      const value = encodeValue(result, `the value of step ${JSON.stringify(name)}`);
-      await log.append(() => ({ type: "done", name, kind, startedAt, value }));
+      const subject = `step ${JSON.stringify(name)} has run, and a retry of the job repeats it, because its value`;
+      const value = encodeValue(result, subject);
+      await log.append(() => ({ type: "done", name, kind, startedAt, after, value }));
     }
   }
 

@@ -3,7 +3,7 @@
 import { findJob } from "@millrace/client-admin";
 import { refusal } from "@millrace/client-core";
 import type { Transaction } from "@millrace/client-producer";
-import { JOB_PARENT_HEADER, madeFor } from "@millrace/protocol";
+import { childSendIds, JOB_PARENT_HEADER, madeFor, SEND_ID_HEADER } from "@millrace/protocol";
 import type { AddOptions } from "../add-options.js";
 import type { QueueParts } from "../queue-parts.js";
 import { type Definition, KEEP_MS_DEFAULT } from "../queue-setup.js";
@@ -21,25 +21,42 @@ export interface ChildQueue extends Pick<ChildJobs, "retry"> {
   ): Promise<unknown>;
 }
 
+/** One call of `children`. */
+export interface ChildCall {
+  readonly options: ChildOptions;
+  readonly parent: { readonly topic: string; readonly key: Uint8Array | null };
+  /** The parent's. */
+  readonly origin: string;
+  readonly call: string;
+}
+
 export function childJobsOf(
   { add, definition, parts, results, retry }: ChildQueue,
-  parent: string,
-  options: ChildOptions,
+  { call, options, origin, parent }: ChildCall,
 ): ChildJobs {
-  const { keepMs = KEEP_MS_DEFAULT, name, steps } = definition;
+  const { keepMs = KEEP_MS_DEFAULT, limitPerKey, maxRunningPerKey, name, steps } = definition;
   if (results === undefined) {
     throw refusal(`queue ${name} stores no results; give its defineQueue the option result`);
   }
-  const headers = [madeFor("job", { key: JOB_PARENT_HEADER, value: parent })];
+  const inheritsKey =
+    Boolean(maxRunningPerKey || limitPerKey) && options.key === undefined && parent.key !== null;
+  const sendIdOf = childSendIds(
+    { topic: parent.topic, origin, call },
+    { topic: name, inheritsKey },
+  );
   return {
     name,
     hasSteps: steps === true,
     keepMs: keepMs < 0 ? Number.POSITIVE_INFINITY : keepMs,
-    add: (data, id, transaction) =>
+    add: (data, { id, index }, transaction) =>
       add(data, {
         ...options,
+        ...(inheritsKey && { key: parent.key }),
         id,
-        headers,
+        headers: [
+          madeFor("job", { key: JOB_PARENT_HEADER, value: parent.topic }),
+          madeFor("job", { key: SEND_ID_HEADER, value: sendIdOf(index) }),
+        ],
         ...(transaction ? { transaction } : { replace: true, delayMs: 0 }),
       }),
     async endOf(jobId) {

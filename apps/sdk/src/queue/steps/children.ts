@@ -19,7 +19,11 @@ export interface ChildJobs {
   /** The time for which a result lasts. */
   readonly keepMs: number;
   /** Without a transaction, the job is added although its id has been used. */
-  add(data: unknown, id: string, transaction?: Transaction): Promise<unknown>;
+  add(
+    data: unknown,
+    child: { readonly id: string; readonly index: number },
+    transaction?: Transaction,
+  ): Promise<unknown>;
   /** Resolves to the child's result or error; to undefined while it is unfinished. */
   endOf(
     id: string,
@@ -129,7 +133,9 @@ export class Children implements Call {
     } as const;
     const add = (transaction: Transaction): Promise<unknown> =>
       Promise.all(
-        this.#items.map((data, index) => this.#queue.add(data, this.#idOf(index), transaction)),
+        this.#items.map((data, index) =>
+          this.#queue.add(data, { id: this.#idOf(index), index }, transaction),
+        ),
       );
     return this.#host.log.appendWith(record, (...append) => this.#host.commit(...append, add));
   }
@@ -144,7 +150,7 @@ export class Children implements Call {
       if (end !== undefined && "value" in end) {
         await this.#host.note({ type: "child", name, index, ...end });
       } else if (end !== undefined && !(await this.#queue.retry(id))) {
-        await this.#queue.add(this.#items[index], id);
+        await this.#queue.add(this.#items[index], { id, index });
       }
     });
     this.#lookAtMs = undefined;

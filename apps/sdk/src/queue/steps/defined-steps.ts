@@ -2,15 +2,15 @@
 
 import { type CallOptions, findJob, type JobStatus } from "@millrace/client-admin";
 import type { QueueConsumer } from "@millrace/client-consumer";
-import { refusal } from "@millrace/client-core";
+import { refusal, underSignal } from "@millrace/client-core";
 import { wakesQueueOf } from "@millrace/protocol";
 import { hasCode, isMissing } from "../error-codes.js";
 import type { QueueParts } from "../queue-parts.js";
 import { type Definition, ensureQueue } from "../queue-setup.js";
 import { type ChildQueue, childJobsOf } from "./child-jobs.js";
 import type { StepOptions } from "./job-steps.js";
-import { notify } from "./notifications.js";
-import { type StepsOfJob, stepsOfJob } from "./queue-steps.js";
+import { type Notification, notify } from "./notifications.js";
+import { forgottenFrom, type StepsOfJob, stepsOfJob } from "./queue-steps.js";
 import { noteOf } from "./values.js";
 import { WakeJobs } from "./wakes.js";
 
@@ -55,27 +55,34 @@ export class DefinedSteps {
     return { ...status, ...found };
   }
 
-  /** Checks a notification, and returns the call that sends it. */
-  notifier(
-    jobId: string,
-    name: string,
-    value: unknown,
-  ): (options: CallOptions) => Promise<boolean> {
-    const [parts, definition] = [this.#parts, this.#definition];
+  /** Resolves to false unless the job has failed. @throws MillraceError if it cannot go on from this step */
+  async mayRetryFrom(jobId: string, from: string, options: CallOptions): Promise<boolean> {
+    this.#demand("from");
+    const job = { topic: this.#definition.name, jobId };
+    await underSignal(this.#parts.workers.whenFailuresStored([jobId]), options.signal);
+    const { status } = await findJob(this.#parts.queryOf(options), job);
+    if (status.state === "failed") {
+      await underSignal(forgottenFrom(this.#parts.runs, status, from), options.signal);
+    }
+    return status.state === "failed";
+  }
+
+  /** Checks a notification. */
+  noteOf(name: string, value: unknown): Notification {
     const note = noteOf(name, value);
     this.#demand("notify");
-    return async (options) => {
-      const { status } = await findJob(parts.queryOf(options), { topic: definition.name, jobId });
-      const send = async (): Promise<boolean> =>
-        (await notify(parts.runs, status, note, { ...options, keepMs: definition.keepMs })) ===
-        undefined;
-      // No worker may have started yet.
-      return await send().catch((error: unknown) =>
-        isMissing(error)
-          ? ensureQueue(parts, definition, "steps").then(send)
-          : Promise.reject(error),
-      );
-    };
+    return note;
+  }
+
+  /** Resolves to why the job cannot get the value, or to undefined if it can. */
+  notify(status: JobStatus, note: Notification, options: CallOptions): Promise<string | undefined> {
+    const [parts, definition] = [this.#parts, this.#definition];
+    const send = (): Promise<string | undefined> =>
+      notify(parts.runs, status, note, { ...options, keepMs: definition.keepMs });
+    // No worker may have started yet.
+    return send().catch((error: unknown) =>
+      isMissing(error) ? ensureQueue(parts, definition, "steps").then(send) : Promise.reject(error),
+    );
   }
 
   /** Returns undefined for a queue without steps. */
@@ -94,7 +101,7 @@ export class DefinedSteps {
       keepMs,
       wakes: new WakeJobs(runs, admin, query),
       wakeConsumer: consumerOf(wakesQueueOf(name)),
-      childJobs: (given, options) => childJobsOf(childQueueOf(given), name, options),
+      childJobs: (given, call) => childJobsOf(childQueueOf(given), call),
     };
   }
 

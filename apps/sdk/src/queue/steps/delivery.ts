@@ -4,13 +4,13 @@
 // The job leaves when it waits, no step runs, and a turn has passed without a new call. The promises of its
 // waits then stay pending, so no `catch` or `finally` of the handler sees that.
 
-import { isMillraceError, type MillraceError, queueActions } from "@millrace/protocol";
+import { isMillraceError, type MillraceError, queueActions, reasonOf } from "@millrace/protocol";
 import { type Clock, jobClock, type Timer } from "@millrace/runtime";
 import { type Call, type CallHost, Wait } from "./calls.js";
-import type { Outcome } from "./history.js";
+import type { Outcome, Stored } from "./history.js";
 import { failure, type RunReader, Superseded } from "./run-log.js";
 import type { JobWait } from "./step-types.js";
-import { thrownError } from "./values.js";
+import { storedError, thrownError } from "./values.js";
 
 /** A longer wait takes several deliveries. That also bounds the delay of a wake-up that was never sent. */
 export const POSTPONEMENT_MS_MAX = 86_400_000;
@@ -22,11 +22,15 @@ const OUTAGE_MS = 1_000;
 
 export interface DeliveryHost extends Pick<CallHost, "job" | "log" | "nowMs" | "place"> {
   readonly clock: Clock;
+  /** The step from which this retry of the job goes on. */
+  readonly from: string | undefined;
   readRun(): Promise<RunReader>;
   /** Aborts the signals of the steps that still run. */
   abortSteps(): void;
   wake(): Promise<unknown>;
   warn(message: string, error?: unknown): void;
+  /** The handler has made a new call, and has not asked for a stored one. */
+  warnOfUnasked(stored: string, added: string): void;
 }
 
 interface Pending {
@@ -87,8 +91,10 @@ export class Delivery {
   #isSorted = true;
   #busyCount = 0;
   /** The errors of last tries, and the steps whose error the handler may be about to catch. */
-  readonly #failures = new WeakSet<object>();
+  readonly #failures = new WeakMap<object, Outcome>();
   readonly #uncaught: string[] = [];
+  /** The first call that the history lacked. */
+  #added: string | undefined;
   /** No call starts until a record is stored. */
   #isHeld = false;
   #isLate = false;
@@ -116,6 +122,7 @@ export class Delivery {
           "some of the job's stored steps have been deleted or lost, so it could repeat them; add the job again to start afresh",
         );
       }
+      await this.#forget();
       if (!this.#mustStop()) {
         new Promise((resolve) => resolve(handler())).then(
           (value) => this.#handlerEnded({ value }),
@@ -150,6 +157,7 @@ export class Delivery {
       );
     }
     this.#names.add(name);
+    this.#added ??= this.#host.log.history.calls.has(name) ? undefined : name;
     return this.#end === undefined || this.#leftAtMs !== undefined;
   }
 
@@ -180,6 +188,48 @@ export class Delivery {
     this.#nextTurn();
   }
 
+  /** A retry forgets its steps once, before its handler starts. */
+  async #forget(): Promise<void> {
+    const { from, log, place } = this.#host;
+    const isStored = (it: Stored): boolean => it.type === "forget" && it.place === place;
+    if (from === undefined || log.history.records.some(isStored)) {
+      return;
+    }
+    const refusal = log.history.refusalFrom(from);
+    if (refusal !== undefined) {
+      throw failure(
+        "INVALID_ARGUMENT",
+        `the job cannot be retried from that step, because ${refusal}`,
+      );
+    }
+    await log.append(() => ({ type: "forget", name: from }));
+  }
+
+  /** Call it when the handler has come as far as it can. */
+  #checkUnasked(): void {
+    const { log, warnOfUnasked } = this.#host;
+    const stored = this.#added && [...log.history.calls.keys()].find((it) => !this.#names.has(it));
+    if (stored) {
+      warnOfUnasked(stored, this.#added as string);
+    }
+  }
+
+  /** Tells a retried job's operator that its error is an old one. The handler must see the same error each time. */
+  #explained(error: unknown): unknown {
+    const { log, place } = this.#host;
+    const failed = this.#failures.get(Object(error)) ?? this.#failures.get(Object(error).cause);
+    if (failed === undefined || failed.place === place) {
+      return error;
+    }
+    const step = JSON.stringify(failed.name);
+    const refusal = log.history.refusalFrom(failed.name);
+    const remedy = refusal
+      ? `a retry with from is refused, because ${refusal}`
+      : `to run it again, retry the job with from: ${step}`;
+    const message = `${reasonOf(error)} (this is the stored error of ${step}, which did not run again, because the handler had gone on after it; ${remedy})`;
+    return thrownError({ ...storedError(error), message });
+  }
+
   /** The job is settled when its steps have ended, so that its next delivery does not run beside them. */
   #giveBack(delayMs: number): void {
     const finish = this.#finish;
@@ -200,7 +250,9 @@ export class Delivery {
       this.#end = end;
       if ("error" in end) {
         this.#host.job.hasFailedFinally = this.#failures.has(Object(end.error));
+        this.#end = { error: this.#explained(end.error) };
       } else {
+        this.#checkUnasked();
         this.#host.abortSteps();
       }
       this.#nextTurn();
@@ -288,7 +340,7 @@ export class Delivery {
     this.#nextTurn();
     if (outcome.type === "try") {
       const error = thrownError(outcome.error, call.thrown);
-      this.#failures.add(error);
+      this.#failures.set(error, outcome);
       this.#uncaught.push(call.name);
       reject(error);
       return;
@@ -386,6 +438,7 @@ export class Delivery {
         nowMs() + POSTPONEMENT_MS_MAX,
       );
       this.#leftAtMs = clock.monotonicMs();
+      this.#checkUnasked();
       this.#giveBack(Math.ceil(untilMs - nowMs()));
     }
   }

@@ -10,6 +10,8 @@ export type OwnRecord =
       readonly name: string;
       readonly kind: StepKind;
       readonly startedAt?: number;
+      /** For a step: the number of records of workers that the run had at its start. */
+      readonly after?: number;
       readonly isTimeout?: true;
     }
   /** A failed try. Without `untilMs` it was the last. */
@@ -19,10 +21,13 @@ export type OwnRecord =
       readonly kind: StepKind;
       readonly error: StepError;
       readonly startedAt?: number;
+      readonly after?: number;
       readonly untilMs?: number;
     }
   /** The handler has gone on after the last try, so a retry of the job must not repeat the step. */
   | { readonly type: "caught"; readonly name: string }
+  /** The job is retried from this step, so the step and the calls that began after it count as not made. */
+  | { readonly type: "forget"; readonly name: string }
   | { readonly type: "wait"; readonly waits: readonly JobWait[] }
   /** The children were added, or the failed ones started again. */
   | {
@@ -66,6 +71,8 @@ export interface Children {
 
 export interface NamedCall {
   readonly kind: StepKind;
+  /** The call's first record. */
+  readonly first: Stored<Numbered> & { readonly after?: number; readonly startedAt?: number };
   readonly tries: Of<"try">[];
   done?: Of<"done">;
   isCaught?: true;
@@ -77,6 +84,12 @@ export interface NamedCall {
 /** Whether the record is one that a user would count: an outcome, a failed try, a notification or a child. */
 export const isEntry = ({ type }: NoteRecord | OwnRecord): boolean =>
   type === "done" || type === "try" || type === "note" || type === "child";
+
+/** Steps that were called together have begun at once. Without `after`, only a time shows that a step was running already. */
+const beganAfter = ({ first: one }: NamedCall, { first: other }: NamedCall): boolean =>
+  (one.after ?? one.number) > (other.after ?? other.number) &&
+  (one.after !== undefined ||
+    (one.startedAt ?? Number.POSITIVE_INFINITY) >= (other.startedAt ?? 0));
 
 export class RunHistory {
   /** In the order of their first records. */
@@ -163,8 +176,26 @@ export class RunHistory {
           (results?.size ?? 0) + (errors?.size ?? 0) >= added.count;
   }
 
+  /** Returns the calls that a retry from this one forgets. Stored runs depend on this rule, so it never changes. */
+  callsFrom(name: string): [name: string, call: NamedCall][] {
+    const from = this.calls.get(name);
+    return [...this.calls].filter(([, call]) => from && (call === from || beganAfter(call, from)));
+  }
+
+  /** Returns why the job cannot be retried from this step. */
+  refusalFrom(name: string): string | undefined {
+    const forgotten = this.callsFrom(name);
+    if (forgotten.length === 0) {
+      return `it has no stored step ${JSON.stringify(name)}`;
+    }
+    const [kept, call] =
+      forgotten.find(([, it]) => it.children ?? (it.kind !== "step" && it.done)) ?? [];
+    const subject = call?.children ? "children" : "finished wait";
+    return call && `that would forget the ${subject} ${JSON.stringify(kept)}`;
+  }
+
   #callOf(name: string, kind: StepKind): NamedCall {
-    const call = this.calls.get(name) ?? { kind, tries: [] };
+    const call = this.calls.get(name) ?? { kind, first: this.last as Stored<Numbered>, tries: [] };
     this.calls.set(name, call);
     return call;
   }
@@ -179,6 +210,11 @@ export class RunHistory {
         break;
       case "caught":
         this.#callOf(record.name, "step").isCaught = true;
+        break;
+      case "forget":
+        for (const [name] of this.callsFrom(record.name)) {
+          this.calls.delete(name);
+        }
         break;
       case "wait":
         for (const wait of record.waits) {

@@ -16,12 +16,15 @@ import {
   firstRecordIn,
   JOB_TOKEN_HEADER,
   jobIdAt,
+  originOf,
+  REPLAY_FROM_HEADER,
   reasonOf,
   runIdOf,
 } from "@millrace/protocol";
 import type { AbortControllerLike } from "@millrace/runtime";
 import { passed, refuseUnknown } from "../queue-definition.js";
 import { type Call, Step, Wait } from "./calls.js";
+import type { ChildCall } from "./child-jobs.js";
 import { CHILDREN_MAX, type ChildHost, type ChildJobs, Children } from "./children.js";
 import { Delivery, type DeliveryHost, POSTPONEMENT_MS_MAX } from "./delivery.js";
 import type { RunHistory } from "./history.js";
@@ -103,7 +106,7 @@ type Host = ChildHost & DeliveryHost & { hurriedUntilMs: number; isInStep: boole
 export interface StepOptions {
   readonly runs: QueueRuns;
   readonly keepMs: number | undefined;
-  childJobs(queue: unknown, options: ChildOptions): ChildJobs;
+  childJobs(queue: unknown, call: ChildCall): ChildJobs;
 }
 
 export function runWithSteps(
@@ -135,6 +138,8 @@ export function runWithSteps(
   const controllers: AbortControllerLike[] = [];
   const host: Host = {
     runId,
+    origin: originOf(record),
+    from: record.header(REPLAY_FROM_HEADER) ?? undefined,
     place,
     log,
     job: held,
@@ -167,8 +172,9 @@ export function runWithSteps(
       }),
     commit: (...append) => runs.commit(...append),
     note: (note) => runs.note(runId, { jobId }, note),
-    wake: () => runs.wake(runId),
+    wake: () => runs.wake(runId, { key: record.key }),
     warn: (message, error) => runs.warn(message, error),
+    warnOfUnasked: (stored, added) => runs.warnOfUnasked({ jobId, stored, added }),
     scopeOf: (step) => ({
       step,
       warn: (message) =>
@@ -240,7 +246,12 @@ function stepsOf(host: Host, delivery: Delivery, childJobs: StepOptions["childJo
         const children = new Children(
           host,
           name,
-          childJobs(queue, readOptions(options, childOptions, {}, refuseUnknown) as ChildOptions),
+          childJobs(queue, {
+            options: readOptions(options, childOptions, {}, refuseUnknown) as ChildOptions,
+            parent: host.job.record,
+            origin: host.origin,
+            call: name,
+          }),
           itemsOf(items),
         );
         return () => children;

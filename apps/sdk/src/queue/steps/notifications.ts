@@ -102,7 +102,7 @@ export async function notify(
   }
   const refusal = refusalOfRepeat(history, note);
   if (refusal === undefined) {
-    await runs.wake(runId, signal);
+    await runs.wake(runId, { key: status.key, signal });
   }
   return refusal;
 }

@@ -1,8 +1,9 @@
 // The runs of one queue on one client: their keys, their notes, and the wake jobs that follow a note.
 
+import type { CallOptions } from "@millrace/client-admin";
 import { brokersNowMs, type ClusterClient } from "@millrace/client-core";
 import type { KeyedTransaction, Transaction } from "@millrace/client-producer";
-import { reasonOf, stepsTopicOf } from "@millrace/protocol";
+import { JOB_PREVIEW_BYTES, murmur2, reasonOf, stepsTopicOf } from "@millrace/protocol";
 import type { AbortSignalLike, Clock, Logger } from "@millrace/runtime";
 import type { KeyLog } from "../../keys/key-log.js";
 import type { TracedStep, Tracing } from "../../tracing.js";
@@ -18,12 +19,13 @@ export interface StepsClient {
   /** Returns the queue of this one's wake jobs. */
   wakeQueue(queue: string): {
     ready(): Promise<void>;
-    add(job: WakeJob, options: { readonly signal?: AbortSignalLike | undefined }): Promise<unknown>;
+    add(job: WakeJob, options: CallOptions & { readonly key: string | null }): Promise<unknown>;
   };
   readonly traceStep: Tracing["traceStep"];
 }
 
 const WARNING_INTERVAL_MS = 60_000;
+const UNASKED_NAMES_MAX = 1_000;
 
 /** All queues of a client share one bound. */
 const recentRuns = new WeakMap<ClusterClient, RecentRuns>();
@@ -38,6 +40,7 @@ export class QueueRuns {
   readonly logger: Logger;
   readonly #client: StepsClient;
   readonly #warnedAtMs = new Map<string, number>();
+  readonly #unasked = new Set<string>();
 
   constructor(client: StepsClient, queue: string) {
     this.#client = client;
@@ -90,8 +93,13 @@ export class QueueRuns {
     });
   }
 
-  wake(runId: string, signal?: AbortSignalLike): Promise<unknown> {
-    return this.#client.wakeQueue(this.queue).add({ runId }, { signal });
+  /** Wake jobs take turns by a hash of the job's key, of which a look-up gives only the start. */
+  wake(
+    runId: string,
+    { key, signal }: CallOptions & { readonly key?: Uint8Array | null } = {},
+  ): Promise<unknown> {
+    const hash = key ? (murmur2(key.subarray(0, JOB_PREVIEW_BYTES)) >>> 0).toString(36) : null;
+    return this.#client.wakeQueue(this.queue).add({ runId }, { key: hash, signal });
   }
 
   createWakeQueue(): Promise<void> {
@@ -125,6 +133,20 @@ export class QueueRuns {
       logger.warn(
         { queue: this.queue, ...(error !== undefined && { error: reasonOf(error) }) },
         message,
+      );
+    }
+  }
+
+  /** A deploy meets many runs, so each stored name is logged once. */
+  warnOfUnasked(fields: Readonly<Record<"added" | "jobId" | "stored", string>>): void {
+    if (this.#unasked.size >= UNASKED_NAMES_MAX) {
+      this.#unasked.clear();
+    }
+    if (!this.#unasked.has(fields.stored)) {
+      this.#unasked.add(fields.stored);
+      this.logger.warn(
+        { queue: this.queue, ...fields },
+        `a job has made the new call ${JSON.stringify(fields.added)}, and has not asked for its stored ${JSON.stringify(fields.stored)}; if a deploy has renamed that, each job that had passed it does it again`,
       );
     }
   }

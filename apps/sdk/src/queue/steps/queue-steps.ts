@@ -2,6 +2,7 @@
 
 import { type JobStatus, runOfJob } from "@millrace/client-admin";
 import { type ConsumerRecord, jobIdOf } from "@millrace/client-consumer";
+import { refusal } from "@millrace/client-core";
 import { JOB_PARENT_HEADER } from "@millrace/protocol";
 import { hasCode, isMissing } from "../error-codes.js";
 import { parseChildId } from "./children.js";
@@ -37,6 +38,27 @@ export async function stepsOfJob(
   };
 }
 
+/** Resolves to the calls that a retry from this step forgets. @throws MillraceError if that retry is refused */
+export async function forgottenFrom(
+  runs: QueueRuns,
+  status: JobStatus,
+  from: string,
+): Promise<JobStep[]> {
+  const runId = runOfJob(status);
+  if (runId === undefined || status.state !== "failed") {
+    throw refusal(
+      `from: only a failed job can be retried from a step, and this one is ${status.state}`,
+    );
+  }
+  const { history } = await runs.read(runId);
+  const problem = history.refusalFrom(from);
+  if (problem !== undefined) {
+    throw refusal(`from: the job cannot be retried from that step, because ${problem}`);
+  }
+  const forgotten = new Map(history.callsFrom(from));
+  return stepListOf(runId, history).filter(({ name }) => forgotten.has(name));
+}
+
 /** Tells a child's parent how the child has ended; undefined for any other job. It can be repeated. */
 export function tellParent(
   runs: () => QueueRuns,
@@ -57,7 +79,7 @@ export function tellParent(
       { type: "child", name, index, ...childEnd(end) },
       { timeoutMs: TELL_TIMEOUT_MS },
     );
-    await parent.wake(runId);
+    await parent.wake(runId, { key: record.key });
   };
   // The parent's queue has been deleted, or the header names no queue.
   return tell().catch((error: unknown) =>

@@ -2,7 +2,7 @@
 // of a job never both store an outcome.
 
 import type { ConsumerRecord } from "@millrace/client-consumer";
-import { MillraceError, STEP_HEADER, STEP_VERSION } from "@millrace/protocol";
+import { isStepVersion, MillraceError, STEP_HEADER, stepVersionOf } from "@millrace/protocol";
 import type { KeyLog } from "../../keys/key-log.js";
 import { hasCode } from "../error-codes.js";
 import {
@@ -47,13 +47,13 @@ export function recordOf(
   { value = null, ...fields }: WithValue<NoteRecord | Numbered>,
   facts: RunFacts,
 ): StepRecord {
-  const text = JSON.stringify({ version: STEP_VERSION, ...facts, ...fields });
+  const text = JSON.stringify({ version: stepVersionOf(fields.type), ...facts, ...fields });
   return { value, headers: [{ key: STEP_HEADER, value: text }] };
 }
 
 function storedIn(record: ConsumerRecord): Stored {
   const fields = JSON.parse(record.header(STEP_HEADER) ?? "{}");
-  if (fields.version !== STEP_VERSION) {
+  if (!isStepVersion(fields.version)) {
     const { offset, partition, topic } = record;
     throw new MillraceError(
       "UNSUPPORTED_VERSION",
@@ -178,7 +178,7 @@ export class RunLog extends RunReader {
     ) {
       throw failure(
         "INVALID_RECORD",
-        `a job can store ${RUN_ENTRIES_MAX} steps and notes, with 16 MiB together; let a step return the address of large data, and give long loops to further jobs`,
+        `a job can store ${RUN_ENTRIES_MAX} steps, notifications and results of children, with 16 MiB together, and a retry repeats a step that has run without being stored; let steps and children return the address of large data, and give long loops to further jobs`,
       );
     }
     const send = async (): Promise<void> => {

@@ -8,12 +8,15 @@ import { keyOn } from "../../keys/key-on.js";
 import { hasCode } from "../error-codes.js";
 import { notify } from "./notifications.js";
 import { QueueRuns } from "./queue-runs.js";
-import { type StepsOfJob, stepsOfJob } from "./queue-steps.js";
+import { forgottenFrom, type StepsOfJob, stepsOfJob } from "./queue-steps.js";
+import type { JobStep } from "./step-types.js";
 import { noteOf } from "./values.js";
 
 /** The calls take a job that `admin.queues.job` has returned. */
 export interface Runs {
   stepsOf(job: JobStatus): Promise<StepsOfJob>;
+  /** Resolves to the calls that a retry from this step forgets. It rejects if that retry is refused. */
+  forgottenFrom(job: JobStatus, step: string): Promise<JobStep[]>;
   /** Resolves to why the job cannot get the value, or to undefined if it can. */
   notify(job: JobStatus, name: string, value: unknown): Promise<string | undefined>;
 }
@@ -40,10 +43,10 @@ async function queueRunsOn(cluster: ClusterClient, queue: string): Promise<Queue
     }
     throw error;
   }
-  const add = async (job: unknown): Promise<void> => {
+  const add = async (job: unknown, { key }: { readonly key: string | null }): Promise<void> => {
     const producer = new Producer({ client: cluster });
     await producer
-      .send({ topic: wakesQueueOf(queue), value: JSON.stringify(job) })
+      .send({ topic: wakesQueueOf(queue), key, value: JSON.stringify(job) })
       .finally(() => producer.close());
   };
   return new QueueRuns(
@@ -64,6 +67,7 @@ export async function runsOn(cluster: ClusterClient, queue: string): Promise<Run
   return (
     runs && {
       stepsOf: (job) => stepsOfJob(runs, job, true),
+      forgottenFrom: (job, step) => forgottenFrom(runs, job, step),
       notify: (job, name, value) => notify(runs, job, noteOf(name, value)),
     }
   );

@@ -7,7 +7,7 @@ import type { QueueDefinition } from "../queue-definition.js";
 
 /** The argument of a step's function. */
 export interface StepContext {
-  /** The same in every try of this step, and in no other step. Pass it on as an idempotency key. */
+  /** The same in every try of this step, also after a retry or an outbox's `resend`, and in no other step. Pass it on as an idempotency key. */
   readonly id: string;
   /** The number of this try, from 1. */
   readonly attempt: number;
@@ -21,7 +21,7 @@ export interface WaitForOptions {
   readonly timeoutMs?: Duration | undefined;
 }
 
-/** The options of `add` that all children of a call get. */
+/** The options of `add` that all children of a call get. If their definition limits keys, `key` is the parent's unless it is given, and null stands for none. */
 export type ChildOptions = Pick<AddOptions, "key" | "priority">;
 
 /** A queue with results, or its definition. */
@@ -66,6 +66,10 @@ export interface StepError {
   readonly name: string;
   readonly message: string;
   readonly code?: string | number;
+  /** The `name`, `message` and `code` of its cause. */
+  readonly cause?: StepError;
+  /** Its other own strings, numbers and booleans, such as `status`. They share 4 kB with the cause. */
+  readonly [field: string]: unknown;
 }
 
 export type StepKind = "step" | "sleep" | "waitFor" | "children";

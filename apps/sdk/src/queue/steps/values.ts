@@ -11,6 +11,9 @@ import type { StepError } from "./step-types.js";
 const NAME_BYTES_MAX = 150;
 const MESSAGE_LENGTH_MAX = 4_096;
 const NAME_LENGTH_MAX = 256;
+const CAUSE_LENGTH_MAX = 1_024;
+const FIELD_BYTES_MAX = 4_096;
+const OWN_FIELDS = ["cause", "code", "message", "name", "stack"];
 
 const sent = json<unknown>();
 const outcomes = toOutcomeSerde(sent);
@@ -63,20 +66,48 @@ export const noteOf = (
 export const decodeValue = (bytes: Uint8Array | null): unknown =>
   bytes === null ? undefined : sent.deserialize(bytes);
 
-export function storedError(error: unknown): StepError {
+function briefError(error: unknown, messageLength: number): StepError {
   const { code, message, name } = errorFields(error);
   return {
     name: name.slice(0, NAME_LENGTH_MAX),
-    message: message.slice(0, MESSAGE_LENGTH_MAX),
+    message: message.slice(0, messageLength),
     ...(code !== undefined && {
       code: typeof code === "string" ? code.slice(0, NAME_LENGTH_MAX) : code,
     }),
   };
 }
 
+const isPlain = (value: unknown): boolean =>
+  typeof value === "string" || typeof value === "boolean" || Number.isFinite(value);
+
+/** Nested objects stay out, because a failed request holds its credentials there. */
+export function storedError(error: unknown): StepError {
+  const thrown: { readonly cause?: unknown } = typeof error === "object" ? (error ?? {}) : {};
+  const { cause } = thrown;
+  const fields: [string, unknown][] = Object.entries(thrown).filter(
+    ([name, value]) => isPlain(value) && !OWN_FIELDS.includes(name),
+  );
+  if (cause !== undefined && cause !== null) {
+    fields.push(["cause", briefError(cause, CAUSE_LENGTH_MAX)]);
+  }
+  let room = FIELD_BYTES_MAX;
+  // A long field, such as a response's body, must not displace a short one.
+  const kept = fields
+    .map((field) => ({ field, bytes: encoder.encode(JSON.stringify(field)).length }))
+    .sort((one, other) => one.bytes - other.bytes)
+    .filter(({ bytes }) => {
+      room -= bytes;
+      return room >= 0;
+    });
+  return {
+    ...briefError(error, MESSAGE_LENGTH_MAX),
+    ...Object.fromEntries(kept.map(({ field }) => field)),
+  };
+}
+
 /** @param original gives the error its stack, in the delivery in which it was thrown */
-export function thrownError({ message, ...fields }: StepError, original: unknown): Error {
-  const error = Object.assign(new Error(message), fields);
+export function thrownError({ cause, message, ...fields }: StepError, original?: unknown): Error {
+  const error = Object.assign(new Error(message, cause && { cause: thrownError(cause) }), fields);
   const { stack } = Object(original);
   return typeof stack === "string" ? Object.assign(error, { stack }) : error;
 }

@@ -8,11 +8,18 @@ import type { QueueRecord } from "@millrace/client-consumer";
 import { parseJobRecord } from "@millrace/protocol";
 import { isMissing } from "../error-codes.js";
 import { childIdPrefix, unfinishedOf } from "./children.js";
+import { POSTPONEMENT_MS_MAX } from "./delivery.js";
 import type { RunHistory } from "./history.js";
 import type { QueueRuns, WakeJob } from "./queue-runs.js";
 import { decodeValue } from "./values.js";
 
-const AGAIN_MS = { min: 50, max: 60_000 };
+/** The pause before the next look, as a factor of the wake job's age. */
+const pauses = {
+  /** The run is about to be postponed, or the look has failed. */
+  unsettled: { factor: 0.5, min: 50, max: 60_000 },
+  /** The run waits for a worker or for its key, which may be paused for days. Only a late postponement could stop it. */
+  due: { factor: 2, min: 30_000, max: POSTPONEMENT_MS_MAX },
+};
 
 export class WakeJobs {
   readonly #runs: QueueRuns;
@@ -33,29 +40,31 @@ export class WakeJobs {
         `the topic ${record.topic} has a record that is no wake job; if it has another purpose, give the queue another name`,
       );
     }
-    const isDone =
-      runId !== undefined &&
-      (await this.#wake(runId).catch((error: unknown) => {
-        this.#runs.warn("a job could not be woken, which is tried again", error);
-        return false;
-      }));
-    if (!isDone) {
-      const delayMs = Math.floor((this.#runs.nowMs() - record.timestamp) / 2);
-      void record.postpone({ delayMs: Math.min(Math.max(delayMs, AGAIN_MS.min), AGAIN_MS.max) });
+    const found =
+      runId === undefined
+        ? "unsettled"
+        : await this.#wake(runId).catch((error: unknown) => {
+            this.#runs.warn("a job could not be woken, which is tried again", error);
+            return "unsettled" as const;
+          });
+    if (found !== undefined) {
+      const { factor, max, min } = pauses[found];
+      const delayMs = Math.floor((this.#runs.nowMs() - record.timestamp) * factor);
+      void record.postpone({ delayMs: Math.min(Math.max(delayMs, min), max) });
     }
   };
 
-  /** Resolves to whether nothing is left to do. */
-  async #wake(runId: string): Promise<boolean> {
+  /** Resolves to undefined if nothing is left to do. */
+  async #wake(runId: string): Promise<keyof typeof pauses | undefined> {
     const { history } = await this.#runs.follow(runId);
     const record = history.last && parseJobRecord(this.#runs.queue, history.last.place);
     const { hasOpenChildren, needsWaking } = history;
     if (!record || !(needsWaking || hasOpenChildren)) {
-      return true;
+      return undefined;
     }
     // By its id, the call would also start a delayed job with that id.
     if (needsWaking && (await this.#admin.queues.retryNow(this.#runs.queue, record))) {
-      return false;
+      return "due";
     }
     const { status } = await findJob(this.#query, record);
     const state =
@@ -63,7 +72,10 @@ export class WakeJobs {
     if (state === "removed") {
       await this.#removeChildren(runId, history);
     }
-    return !(needsWaking && ["waiting", "running", "retrying"].includes(state));
+    if (needsWaking && state === "waiting") {
+      return "due";
+    }
+    return needsWaking && (state === "running" || state === "retrying") ? "unsettled" : undefined;
   }
 
   async #removeChildren(runId: string, { calls }: RunHistory): Promise<void> {

@@ -18,6 +18,7 @@ import { withAdmin } from "../../with-admin.js";
 import { onlyTopicOf } from "./only-topic.js";
 import { runsOf } from "./queue-steps.js";
 import { retryFailed } from "./retry-failed.js";
+import { retryFrom } from "./retry-from.js";
 
 interface Options extends ClientOptions {
   readonly topic?: string;
@@ -25,6 +26,7 @@ interface Options extends ClientOptions {
   readonly failed?: boolean;
   readonly yes?: boolean;
   readonly key?: string;
+  readonly from?: string;
 }
 
 interface Clients {
@@ -175,7 +177,16 @@ async function retry(
   jobIds: readonly string[],
   options: Options,
 ): Promise<void> {
-  const { all = false, failed = false, key, topic } = options;
+  const { all = false, failed = false, from, key, topic } = options;
+  if (from !== undefined) {
+    const [jobId] = jobIds;
+    if (jobId === undefined || jobIds.length > 1 || all || key !== undefined) {
+      throw usageError(
+        "--from retries one failed job, so it needs one id, without --all or --key.",
+      );
+    }
+    return await retryFrom(context, { queue, jobId, from }, options);
+  }
   if (key !== undefined && (all || !failed)) {
     throw usageError("--key selects only failed jobs, so it needs --failed without --all.");
   }
@@ -237,10 +248,13 @@ export const queuesRetryCommand: Definition = (command) =>
     .option("--all", "all retrying jobs, but no failed ones")
     .option("--failed", "all failed jobs, or those with the ids; each keeps its id")
     .option("--key <key>", "with --failed: only the jobs with this key", parseNotEmpty)
+    .option("--from <step>", "forget this step of a failed job, and those after it", parseNotEmpty)
+    .option("-y, --yes", "with --from: do not ask")
     .examples([
       "millrace queues retry webhooks hook-17",
       "millrace queues retry webhooks --failed",
       "millrace queues retry webhooks --all",
+      "millrace queues retry agents run-17 --from ask",
     ])
     .runs(retry);
 

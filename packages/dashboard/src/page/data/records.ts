@@ -18,6 +18,7 @@ export {
   listLetters,
   refusalIn,
   type Settled,
+  settleFailedJobs,
   settleLetters,
 } from "@millrace/client-consumer";
 

@@ -12,6 +12,7 @@ import { parseJson, stringifyJson } from "../data/shared.js";
 import { Button, notify, Problem, State } from "../ui/bits.js";
 import { Dialog, Field, Form } from "../ui/dialog.js";
 import { type Column, Table } from "../ui/table.js";
+import { RetryFrom } from "./retry-from.js";
 
 type JobName = Parameters<typeof admin.queues.job>[1];
 
@@ -96,6 +97,7 @@ export function JobSteps({
       {awaited && (
         <NotifyDialog groupId={groupId} {...awaited} onClose={() => setAwaited(undefined)} />
       )}
+      {job?.state === "failed" && <RetryFrom job={job} steps={steps} />}
     </>
   );
 }

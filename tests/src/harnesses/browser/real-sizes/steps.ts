@@ -51,6 +51,35 @@ export const stepCases: Cases = {
     await scene.sees("because it has another value of this name");
   },
 
+  async "a failed job is retried from a step, after a list of what it forgets"(scene) {
+    const definition = defineQueue("books", {
+      steps: true,
+      result: json(),
+      retry: { attempts: 1 },
+    });
+    const books = (await scene.start()).queue(definition);
+    const answers = ["{", "7"];
+    void books.work(async (job) => {
+      await job.step("plan", () => 1);
+      await job.sleep("pause", 1);
+      const answer = await job.step("ask", () => answers.shift() ?? "");
+      return await job.step("parse", () => JSON.parse(answer));
+    });
+    await books.add({}, { id: "book" });
+    await assert.rejects(books.result("book"), { code: "JOB_FAILED" });
+    await scene.open("queues/books/books?id=book");
+    await scene.press("Retry from a step…");
+    await scene.dialog.getByLabel("Step").selectOption("plan");
+    await scene.sees('would forget the finished wait "pause"');
+    await scene.dialog.getByLabel("Step").selectOption("ask");
+    await scene.sees("ask (done)");
+    await scene.sees("parse (failed)");
+    await scene.look("retry-from");
+    await scene.press("Forget and retry");
+    await scene.sees("The job runs again from ask.");
+    assert.equal(await books.result("book"), 7);
+  },
+
   async "removing a parent also removes its children"(scene) {
     const client = await scene.start();
     const pages = client.queue(defineQueue("pages", { result: json() }));

@@ -13,6 +13,7 @@ import {
   isNamedAfter,
   MillraceError,
   parseJobRecord,
+  REPLAY_FROM_HEADER,
   type RequestOf,
   recordIdProblem,
 } from "@millrace/protocol";
@@ -404,7 +405,11 @@ export class Settlement {
     const whole = new Map(
       (await this.#topic.readAt(offsets, { isBrief: false })).map((it) => [it.name, it]),
     );
-    const added = requestHeader(this.#request);
+    const { from } = this.#request;
+    const added = [
+      requestHeader(this.#request),
+      ...(from === undefined ? [] : [{ key: REPLAY_FROM_HEADER, value: from }]),
+    ];
     return due.map(({ fate, letter: known }) => {
       const letter = known.isBrief ? whole.get(known.name) : known;
       const judged = this.#jobs.get(known);

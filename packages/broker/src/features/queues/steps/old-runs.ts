@@ -2,10 +2,10 @@
 
 import {
   type DecodedRecord,
+  isStepVersion,
   type Offset,
   originOfRun,
   STEP_HEADER,
-  STEP_VERSION,
 } from "@millrace/protocol";
 import { type Clock, createTextDecoder, timeSlices } from "@millrace/runtime";
 import type { PeerLog } from "../letters/peer-log.js";
@@ -45,7 +45,7 @@ function factsOf({
     const facts = JSON.parse(
       decoder.decode(headers.findLast(({ key }) => key === STEP_HEADER)?.value ?? undefined),
     );
-    return facts.version === STEP_VERSION && typeof facts.jobId === "string" ? facts : undefined;
+    return isStepVersion(facts.version) && typeof facts.jobId === "string" ? facts : undefined;
   } catch {
     return undefined;
   }
