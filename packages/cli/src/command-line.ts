@@ -48,13 +48,16 @@ export async function printError(
 
 /**
  * Commands that must work whatever the profile file contains: those that mend it, and plain help.
+ * A broker's first start creates the certificate authority that the environment may name already.
  */
 function readDefaults(
   argv: readonly string[],
   { env, terminal }: Pick<CommandContext, "env" | "terminal">,
 ): CommandDefaults {
-  const [first] = commandWords(argv);
-  const isIndependent = first === undefined || first === "profile" || first.startsWith("complet");
+  const [first, second] = commandWords(argv);
+  const isStart = (first === "cluster" ? second : first) === "start";
+  const isIndependent =
+    first === undefined || first === "profile" || first.startsWith("complet") || isStart;
   if (isIndependent) {
     try {
       return commandDefaults(argv, env);
