@@ -41,6 +41,12 @@ export const aTransaction: Rule<OutboxTransaction> = (value, name) => {
       `${name}: a pool would commit the row by itself; pass the client that has begun the transaction`,
     );
   }
+  // Knex's transaction is a function, which would take the statement for a table's name.
+  if (typeof value === "function" && "raw" in value) {
+    throw refusal(
+      `${name}: pass a transaction of Knex as (text, values) => tx.raw(text.replace(/\\$\\d/g, "?"), values)`,
+    );
+  }
   if (Object(value).getTransactionStatus?.() === "I") {
     throw refusal(
       `${name}: the client has no open transaction, so the row would commit by itself; await its "begin" first`,
@@ -60,6 +66,10 @@ export const bytesOf = (base64: string | null): Uint8Array | null =>
 
 /** Returns a text as a literal, which has the same meaning under any `standard_conforming_strings`. */
 export const quoted = (text: string): string => `E'${text.replace(/['\\]/g, "$&$&")}'`;
+
+/** Returns a literal with these texts. */
+export const textArray = (texts: Iterable<string>): string =>
+  `array[${Array.from(texts, quoted).join()}]::text[]`;
 
 /** Replaces PostgreSQL's error for a missing table of this package. */
 export function throwExplained(error: unknown, advice = ""): never {

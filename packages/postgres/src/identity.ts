@@ -4,7 +4,7 @@
 // and unique jobs reuse them.
 
 import { createHash } from "node:crypto";
-import { firstRecordIn, sendIdIn } from "@millrace/protocol";
+import { hasInheritedKey, originOf } from "@millrace/protocol";
 import type { ConsumerRecord } from "millrace";
 
 export const HASH_BYTES = 16;
@@ -19,14 +19,9 @@ function hashOf(parts: readonly (string | Uint8Array | null)[]): string {
 
 /** Stored rows depend on these bytes, so they never change. */
 export function identityOf(record: ConsumerRecord): string {
-  const { headers, key, topic, value } = record;
-  const { offset, partition, timestamp } = firstRecordIn(headers, topic) ?? record;
-  return hashOf([
-    topic,
-    key,
-    value,
-    sendIdIn(headers, topic) ?? `${partition}/${offset}/${timestamp}`,
-  ]);
+  const { key, topic, value } = record;
+  // A deploy that gives the children's queue a limit must not change their identities.
+  return hashOf([topic, hasInheritedKey(record) ? null : key, value, originOf(record)]);
 }
 
 export const chosenIdentityOf = (topic: string, id: string): string => hashOf([topic, id]);

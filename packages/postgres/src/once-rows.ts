@@ -17,6 +17,8 @@ export interface RowNames {
   readonly keepMs: number;
   /** Null outside the steps of a job with steps, and undefined for any other record. */
   readonly step: string | null | undefined;
+  /** The delivery of a job. */
+  readonly job: object | undefined;
 }
 
 /** The call is the first of its identity. */
@@ -50,6 +52,9 @@ const LOCK_MS = 250;
 const lockTimeouts = new WeakMap<PgClient, { readonly value: string; readonly untilMs: number }>();
 const LOCK_TIMEOUT_KNOWN_MS = 10_000;
 
+/** The names and identities for which a delivery knows that the job's row counts for no other call. */
+const shared = new WeakMap<object, Set<string>>();
+
 /** Resolves to the connection's own setting, which the handler gets. */
 async function lockTimeoutOf(connection: Connection): Promise<string> {
   let known = lockTimeouts.get(connection.tx);
@@ -64,18 +69,22 @@ async function lockTimeoutOf(connection: Connection): Promise<string> {
 /**
  * Begins a transaction, and claims the rows in the same round trip. A delivery that runs at the same time
  * waits here for the other's end, or fails after `LOCK_MS`.
+ * @param readsJobRow only a call that follows an unknown row of its job needs that
  */
 export async function claimRows(
   connection: Connection,
   table: string,
   names: RowNames,
+  readsJobRow = false,
 ): Promise<Claimed | Found> {
-  const { identity, keepMs, name, step } = names;
+  const { identity, job, keepMs, name, step } = names;
   const ofJob = literal(identity);
   const hashes = step === undefined ? [ofJob] : [ofJob, literal(stepIdentityOf(identity, step))];
+  // The handler runs only if the last row is new.
+  const returning = ` returning xmin::text, current_setting('role') as role, set_config('lock_timeout', ${quoted(await lockTimeoutOf(connection))}, true)`;
   const inserts = hashes.map(
     (hash) =>
-      `insert into ${table} (name, hash) values ('${name}', ${hash}) on conflict do nothing returning xmin::text`,
+      `insert into ${table} (name, hash) values ('${name}', ${hash}) on conflict do nothing${hash === hashes.at(-1) ? returning : ""}`,
   );
   // An expired row does not count, because a sweep may have deleted its twin.
   const jobRow = `select (done_at >= now() - interval '1ms' * ${keepMs} and not exists (select from ${table}
@@ -84,52 +93,46 @@ export async function claimRows(
   const lockBriefly = `set local lock_timeout = ${LOCK_MS}`;
   const own = [...connection.begin, lockBriefly];
   // Within a serializable transaction, this read would conflict with the claims of other jobs.
-  const look = step === undefined ? [] : [...own, jobRow, "commit"];
-  const lockTimeout = await lockTimeoutOf(connection);
-  const all = await connection.run(
-    ...look,
-    "begin",
-    lockBriefly,
-    "show role",
-    ...inserts,
-    `set local lock_timeout = ${quoted(lockTimeout)}`,
-    GUARD,
-  );
-  const [, , shown, ...results] = all.slice(look.length);
-  const transactionId = results[hashes.length - 1]?.rows[0]?.xmin;
+  const look = readsJobRow ? [...own, jobRow, "commit"] : [];
+  const all = await connection.run(...look, "begin", lockBriefly, ...inserts, GUARD);
+  const results = all.slice(look.length + 2);
+  const { role, xmin: transactionId } = results[hashes.length - 1]?.rows[0] ?? {};
   const followsJobRow = transactionId !== undefined && results[0]?.rowCount === 0;
-  const alone = followsJobRow ? all[own.length]?.rows[0]?.alone : "false";
+  const isInDoubt = followsJobRow && !(job && shared.get(job)?.has(`${name} ${identity}`));
+  const alone = isInDoubt ? (readsJobRow ? all[own.length]?.rows[0]?.alone : undefined) : "false";
   if (alone === undefined) {
-    // Another call has committed the job's row since the read.
     await connection.run("rollback");
-    return await claimRows(connection, table, names);
+    return await claimRows(connection, table, names, true);
   }
   const isOfWholeJob = alone === "true";
   if (transactionId !== undefined && !isOfWholeJob) {
     const claimed = hashes.filter((_, index) => results[index]?.rowCount === 1);
-    const role: string = shown?.rows[0].role;
     // For a list of hashes the planner may read other jobs' rows, which fails serializable transactions.
-    const store = (result: string): string[] =>
-      claimed.map(
+    const store = (result: string): string[] => [
+      // The end of this setting may also reset a role, so a pool with its own role goes without it.
+      ...(role === "none" ? ["set local session authorization default"] : []),
+      `set role ${quoted(role)}`,
+      ...claimed.map(
         (hash) =>
-          `update ${table} set result = decode('${result}', 'base64') where name = '${name}' and hash = ${hash}`,
-      );
+          `update ${table} set result = decode('${result}', 'base64') where name = '${name}' and hash = ${hash} returning ${DURABLY}`,
+      ),
+    ];
     return {
       transactionId,
-      commit: (result) =>
-        connection.commit(
+      async commit(result) {
+        await connection.commit(
           "close millrace_once",
           // The handler's deferred triggers run under its own settings.
           "set constraints all immediate",
-          // The end of this setting may also reset a role, so a pool with its own role goes without it.
-          ...(result !== null && role === "none"
-            ? ["set local session authorization default"]
-            : []),
           // The handler may have left out `local`, and the connection's next call needs its role too.
-          `set role ${quoted(role)}`,
-          ...(result === null ? [] : store(result)),
-          `select ${DURABLY}`,
-        ),
+          ...(result === null
+            ? [`select set_config('role', ${quoted(role)}, false), ${DURABLY}`]
+            : store(result)),
+        );
+        if (job !== undefined && step !== undefined) {
+          shared.set(job, (shared.get(job) ?? new Set<string>()).add(`${name} ${identity}`));
+        }
+      },
     };
   }
   // A visible row need not be durable. Its lock is a write, so the commit flushes the log beyond the row.

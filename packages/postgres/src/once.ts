@@ -217,7 +217,8 @@ async function begin(
 
 /** Replaces the error of the guard's cast. */
 function throwOfHandler(error: unknown): never {
-  const { code, message } = Object(error);
+  // A library may wrap the error.
+  const { code, message } = Object(Object(error).cause ?? error);
   throw code === "22P02" && String(message).includes(ENDED)
     ? new Error(ENDED, { cause: error })
     : error;
@@ -290,7 +291,7 @@ export function once<Item extends Handled, Result, Tx extends PgClient>(
     await using connection = await Connection.open(pool, { signal }).catch((error: unknown) => {
       throw new Outage("begin", error);
     });
-    const names = { name, identity, keepMs, step: section?.scope?.step };
+    const names = { name, identity, keepMs, step: section?.scope?.step, job: call.job };
     const rows = await begin(pool, connection, names, call);
     if ("stored" in rows) {
       return codec?.decode(rows.stored);

@@ -1,12 +1,44 @@
 import { randomUUID } from "node:crypto";
-import { readArgument, readOptions, refusal, rule, warnerOf } from "@millrace/client-core";
-import type { AddOptions, Millrace, ProducerRecord, QueueDefinition } from "millrace";
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  abortSignal,
+  brokersNowMs,
+  duration,
+  integerFrom,
+  linkSignals,
+  optional,
+  readArgument,
+  readOptions,
+  refusal,
+  rule,
+  throwIfAborted,
+  underSignal,
+  warnerOf,
+  whenTransactionsEnded,
+} from "@millrace/client-core";
+import { asJobRowId, MillraceError } from "@millrace/protocol";
+import type { AbortSignalLike } from "@millrace/runtime";
+import type {
+  AddOptions,
+  Millrace,
+  ProducerRecord,
+  QueueDefinition,
+  ResultOptions,
+} from "millrace";
 import { Client, Queue } from "millrace/internal";
 import { Connection, DURABLY } from "./connection.js";
 import { aPool, aTransaction, type OutboxTransaction, refuseUnknown } from "./database.js";
-import { type NewQueue, valuesOf } from "./outbox-row.js";
+import {
+  type FollowRow,
+  followValuesOf,
+  IS_REMOVAL,
+  UNSENT_REMOVAL,
+  unsentJobsOf,
+} from "./follow-rows.js";
+import { type NewQueue, newQueueOf, RESENT_ATTEMPTS, valuesOf } from "./outbox-row.js";
 import type { PgPool } from "./pg-types.js";
 import { type RelayOptions, relay } from "./relay.js";
+import { isMissingQueue } from "./row-jobs.js";
 import { relayLockOf } from "./schema.js";
 import { insertOf, noteInsert, throwOfInsert, withTable } from "./tables.js";
 
@@ -26,7 +58,7 @@ export interface OutboxBacklog {
   readonly count: number;
   /** The age of the oldest row; 0 without any. */
   readonly ageMs: number;
-  /** The rows whose last send has failed. Each holds back the later rows of its key. */
+  /** The rows whose last send has failed. Each holds back the later rows of its key, unless it is a job that its queue refuses. */
   readonly failed: number;
   /** The error of the oldest such row. */
   readonly error: string | undefined;
@@ -39,12 +71,20 @@ const resendOptions = {
   ),
 };
 
+const resultOptions = {
+  signal: optional(abortSignal),
+  timeoutMs: optional(duration(integerFrom(0, 0x7fffffff))),
+};
+
+/** `result` looks for its row at intervals that grow between these. */
+const LOOK_MS = { min: 10, max: 1_000 };
+
 /** A resend waits for the relay's round, and may then update millions of rows. */
 const RESEND_MS = 3_600_000;
 
 const backlogOf = (table: string): string => `select count(*)::text, count(error)::text as failed,
   coalesce(extract(epoch from clock_timestamp() - min(created_at)) * 1000, 0)::text as age,
-  (select error from ${table} where sent_at is null and retry_at is not null order by position limit 1)
+  (select error from ${table} where sent_at is null and retry_at is not null and error is not null order by position limit 1)
 from ${table} where sent_at is null`;
 
 /** Records and jobs that are sent exactly when a transaction of PostgreSQL commits. */
@@ -69,11 +109,11 @@ export class Outbox {
 
   /**
    * Writes the record into the transaction, and reaches no broker. For a typed topic, pass `topic.record(...)`.
-   * @throws MillraceError `INVALID_ARGUMENT`, `INVALID_CONFIG_VALUE`, `INVALID_CONFIG` if the pool's table
+   * @throws MillraceError `INVALID_ARGUMENT`, `INVALID_CONFIG_VALUE`, `RECORD_TOO_LARGE`, `INVALID_CONFIG` if the pool's table
    *   is missing or in doubt, and the errors of the statement
    */
   async send(tx: OutboxTransaction, record: ProducerRecord): Promise<void> {
-    await this.#insert(tx, record, undefined);
+    await this.#insertRecord(tx, record, undefined);
   }
 
   /**
@@ -94,14 +134,63 @@ export class Outbox {
     }
     const queue = this.#client.queue(definition as QueueDefinition<In, unknown>);
     const record = Queue.recordOf(queue, data, options);
-    const { keepUnfinished, partitions, prioritized, retentionMs } = definition;
-    const id = await this.#insert(tx, record, {
-      keepUnfinished,
-      partitions,
-      prioritized,
-      retentionMs,
-    });
+    const id = await this.#insertRecord(tx, record, newQueueOf(definition));
     return { jobId: options.id ?? id };
+  }
+
+  /**
+   * Writes a notification into the transaction. The relay gives it to the job after that job's own row, as
+   * `queue.notify` would. It logs and drops one that the job cannot get.
+   * @throws MillraceError `INVALID_RECORD` for a value that is no JSON of up to 1 MiB, and as `send`
+   */
+  // biome-ignore lint/complexity/useMaxParams: the arguments are those of `queue.notify`, behind those of `add`.
+  async notify<In, Out, ResultIn, ResultOut>(
+    tx: OutboxTransaction,
+    definition: QueueDefinition<In, Out, ResultIn, ResultOut>,
+    jobId: string,
+    name: string,
+    value: unknown = null,
+  ): Promise<void> {
+    await this.#insertFollower(tx, definition as QueueDefinition, jobId, [name, value]);
+  }
+
+  /**
+   * Writes a removal into the transaction. The relay ends the unfinished jobs with this id that were added
+   * before it, as `queue.remove` would. A job whose own row is still unsent never starts.
+   * @throws MillraceError as `send`
+   */
+  async remove<In, Out, ResultIn, ResultOut>(
+    tx: OutboxTransaction,
+    definition: QueueDefinition<In, Out, ResultIn, ResultOut>,
+    jobId: string,
+  ): Promise<void> {
+    await this.#insertFollower(tx, definition as QueueDefinition, jobId, undefined);
+  }
+
+  /**
+   * Waits until the relay has sent the job's row, and then for its result. Call it after the commit.
+   * @throws MillraceError as `queue.result`, and `UNKNOWN_JOB` for a job that was removed before it was sent
+   */
+  async result<In, Out, ResultIn, ResultOut>(
+    definition: QueueDefinition<In, Out, ResultIn, ResultOut>,
+    jobId: string,
+    options: ResultOptions = {},
+  ): Promise<ResultOut> {
+    const { signal: given, timeoutMs } = readOptions(options, resultOptions, {}, refuseUnknown);
+    const queue = this.#client.queue(definition);
+    Queue.jobsOfId(queue as Queue<unknown>, jobId);
+    const timeout = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs);
+    const { signal, unlink } = linkSignals([given, timeout]);
+    try {
+      await this.#whenSent({ topic: queue.name, jobId }, signal);
+      return await queue.result(jobId, { signal });
+    } catch (cause) {
+      throwIfAborted(given);
+      const message = `job ${JSON.stringify(jobId)} has not ended within timeoutMs: ${timeoutMs} ms; it goes on, and result can be called again`;
+      throw timeout?.aborted ? new MillraceError("REQUEST_TIMED_OUT", message, { cause }) : cause;
+    } finally {
+      unlink();
+    }
   }
 
   /**
@@ -115,7 +204,7 @@ export class Outbox {
 
   /**
    * Lets the relay send the rows again that it has sent since a time, and resolves to their number. Call it
-   * after a restore or a forced promotion, before the relays start.
+   * after a restore or a forced promotion, before the relays start. A job that its queue still has is not added again.
    */
   async resend(options: ResendOptions): Promise<number> {
     const { since } = readOptions(options, resendOptions, {}, refuseUnknown);
@@ -125,7 +214,8 @@ export class Outbox {
       const results = await connection.run(
         ...connection.begin,
         `select pg_advisory_xact_lock(${relayLockOf(table)})`,
-        `update ${table} set sent_at = null where sent_at >= '${since.toISOString()}'`,
+        `update ${table} set sent_at = null, attempts = ${RESENT_ATTEMPTS}, retry_at = case when ${IS_REMOVAL} then ${UNSENT_REMOVAL}::timestamptz end
+          where sent_at >= '${since.toISOString()}'`,
       );
       await connection.commit(`select ${DURABLY}`);
       return results.at(-1)?.rowCount ?? 0;
@@ -147,34 +237,76 @@ export class Outbox {
     };
   }
 
+  async #whenSent(job: Pick<FollowRow, "jobId" | "topic">, signal: AbortSignalLike): Promise<void> {
+    const cluster = Client.clusterOf(this.#client);
+    const isUnsent = async (): Promise<boolean> => {
+      await using connection = await Connection.open(this.#pool, { signal });
+      const { rowCount } = await withTable(this.#pool, connection, "millrace_outbox", (table) =>
+        connection.transact(`${unsentJobsOf(table, [job])} limit 1`),
+      );
+      return rowCount !== 0;
+    };
+    for (let pauseMs = LOOK_MS.min; !this.#client.isClosed && (await isUnsent()); pauseMs *= 1.5) {
+      await underSignal(sleep(Math.min(pauseMs, LOOK_MS.max)), signal);
+    }
+    // The relay may have sent the job in a transaction.
+    await whenTransactionsEnded(cluster, job.topic, {
+      signal,
+      timeoutMs: cluster.requestTimeoutMs,
+    }).catch((error: unknown) => isMissingQueue(error) || Promise.reject(error));
+  }
+
+  async #insertFollower(
+    given: OutboxTransaction,
+    definition: QueueDefinition,
+    jobId: string,
+    notification: readonly [name: string, value: unknown] | undefined,
+  ): Promise<void> {
+    const tx = readArgument(given, "tx", aTransaction);
+    const jobs = Queue.jobsOfId(this.#client.queue(definition), jobId);
+    const note = notification && jobs.noteOf(...notification);
+    const at = brokersNowMs(Client.clusterOf(this.#client));
+    const values = followValuesOf(definition, { at, id: randomUUID(), jobId, note });
+    await this.#insert(tx, values, note === undefined);
+  }
+
   /** Resolves to the row's id. */
-  async #insert(
+  async #insertRecord(
     given: OutboxTransaction,
     record: ProducerRecord,
     queue: NewQueue | undefined,
   ): Promise<string> {
     const tx = readArgument(given, "tx", aTransaction);
-    const { clock, logger } = Client.clusterOf(this.#client).runtime;
-    const id = randomUUID();
+    const { metadata, runtime } = Client.clusterOf(this.#client);
+    const id = queue ? asJobRowId(randomUUID()) : randomUUID();
     const insert = async (traced: unknown): Promise<void> => {
-      const values = valuesOf(traced as ProducerRecord, {
+      const row = {
         id,
-        nowMs: clock.nowMs(),
+        metadata,
+        nowMs: runtime.clock.nowMs(),
         queue,
-        warn: warnerOf(logger),
-      });
-      const text = insertOf(this.#pool);
-      const running = typeof tx === "function" ? tx(text, values) : tx.query(text, values);
-      if (typeof running?.then !== "function") {
-        throw refusal("tx: the function must return the promise of its statement");
-      }
-      await Promise.resolve(running).then(
-        (result) => noteInsert(this.#pool, result),
-        (error: unknown) => throwOfInsert(this.#pool, error),
-      );
+        warn: warnerOf(runtime.logger),
+      };
+      await this.#insert(tx, valuesOf(traced as ProducerRecord, row), false);
     };
     await (Client.sendTracerOf(this.#client)?.(record, insert) ?? insert(record));
     return id;
+  }
+
+  async #insert(
+    tx: OutboxTransaction,
+    values: (string | null)[],
+    isRemoval: boolean,
+  ): Promise<void> {
+    const text = insertOf(this.#pool, isRemoval);
+    const running = typeof tx === "function" ? tx(text, values) : tx.query(text, values);
+    if (typeof running?.then !== "function") {
+      throw refusal("tx: the function must return the promise of its statement");
+    }
+    await Promise.resolve(running).then(
+      (result) => noteInsert(this.#pool, result),
+      (error: unknown) => throwOfInsert(this.#pool, error),
+    );
   }
 }
 

@@ -21,15 +21,17 @@ import { Client } from "millrace/internal";
 import { Connection, DURABLY, isStatementTimeout, STATEMENT_MS, sweep } from "./connection.js";
 import {
   keepTime,
-  quoted,
   refuseUnknown,
   SWEEP_INTERVAL_MS,
   SWEPT_ROWS_MAX,
+  textArray,
   WARNING_INTERVAL_MS,
 } from "./database.js";
-import { COLUMNS, type OutgoingRow, outgoingOf, type Row } from "./outbox-row.js";
+import { removedAmong, unsentJobsOf } from "./follow-rows.js";
+import { COLUMNS, RESENT_ATTEMPTS } from "./outbox-row.js";
 import type { PgPool } from "./pg-types.js";
-import { type Outcome, RowSender } from "./row-sender.js";
+import { REFUSED_JOB, Round } from "./round.js";
+import { RowSender } from "./row-sender.js";
 import { relayLockOf } from "./schema.js";
 import { withTable } from "./tables.js";
 
@@ -60,11 +62,12 @@ const REST_FACTOR = 4;
 const ALL_DUE = "now()";
 const WITHOUT_FAILED = "'-infinity'";
 
-/** A failed row holds back itself and the later rows of its key, unless its backoff has ended by this time. */
+/** A failed row holds back itself and the later rows of its key, unless its backoff has ended by this time. A refused job holds back no other. */
 const dueAt = (table: string, time: string): string =>
   `from ${table} box where sent_at is null and (retry_at is null or retry_at <= ${time}) and not exists (
     select from ${table} failed
     where failed.retry_at > ${time} and failed.topic = box.topic and failed.key = box.key and failed.position < box.position
+      and not starts_with(coalesce(failed.error, ''), '${REFUSED_JOB}')
   )`;
 
 /** It changes nothing, but fails where a mark would. */
@@ -88,15 +91,15 @@ const sweepOf = (table: string, keepMs: number): string =>
     select position from ${table} where sent_at < now() - interval '1ms' * ${keepMs}
     limit ${SWEPT_ROWS_MAX} for update skip locked))`;
 
-function marksOf(table: string, { failed, sent }: Outcome): string[] {
-  const positionsOf = (rows: Iterable<OutgoingRow>): string =>
-    `'{${Array.from(rows, ({ position }) => position).join()}}'::bigint[]`;
-  const errors = Array.from(failed.values(), (it) => quoted(reasonOf(it).replaceAll("\0", "")));
+function marksOf(table: string, { failed, sent }: Round): string[] {
+  const positionsOf = (positions: Iterable<string>): string =>
+    `'{${[...positions].join()}}'::bigint[]`;
+  const errors = textArray(failed.values().map((it) => it.replaceAll("\0", "")));
   const ofSent = `update ${table} set sent_at = clock_timestamp(), error = null, attempts = 0, retry_at = null
     where position = any(${positionsOf(sent)})`;
   const ofFailed = `update ${table} box
-    set error = failed.error, attempts = attempts + 1, retry_at = clock_timestamp() + interval '1s' * 2 ^ least(attempts, 4)
-    from unnest(${positionsOf(failed.keys())}, array[${errors.join()}]) failed (position, error) where box.position = failed.position`;
+    set error = failed.error, attempts = attempts + 1, retry_at = clock_timestamp() + interval '1s' * 2 ^ least(attempts % ${RESENT_ATTEMPTS}, 4)
+    from unnest(${positionsOf(failed.keys())}, ${errors}) failed (position, error) where box.position = failed.position`;
   return failed.size > 0 ? [ofSent, ofFailed] : [ofSent];
 }
 
@@ -171,7 +174,7 @@ class Relay {
     if (positions === null) {
       return false;
     }
-    const [lock, due] = (
+    const [lock, due, removed] = (
       await connection.run(
         ...connection.begin,
         // A frozen relay must not keep the lock.
@@ -180,24 +183,22 @@ class Relay {
         `${touch(table)} where false`,
         `select 1 where pg_try_advisory_xact_lock(${relayLockOf(table)})`,
         roundOf(table, time, positions),
+        removedAmong(table, positions),
       )
-    ).slice(-2);
+    ).slice(-3);
     if (lock?.rowCount !== 1 || !due?.rowCount) {
       return false;
     }
-    const nowMs = clock.nowMs();
-    const outcome = await this.#sender.send(due.rows.map((row: Row) => outgoingOf(row, nowMs)));
-    if (this.#client.isClosed) {
-      // The close has ended those sends, and the next relay need not wait for a backoff.
-      outcome.failed.clear();
-    }
-    await connection.commit(...marksOf(table, outcome), `select ${DURABLY}`);
-    if (time === ALL_DUE && outcome.failed.size > 0) {
+    const round = new Round({
+      client: this.#client,
+      sender: this.#sender,
+      unsentJobs: async (rows) => (await connection.run(unsentJobsOf(table, rows)))[0]?.rows ?? [],
+      warn: (...report) => this.#warn(...report),
+    });
+    await round.play(due.rows, new Set(removed?.rows.map(({ position }) => position)));
+    await connection.commit(...marksOf(table, round), `select ${DURABLY}`);
+    if (time === ALL_DUE && round.failed.size > 0) {
       this.#othersFirstUntilMs = 2 * clock.monotonicMs() - startMs;
-    }
-    for (const [{ position, record }, error] of outcome.failed) {
-      const message = `the outbox's relay cannot send a row to ${record.topic}, and holds back the later rows of its key`;
-      this.#warn(message, error, { position });
     }
     return true;
   }

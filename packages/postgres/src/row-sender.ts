@@ -1,5 +1,6 @@
 // Sends the rows of one round, so that no row overtakes a failed one of its key.
 
+import { isMillraceError } from "@millrace/protocol";
 import { settlesWithin } from "@millrace/runtime";
 import { defineQueue, type Millrace, type Producer } from "millrace";
 import { Client, Queue } from "millrace/internal";
@@ -7,7 +8,7 @@ import type { OutgoingRow } from "./outbox-row.js";
 
 export interface Outcome {
   readonly sent: OutgoingRow[];
-  /** The first failed row of each key. The key's later rows are in neither list. */
+  /** The refused jobs, and the first other failed row of each key. The key's later rows are in neither list. */
   readonly failed: Map<OutgoingRow, unknown>;
 }
 
@@ -20,9 +21,15 @@ const CHAIN_MAX = 4;
 /** A failed transaction, as for lack of a right, is not tried again for this long. */
 const AFTER_FAILED_TRANSACTION_MS = 60_000;
 
+const REFUSALS = /TOO_LARGE$|^INVALID_(ARGUMENT|CONFIG_VALUE|RECORD|TIMESTAMP)$/;
+
+/** Whether a queue refuses this job for its content. A queue promises no order, so the key's other jobs may pass. */
+export const isRefusedJob = ({ queue }: OutgoingRow, error: unknown): boolean =>
+  queue !== undefined && isMillraceError(error) && REFUSALS.test(error.code);
+
 export class RowSender implements AsyncDisposable {
   readonly #client: Millrace;
-  readonly #producer: Producer;
+  #producer: Producer | undefined;
   readonly #createdQueues = new Map<string, Promise<void>>();
   /** It doubles while no row is stored, because the brokers may just be slow. */
   #patienceMs = PATIENCE_MS;
@@ -30,14 +37,12 @@ export class RowSender implements AsyncDisposable {
 
   constructor(client: Millrace) {
     this.#client = client;
-    this.#producer = client.producer({
-      lingerMs: 0,
-      maxBlockMs: SEND_TIMEOUT_MS,
-      deliveryTimeoutMs: SEND_TIMEOUT_MS,
-    });
   }
 
   async send(rows: readonly OutgoingRow[]): Promise<Outcome> {
+    if (rows.length === 0) {
+      return { sent: [], failed: new Map() };
+    }
     const chains = [
       ...Map.groupBy(rows, ({ key, position, record }) =>
         key === null ? position : `${record.topic} ${key}`,
@@ -54,15 +59,24 @@ export class RowSender implements AsyncDisposable {
     return outcome;
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.#producer.close({ timeoutMs: 0 });
+  /** Ends the sends that are under way. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    const producer = this.#producer;
+    this.#producer = undefined;
+    await producer?.close({ timeoutMs: 0 }).catch(() => undefined);
   }
 
-  /** A send that is given up may still arrive. The topic then drops its repeat by the row's id. */
+  /** A send that is given up may have arrived. The topic then drops its repeat by the row's id. */
   async #sendChains(chains: readonly (readonly OutgoingRow[])[]): Promise<Outcome> {
     const { clock } = Client.clusterOf(this.#client).runtime;
     const { failed, sent }: Outcome = { sent: [], failed: new Map() };
     const late = new Error(`no broker has stored the row within ${this.#patienceMs} ms`);
+    this.#producer ??= this.#client.producer({
+      lingerMs: 0,
+      maxBlockMs: SEND_TIMEOUT_MS,
+      deliveryTimeoutMs: SEND_TIMEOUT_MS,
+    });
+    const producer = this.#producer;
     let hasEnded = false;
     let isGivenUp = false;
     const sending = Promise.all(
@@ -71,9 +85,12 @@ export class RowSender implements AsyncDisposable {
           failed.set(row, late);
           try {
             await this.#createQueueOf(row);
-            await this.#producer.send(row.record);
+            await producer.send(row.record);
           } catch (error) {
             failed.set(row, error);
+            if (isRefusedJob(row, error)) {
+              continue;
+            }
             return;
           }
           if (isGivenUp) {
@@ -89,14 +106,17 @@ export class RowSender implements AsyncDisposable {
       hasEnded = await settlesWithin(sending, clock, this.#patienceMs);
     }
     isGivenUp = !hasEnded;
+    const outcome = { sent, failed: new Map(failed) };
     if (isGivenUp) {
       this.#transactsFromMs = clock.monotonicMs() + AFTER_FAILED_TRANSACTION_MS;
+      // A job that waited in the producer could otherwise arrive after its removal.
+      await this[Symbol.asyncDispose]();
     }
     this.#patienceMs =
       sent.length > 0
         ? PATIENCE_MS
         : Math.min((isGivenUp ? 2 : 1) * this.#patienceMs, 2 * SEND_TIMEOUT_MS);
-    return { sent, failed: new Map(failed) };
+    return outcome;
   }
 
   /** Resolves to false if the rows must go one at a time, which finds the refused ones. */

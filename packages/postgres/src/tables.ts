@@ -4,6 +4,7 @@
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { Connection } from "./connection.js";
 import { throwExplained } from "./database.js";
+import { UNSENT_REMOVAL } from "./follow-rows.js";
 import type { PgPool } from "./pg-types.js";
 
 type Table = "millrace_once" | "millrace_outbox";
@@ -57,14 +58,15 @@ export async function withTable<T>(
  * Returns the statement that adds a row. Each parameter occurs once and in order, so a library with other
  * placeholders can replace them. Not every library returns rows, so a doubt fails the cast of the id.
  */
-export function insertOf(pool: PgPool): string {
+export function insertOf(pool: PgPool, isRemoval: boolean): string {
   const only = onlyTables.get(pool);
   const table =
     tables.get(pool)?.millrace_outbox ??
     (only && only.untilMs > performance.now() ? only.name : undefined);
   const id = table ? "$1::text" : `case when ${IS_CERTAIN} then $1::text else '${AMBIGUOUS}' end`;
-  return `insert into ${table ?? "millrace_outbox"} (id, topic, key, value, headers, options)
-values (${id}::uuid, $2::text, decode($3::text, 'base64'), decode($4::text, 'base64'), $5::text::json, $6::text::json)${table ? "" : ` returning (${nameOf("millrace_outbox")} and ${IS_ONLY})`}`;
+  const [column, retryAt] = isRemoval ? [", retry_at", `, ${UNSENT_REMOVAL}`] : ["", ""];
+  return `insert into ${table ?? "millrace_outbox"} (id, topic, key, value, headers, options${column})
+values (${id}::uuid, $2::text, decode($3::text, 'base64'), decode($4::text, 'base64'), $5::text::json, $6::text::json${retryAt})${table ? "" : ` returning (${nameOf("millrace_outbox")} and ${IS_ONLY})`}`;
 }
 
 /** Takes what a library has returned for that statement. */

@@ -1,0 +1,212 @@
+// The calls that follow a job through the outbox, and the resend of jobs.
+
+import { once, outbox } from "@millrace/postgres";
+import createKnex from "knex";
+import { defineQueue, json } from "millrace";
+import { describe, expect, it } from "vitest";
+import { lacksPostgres } from "../../harnesses/outbox/postgres.js";
+import {
+  appliedIn,
+  apply,
+  openBroker,
+  routes,
+  startRelay,
+  transaction,
+  useServer,
+} from "./server.js";
+
+const docs = defineQueue("docs", { steps: true, result: json() });
+const everything = { since: new Date(0) };
+
+describe.skipIf(lacksPostgres())("the jobs of an outbox", () => {
+  const connect = useServer();
+
+  /** Starts a new broker, as after a restore of an empty backup. */
+  async function open(pool) {
+    const scene = await openBroker();
+    const box = outbox(scene.client, pool);
+    const queue = scene.client.queue(docs);
+    return {
+      ...{ ...scene, box, queue },
+      call: (name, ...args) => transaction(pool, (tx) => box[name](tx, docs, ...args)),
+      async relay() {
+        const stop = startRelay(box);
+        await expect.poll(() => box.backlog(), { timeout: 20_000 }).toMatchObject({ count: 0 });
+        await stop();
+      },
+      work: () => void queue.work(async (job) => [job.data, await job.waitFor("approval")]),
+      jobs: async () => (await scene.broker.records("docs")).map((record) => record.json()),
+    };
+  }
+
+  it.each(routes)(
+    "get their notifications and removals, also after a resend, through %s",
+    async (route) => {
+      const pool = await connect(route);
+      const odd = 'a\0"\\ü';
+      for (const isRestored of [false, true]) {
+        const { box, call, jobs, queue, relay, work } = await open(pool);
+        if (isRestored) {
+          expect(await box.resend(everything)).toBe(6);
+        } else {
+          await call("add", "approved", { id: odd, key: "acme" });
+          await call("notify", odd, "approval", { by: "ada" });
+          await call("remove", (await call("add", "never")).jobId);
+          await call("add", "cancelled", { id: `${odd}2` });
+        }
+        work();
+        const result = box.result(docs, odd);
+        await relay();
+        expect(await result).toEqual(["approved", { by: "ada" }]);
+        if (!isRestored) {
+          await call("remove", `${odd}2`);
+          await relay();
+          expect(await queue.job(`${odd}2`)).toMatchObject({ state: "removed" });
+        }
+        expect(await jobs()).toEqual(isRestored ? ["approved"] : ["approved", "cancelled"]);
+      }
+    },
+  );
+
+  it("meet only the calls that were made after their add", async () => {
+    const pool = await connect();
+    const { box, broker, call, queue, relay, work } = await open(pool);
+    await queue.add("direct before", { id: "a" });
+    await queue.add("delayed before", { id: "b", delayMs: "1h" });
+    const { jobId: delayed } = await call("add", "delayed row", { delayMs: "1h" });
+    await call("add", "first", { id: "c" });
+    await relay();
+    await transaction(pool, async (tx) => {
+      await box.notify(tx, docs, "c", "approval", "for the first");
+      for (const id of ["a", "b", "c", "d", delayed]) {
+        await box.remove(tx, docs, id);
+      }
+      await box.add(tx, docs, "second", { id: "c" });
+    });
+    await queue.add("direct after", { id: "d" });
+    const states = () =>
+      Promise.all(["a", "b", "c", "d", delayed].map(async (id) => (await queue.job(id)).state));
+    await relay();
+    expect(await states()).toEqual(["removed", "removed", "waiting", "waiting", "removed"]);
+    await queue.add("delayed after", { id: "b", delayMs: "2h", replace: true });
+    await box.resend(everything);
+    await relay();
+    expect(await states()).toEqual(["removed", "delayed", "waiting", "waiting", "removed"]);
+    work();
+    await broker.drain(docs, { timeoutMs: "20s" });
+    await call("notify", "c", "approval", "for the second");
+    await relay();
+    expect(await box.result(docs, "c")).toEqual(["second", "for the second"]);
+  });
+
+  it("get a notification that follows a transaction of the relay", async () => {
+    const pool = await connect();
+    const { box, relay, work } = await open(pool);
+    const ids = ["1", "2", "3", "4", "5", "6"];
+    await transaction(pool, async (tx) => {
+      for (const id of ids) {
+        await box.add(tx, docs, id, { id, key: "acme" });
+        await box.notify(tx, docs, id, "approval");
+      }
+    });
+    await relay();
+    work();
+    for (const id of ids) {
+      expect(await box.result(docs, id)).toEqual([id, null]);
+    }
+  });
+
+  it("never start if they are removed while the broker is down", async () => {
+    const pool = await connect();
+    const { box, broker, call, jobs, queue } = await open(pool);
+    await queue.ready();
+    startRelay(box);
+    await call("add", "before");
+    await expect.poll(jobs).toEqual(["before"]);
+    await broker.kill();
+    const { jobId } = await call("add", "never");
+    await expect.poll(() => box.backlog(), { timeout: 20_000 }).toMatchObject({ failed: 1 });
+    await call("remove", jobId);
+    await expect(box.result(docs, jobId, { timeoutMs: 50 })).rejects.toMatchObject({
+      code: "REQUEST_TIMED_OUT",
+    });
+    await broker.restart();
+    await expect(box.result(docs, jobId)).rejects.toMatchObject({ code: "UNKNOWN_JOB" });
+    expect(await jobs()).toEqual(["before"]);
+  });
+
+  it("are not added again by a resend, also after the window of ids", async () => {
+    const pool = await connect();
+    const { box, broker, call, jobs, queue, relay } = await open(pool);
+    await call("add", "done", { id: "a" });
+    await call("add", "waiting", { id: "a" });
+    await call("add", "without an id");
+    await relay();
+    void queue.work((job) => (job.data === "done" ? 1 : job.waitFor("approval")));
+    await broker.drain(docs, { timeoutMs: "20s" });
+    await broker.advance("3h");
+    await call("add", "lost", { id: "a" });
+    await pool.query("update millrace_outbox set sent_at = now()");
+    await box.resend(everything);
+    await relay();
+    expect(await jobs()).toEqual(["done", "waiting", "without an id", "lost"]);
+  });
+
+  it("keep their steps' ids and their children's writes in a new cluster, whose limits differ", async () => {
+    const pool = await connect();
+    const ids = new Set();
+    const charge = (job) => job.step("charge", ({ id }) => void ids.add(id));
+    const bill = once(pool, "bill", (job, tx) => apply(tx, job.data).then(() => job.data));
+    for (const limits of [{}, { maxRunningPerKey: 2 }]) {
+      const { box, call, client, queue, relay } = await open(pool);
+      const pages = defineQueue("pages", { steps: true, result: json(), ...limits });
+      if ((await box.resend(everything)) === 0) {
+        await call("add", {}, { id: "doc", key: "acme" });
+      }
+      void queue.work((job) => charge(job).then(() => job.children("read", pages, ["a", "a"])));
+      void client
+        .queue(pages)
+        .work((job, context) => charge(job).then(() => job.step("bill", () => bill(job, context))));
+      await relay();
+      expect(await box.result(docs, "doc")).toEqual(["a", "a"]);
+      await client.close();
+    }
+    expect([ids.size, await appliedIn(pool)]).toEqual([3, ["a", "a"]]);
+  });
+
+  it("pass a job that their queue refuses, whose notification waits and whose removal ends it", async () => {
+    const pool = await connect();
+    const { box, call, jobs, warnings } = await open(pool);
+    const large = "x".repeat(1_200_000);
+    await call("add", large, { id: "large", key: "acme" });
+    await call("notify", "large", "approval");
+    await call("add", "small", { key: "acme" });
+    startRelay(box);
+    await expect
+      .poll(() => box.backlog(), { timeout: 20_000 })
+      .toMatchObject({ count: 2, failed: 2 });
+    await call("add", "later", { key: "acme" });
+    await expect.poll(jobs).toEqual(["small", "later"]);
+    // The client knows the topic's limit now.
+    await expect(call("add", large)).rejects.toMatchObject({ code: "RECORD_TOO_LARGE" });
+    await call("remove", "large");
+    await expect.poll(() => box.backlog(), { timeout: 30_000 }).toMatchObject({ count: 0 });
+    expect(warnings.join()).toContain("dropped a notification");
+  });
+
+  it("refuse a wrong call before it writes", async () => {
+    const pool = await connect();
+    const { box, call } = await open(pool);
+    await expect(call("notify", "a", "", 1)).rejects.toThrow("name:");
+    await expect(call("notify", "a", "approval", Number.NaN)).rejects.toThrow("JSON");
+    await expect(call("remove", undefined)).rejects.toThrow("id:");
+    await transaction(pool, async (tx) => {
+      await expect(box.notify(tx, defineQueue("plain"), "a", "go")).rejects.toThrow("no steps");
+      await expect(box.send(tx, { topic: "a", value: "", partition: -1 })).rejects.toThrow(
+        "partition:",
+      );
+    });
+    await expect(box.remove(createKnex({ client: "pg" }), docs, "a")).rejects.toThrow("tx.raw(");
+    expect(await box.backlog()).toMatchObject({ count: 0 });
+  });
+});
