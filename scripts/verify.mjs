@@ -12,7 +12,13 @@ const harnesses = new Map([
   ["raft-search", ["raft-search/main.js", "visits every state of three Raft nodes"]],
   ["crash", ["crash/main.js", "kills a broker under load, or cuts its power"]],
   ["exactly-once", ["exactly-once/main.js", "kills a transactional service"]],
-  ["outbox", ["outbox/main.js", "kills relays and handlers around their commits in PostgreSQL"]],
+  [
+    "outbox",
+    [
+      "outbox/main.js",
+      "kills relays and handlers around their commits, and draws whole services on PostgreSQL",
+    ],
+  ],
   ["streams-kill", ["streams/kill-rounds.js", "kills stream workers and their broker"]],
   ["streams-disaster", ["streams/disasters.js", "removes all disks under a stream"]],
   ["churn", ["churn/main.js", "kills, freezes and restarts group members"]],

@@ -1,95 +1,30 @@
 // npm run verify -- outbox
 //
-// Kills relays, consumers and workers of millrace/postgres around their commits while orders arrive. The
-// projection and the mails must equal the ledger, on PostgreSQL itself and through PgBouncer.
+// Judges millrace/postgres on a real PostgreSQL: by kills around its commits, and by drawn services amid faults.
 
-import { deepStrictEqual, ok } from "node:assert";
-import { type ChildProcess, fork } from "node:child_process";
-import { once } from "node:events";
-import { setTimeout as sleep } from "node:timers/promises";
-import { schemaSql } from "@millrace/postgres";
-import { createTestBroker } from "@millrace/testing";
-import pg from "pg";
 import { commandOptions } from "../../support/command/options.js";
-import { startPgBouncer, startPostgres } from "./postgres.js";
-import { mails, ORDERS, placeOrder, roles, TABLES } from "./shop.js";
+import { playKills } from "./kills.js";
+import { playService } from "./service/scene.js";
 
-const about = "Kills relays and handlers around their commits. It needs PostgreSQL and PgBouncer.";
-const { rounds } = commandOptions("outbox", about, {
+const about =
+  "Kills relays and handlers around their commits, and runs drawn services amid faults. It needs PostgreSQL and PgBouncer.";
+const { deeds, only, patience, rounds, seed, services } = commandOptions("outbox", about, {
+  only: { kind: "text", of: ["kills", "services"], help: "one of the two parts" },
   rounds: { kind: "count", default: 6, help: "the kills of each process" },
+  services: { kind: "count", default: 2, help: "the number of services" },
+  deeds: { kind: "count", default: 40, help: "the orders, calls and faults of each service" },
+  patience: { kind: "count", default: 180, help: "the seconds in which its last orders must end" },
+  seed: { kind: "seed", help: "draws the first service; the timing of processes is not repeated" },
 });
 
-const CATCH_UP_MS = 180_000;
-
-/** Starts the role again after each kill. Resolves to its last process, which lives. */
-async function killRepeatedly(role: string, url: string, port: number): Promise<ChildProcess> {
-  const start = (when: string, nth: number): ChildProcess =>
-    fork(new URL("victim.js", import.meta.url), [role, url, `${port}`, when, `${nth}`]);
-  for (let round = 0; round < rounds; round++) {
-    const [, signal] = await once(
-      start(round % 2 === 0 ? "before" : "after", 1 + (round % 3) * 2),
-      "exit",
-    );
-    ok(signal === "SIGKILL", `the ${role} has ended by itself`);
-  }
-  return start("never", 0);
+if (only !== "services") {
+  await playKills(rounds);
 }
-
-async function play(name: string, port: number): Promise<void> {
-  await using broker = await createTestBroker();
-  await broker.createTopic(ORDERS, { partitions: 3 });
-  const client = broker.client();
-  const pool = new pg.Pool({ port });
-  await pool.query(`drop schema public cascade; create schema public; ${schemaSql} ${TABLES}`);
-  const rowsOf = async (text: string): Promise<unknown[]> => (await pool.query(text)).rows;
-  let isOpen = true;
-  const shops = [0, 1, 2].map(async (shop) => {
-    for (let count = 0; isOpen; count++) {
-      await placeOrder(client, pool, (count * count + shop) % 20, count % 10 !== 3);
-      await sleep(30);
-    }
-  });
-  const survivors = await Promise.all(
-    ["relay", ...Object.keys(roles)].map((role) => killRepeatedly(role, broker.url, port)),
-  );
-  try {
-    isOpen = false;
-    await Promise.all(shops);
-    const ledger = await rowsOf("select * from ledger order by account, number");
-    const behind =
-      "select id from ledger except (select id from projection intersect select id from mailed)";
-    for (
-      const endMs = performance.now() + CATCH_UP_MS;
-      (await rowsOf(behind)).length > 0;
-      await sleep(200)
-    ) {
-      ok(performance.now() < endMs, "orders have not arrived");
-    }
-    await broker.drain(mails, { timeoutMs: CATCH_UP_MS });
-    deepStrictEqual(
-      await rowsOf("select id, account, number from projection order by account, seen"),
-      ledger,
-    );
-    deepStrictEqual(
-      await rowsOf("select id from mailed order by id"),
-      await rowsOf("select id from ledger order by id"),
-    );
-    deepStrictEqual((await broker.records(ORDERS)).length, ledger.length);
-    for (const { id, receipt } of (await pool.query("select * from mailed")).rows) {
-      deepStrictEqual(await client.queue(mails).result(`mail-${id}`), receipt);
-    }
-    console.log(
-      `${name}: ${survivors.length * rounds} kills, and each of ${ledger.length} orders was applied once, in its account's order`,
-    );
-  } finally {
-    await Promise.all(
-      survivors.filter((child) => child.kill("SIGKILL")).map((child) => once(child, "exit")),
-    );
-    await pool.end();
+for (let number = 0; only !== "kills" && number < services; number++) {
+  const { problems, summary } = await playService({ seed: seed + number, deeds, patience });
+  console.log(`seed ${seed + number}: ${summary}`);
+  for (const [kind, example] of problems) {
+    console.log(`  ${kind}: ${example}`);
+    process.exitCode = 1;
   }
 }
-
-using postgres = startPostgres();
-await using bouncer = await startPgBouncer(postgres);
-await play("PostgreSQL", 5432);
-await play("PgBouncer", bouncer.port);

@@ -17,6 +17,9 @@ export interface Postgres extends Disposable {
   readonly host: string;
   /** Returns the rows as lines. */
   query(sql: string): string[];
+  /** Ends the server at once, which loses the commits that it has not written. */
+  crash(): void;
+  start(): void;
 }
 
 function pathOf(program: string): string {
@@ -106,18 +109,17 @@ export function startPostgres({
   }
   const network = replicationPort === undefined ? "-h ''" : "-h 127.0.0.1 -c wal_level=logical";
   const flags = Object.entries(settings).map(([name, value]) => `-c ${name}=${value}`);
-  run(
-    "pg_ctl",
-    "start",
-    "--log=server.log",
-    "-o",
-    `${network} ${flags.join(" ")} -k '${directory}'`,
-  );
+  const options = `${network} ${flags.join(" ")} -k '${directory}'`;
+  const start = (): void => void run("pg_ctl", "start", "--log=server.log", "-o", options);
+  const crash = (): void => void run("pg_ctl", "stop", "--mode=immediate");
+  start();
   return {
+    start,
+    crash,
     host: directory,
     query: (sql) => run("psql", "-XAt", "-c", sql).split("\n").slice(0, -1),
     [Symbol.dispose]() {
-      run("pg_ctl", "stop", "--mode=immediate");
+      crash();
       rmSync(directory, { recursive: true, force: true });
     },
   };

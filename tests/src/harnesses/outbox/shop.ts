@@ -1,4 +1,4 @@
-// The service that `main.ts` kills: its tables, its topics, and its three kinds of process.
+// The service that `kills.ts` kills: its tables, its topics, and its three kinds of process.
 
 import { once, outbox } from "@millrace/postgres";
 import { defineQueue, json, type Millrace } from "millrace";

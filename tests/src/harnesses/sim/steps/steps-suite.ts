@@ -13,6 +13,7 @@ import { Client } from "millrace/internal";
 import { cutLink, Site } from "../site.js";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";
 import { Agents, agents, type Part, pages } from "./agents.js";
+import { Orders } from "./orders.js";
 import { bugs } from "./planted-bugs.js";
 
 const [backups] = await Promise.all([loadBackups(), loadMirrors()]);
@@ -42,6 +43,7 @@ class Scene {
   programs = new Map<string, readonly Part[]>();
   readonly #simulation: Simulation;
   readonly #store: SimObjectStore;
+  readonly #orders: Orders;
   #site: Site;
   #queue: Queue<readonly Part[], unknown, readonly unknown[], unknown>;
   /** The approvals that have not been sent, as a job's id and a name. */
@@ -54,11 +56,13 @@ class Scene {
     this.#simulation = simulation;
     this.#site = site;
     this.ledger = new Agents(simulation, (fault) => this.#count(fault));
+    this.#orders = new Orders(simulation, (fault) => this.#count(fault));
     this.#queue = this.#clientOn("app").queue(agents);
   }
 
   async play(): Promise<void> {
     await this.#queue.ready();
+    await this.#orders.connect(this.#clientOn("app"));
     this.#startWorkers();
     const before = this.#simulation.random.below(ROUNDS);
     await this.#rounds(before);
@@ -66,6 +70,10 @@ class Scene {
     await this.#rounds(ROUNDS - before);
     this.ledger.isMended = true;
     await this.#notify(this.#unsent.length);
+    await this.#orders.finish();
+    for (const [kind, example] of this.#orders.problems) {
+      this.ledger.problem = `${this.ledger.problem ?? ""}${kind}: ${example}\n`;
+    }
     await this.#finish();
   }
 
@@ -82,7 +90,7 @@ class Scene {
     const runtime = simulation.node("restored-1").runtime();
     const backup = await backups.findBackup(this.#store, runtime, {});
     await backups.restoreBackup(backup, { runtime, path: "/data", nodeId: 1 });
-    moveTo(await Site.start(simulation, "restored", { broker }));
+    await moveTo(await Site.start(simulation, "restored", { broker }));
   }
 
   async #promote(): Promise<void> {
@@ -102,18 +110,21 @@ class Scene {
     await this.#rounds(LOST_ROUNDS);
     this.#retire("a forced promotion");
     await standby.admin.mirrors.promote("*", { now: true, consistent: true });
-    moveTo(standby);
+    await moveTo(standby);
   }
 
   /** Returns the function that goes on in another cluster, which has all that is known now. */
-  #checkpoint(): (site: Site) => void {
+  #checkpoint(): (site: Site) => Promise<void> {
     const [seen, programs] = [new Map(this.ledger.seen), new Map(this.programs)];
     const unsent = [...this.#unsent];
-    return (site) => {
+    const resumeOrders = this.#orders.checkpoint();
+    return async (site) => {
+      resumeOrders();
       [this.ledger.seen, this.programs, this.#unsent] = [seen, programs, unsent];
       this.#site = site;
       this.#queue = this.#clientOn("app").queue(agents);
       this.#startWorkers();
+      await this.#orders.connect(this.#clientOn("app"));
     };
   }
 
@@ -145,6 +156,7 @@ class Scene {
       const [name, deed] = this.#pick(Object.entries(deeds));
       this.#count(name);
       await deed();
+      await this.#orders.act();
       await simulation.sleep(
         simulation.random.below(3) === 0 ? 4_000 : simulation.random.below(600),
       );
@@ -183,6 +195,7 @@ class Scene {
         { concurrency: 5 },
       ),
       client.queue(pages).work(({ data }) => clock.sleep(200).then(() => data * 2)),
+      this.#orders.work(client),
     ];
     Promise.all(runs).catch((error: unknown) => {
       this.ledger.problem ??= `a worker has ended: ${(error as Error).stack}`;
@@ -304,6 +317,7 @@ export const stepsSuite: Suite = {
     "a broker crashes",
     "a run meets other steps",
     "a lock is lost",
+    "a retry from a step",
     "a restore",
     "a forced promotion",
   ],
