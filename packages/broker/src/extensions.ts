@@ -87,10 +87,22 @@ export interface GroupHolds {
   forget(groupId: string): Promise<void>;
 }
 
+/** The old steps that a led partition keeps. */
+export interface WeighedSteps {
+  readonly partition: Partition;
+  /** The bytes that go if the failed jobs give way. */
+  readonly failedBytes: number;
+  /** The bytes from the first step of an unfinished job on, and that step's offset. */
+  readonly firmBytes: number;
+  readonly firmOffset: Offset;
+  /** Lets the next pass delete the steps of the failed jobs. */
+  giveWay(): void;
+}
+
 /** Tells which job keeps the old steps of other jobs in a led partition. */
 export interface StepHolds {
   holdOf(partition: Partition): PartitionHold | undefined;
-  all(): (readonly [Partition, PartitionHold])[];
+  weigh(): WeighedSteps[];
 }
 
 export interface Extensions extends PartitionExtensions {

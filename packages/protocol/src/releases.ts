@@ -40,6 +40,8 @@ export const gates = {
     version: 21,
     subject: "more partitions for a compacted topic without allowReordering (--allow-reordering)",
   },
+  /** An older broker would retry the job, which would then fail for its lost steps. */
+  startAfresh: { version: 21, subject: "a retry with startAfresh" },
   longCursors: { version: 21, subject: "a cursor of more than 128 partitions" },
   /** An older broker would retry the job without it. */
   retryFrom: { version: 21, subject: "a retry from a step" },

@@ -57,13 +57,24 @@ export function retryJobs(
   {
     from,
     jobId,
+    startsAfresh,
     ...filter
-  }: LetterFilter & { readonly jobId?: string; readonly from?: string | undefined },
+  }: LetterFilter & {
+    readonly jobId?: string;
+    readonly from?: string | undefined;
+    readonly startsAfresh?: boolean | undefined;
+  },
 ): Promise<number> {
   const work = parts.workers
     .whenFailuresStored(jobId === undefined ? filter.jobIds : [jobId])
     .then(() =>
-      settleFailedJobs(failedJobsOf(parts, query), { action: "replay", jobId, from, filter }),
+      settleFailedJobs(failedJobsOf(parts, query), {
+        action: "replay",
+        jobId,
+        from,
+        startsAfresh,
+        filter,
+      }),
     )
     .then(({ count }) => count);
   // A close waits for the call.

@@ -18,6 +18,8 @@ export interface DeadLetterCount {
   readonly deleted?: number;
   /** Set if no role says that it is a dead-letter topic. */
   readonly isGuessed?: true;
+  /** Set if the letters are those of a queue with steps, which they do not keep for ever. */
+  readonly hasSteps?: true;
   /** The reason why the topic could not be checked. */
   readonly failure: string | null;
 }
@@ -42,9 +44,10 @@ export async function countDeadLetters(
       const { body } = await call(context, { signal }, (attempt) =>
         context.client.request("any", "countLetters", { topic }, attempt),
       );
-      const { deleted, isExpiring, open, standing, unread } = body;
+      const { deleted, hasSteps, isExpiring, open, standing, unread } = body;
       const warnings = {
         ...(isExpiring && { isExpiring }),
+        ...(hasSteps && { hasSteps }),
         ...(deleted > 0 && { deleted }),
         ...(standing === "guessed" && { isGuessed: true as const }),
       };

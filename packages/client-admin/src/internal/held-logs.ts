@@ -1,23 +1,36 @@
 // Names the positions that hold retention back, and the groups for which it has stopped waiting.
 
-import { type HoldKind, type PartitionHold, pasteable } from "@millrace/protocol";
+import {
+  deadLetterTopicOf,
+  type HoldKind,
+  type PartitionHold,
+  pasteable,
+} from "@millrace/protocol";
 import { counted } from "@millrace/runtime";
 import type { ClusterTraffic } from "../cluster-watch.js";
 import { nameOf } from "./partition-lag.js";
 import { sumOf } from "./removal-losses.js";
 import type { WorkProblem } from "./work-problems.js";
 
-/** Health has a line for this many holders, and for as many groups whose hold has ended. */
+/** Health has a line for this many holders. */
 const LINES_MAX = 10;
+/** More groups whose hold has ended share a line, which has this many names. */
+const LOSSES_MAX = 3;
+const NAMES_MAX = 50;
 
 type HeldLog = PartitionHold & { readonly topic: string; readonly partition: number };
 
-function holderText({ holder, jobId, kind }: PartitionHold): string {
-  const job = jobId === null ? "an unfinished job" : `the unfinished job ${JSON.stringify(jobId)}`;
-  const group = holder === "" ? "a group" : `the group ${holder}`;
+function holderText({ holder, isOfSteps, jobId, kind, others, untilMs }: PartitionHold): string {
+  const state = kind === "letters" ? "failed" : untilMs === null ? "unfinished" : "expired";
+  const article = state === "failed" ? "a" : "an";
+  const job =
+    jobId === null ? `${article} ${state} job` : `the ${state} job ${JSON.stringify(jobId)}`;
+  const ofQueue = holder === "" ? job : `${job} of the queue ${holder}`;
+  const more = others.length === 0 ? "" : ` and ${counted(others.length, "other group")}`;
+  const group = `${holder === "" ? "a group" : `the group ${holder}`}${more}`;
   const texts: Record<HoldKind, string> = {
-    jobs: holder === "" ? job : `${job} of the queue ${holder}`,
-    letters: "an open dead letter",
+    jobs: ofQueue,
+    letters: isOfSteps ? ofQueue : "an open dead letter",
     "reading-group": group,
     "unsubscribed-group": group,
     "idle-group": group,
@@ -28,25 +41,44 @@ function holderText({ holder, jobId, kind }: PartitionHold): string {
 
 /** Returns a phrase such as "held from offset 120 by the group export: 3 GiB, until 2027-02-18". */
 export function holdText(hold: PartitionHold, sizeText: (bytes: number) => string): string {
-  const { heldBytes, isOfTombstones, offset, untilMs } = hold;
+  const { heldBytes, isOfSteps, isOfTombstones, offset, untilMs } = hold;
+  const size = sizeText(heldBytes);
   const kept = isOfTombstones
-    ? "tombstones beyond delete.retention.ms"
-    : `${sizeText(heldBytes)} beyond retention.ms`;
+    ? `tombstones beyond delete.retention.ms${heldBytes > 0 ? ` (${size})` : ""}`
+    : `${size} beyond ${isOfSteps ? "keepMs" : "retention.ms"}`;
   const end = untilMs === null ? "it is finished" : new Date(untilMs).toISOString().slice(0, 10);
   return `held from offset ${offset} by ${holderText(hold)}: ${kept}, until ${end}`;
 }
 
-function remedyOf({ holder, jobId, kind, offset, partition, topic }: HeldLog): string {
-  const name = holder || "NAME";
+const deleteCommand = (groupIds: readonly string[]): string =>
+  groupIds.reduce(
+    (command, groupId) => `${command} ${pasteable`${groupId}`}`,
+    "millrace groups delete",
+  );
+
+function remedyOf(held: HeldLog): string {
+  const { holder, isOfSteps, jobId, kind, offset, others, partition, topic, untilMs } = held;
+  const [name, id] = [holder || "NAME", jobId ?? "ID"];
   const look =
     jobId === null
       ? pasteable`millrace queues jobs ${name}`
       : pasteable`millrace queues job ${name} ${jobId}`;
   const trim = pasteable`millrace topics trim ${topic} --partition ${partition} --before ${offset + 1}`;
-  const forget = pasteable`millrace groups delete ${name} --topic ${topic}`;
+  const groups = [name, ...others];
+  // A name that begins with a dash needs a command of its own.
+  const forget =
+    others.length === 0 || groups.some((it) => it.startsWith("-"))
+      ? pasteable`millrace groups delete ${name} --topic ${topic}`
+      : `${deleteCommand(groups)} ${pasteable`--topic ${topic}`}`;
   const remedies: Record<HoldKind, string> = {
-    jobs: `Let the job finish, or remove it. If it was removed before its turn, start a worker, or run \`${trim}\`. See why it waits: ${look}`,
-    letters: `Retry the letters (${pasteable`millrace dead replay ${topic}`}), or remove them (${pasteable`millrace dead drop ${topic}`}).`,
+    jobs: isOfSteps
+      ? `Let the job finish, or remove it (${pasteable`millrace queues remove ${name} ${id}`}). See why it waits: ${look}`
+      : untilMs === null
+        ? `Let the job finish, or remove it. If it was removed before its turn, start a worker, or run \`${trim}\`. See why it waits: ${look}`
+        : `It will never run. Let a worker pass it, or remove it (${pasteable`millrace queues remove ${name} ${id}`}).`,
+    letters: isOfSteps
+      ? `Then, or on a tight disk, the job loses its steps, and a retry must repeat them. Retry it now (${pasteable`millrace queues retry ${name} ${id}`}), or drop its letter (${pasteable`millrace dead drop ${deadLetterTopicOf(name)} --id ${id}`}).`
+      : `Retry the letters (${pasteable`millrace dead replay ${topic}`}), or remove them (${pasteable`millrace dead drop ${topic}`}).`,
     "reading-group": `Let the group catch up. See why it is behind: ${pasteable`millrace groups describe ${name}`}`,
     "unsubscribed-group": `No member reads that topic. If none will: ${forget}`,
     "idle-group": `Run the group's consumers. If it no longer needs that topic: ${forget}`,
@@ -83,11 +115,12 @@ export function heldLogProblems({ nodes }: ClusterTraffic): WorkProblem[] {
 
 export function endedHoldProblems({ nodes }: ClusterTraffic): WorkProblem[] {
   const all = nodes.flatMap((node) => node?.endedHolds ?? []);
-  const named = all.slice(0, LINES_MAX);
-  const rest = new Set(all.slice(LINES_MAX).map(({ groupId }) => groupId)).size;
-  const more = `Retention has deleted unread records of ${counted(rest, "other group")}. Delete the groups that are no longer needed; millrace groups list shows all.`;
+  const named = all.slice(0, all.length > LOSSES_MAX ? 1 : LOSSES_MAX);
+  const rest = [...new Set(all.slice(named.length).map(({ groupId }) => groupId))];
+  const listed = rest.filter((groupId) => !groupId.startsWith("-")).slice(0, NAMES_MAX);
+  const more = `Retention has deleted unread records of ${counted(rest.length, "other group")}. The next run of each names its remedy. If they are no longer needed: ${deleteCommand(listed)}`;
   return [
     ...named.map(({ groupId, message }) => ({ name: groupId, message })),
-    ...(rest > 0 ? [{ name: null, message: more }] : []),
+    ...(rest.length > 0 ? [{ name: null, message: more }] : []),
   ].map((problem) => ({ kind: "ended-hold", ...problem }));
 }

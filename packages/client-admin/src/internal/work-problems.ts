@@ -81,7 +81,7 @@ function expiryMessage(groupId: string, { inMs, isByAge }: OffsetExpiry): string
 }
 
 function lettersMessage(count: DeadLetterCount, open: number): string {
-  const { deleted, isExpiring, isGuessed, isUpperBound, topic } = count;
+  const { deleted, hasSteps, isExpiring, isGuessed, isUpperBound, topic } = count;
   const letters = `${isUpperBound ? "up to " : ""}${counted(open, "open dead letter")}`;
   // The verbs are those of the dashboard's buttons.
   const remedies = `Retry them (${pasteable`millrace dead replay ${topic}`}), or remove them (${pasteable`millrace dead drop ${topic}`})`;
@@ -91,10 +91,13 @@ function lettersMessage(count: DeadLetterCount, open: number): string {
   const lost = deleted
     ? ` Retention or a trim has deleted up to ${counted(deleted, "open letter")}.`
     : "";
+  const steps = hasSteps
+    ? " A failed job loses its stored steps after 45 days, or on a tight disk."
+    : "";
   const guess = isGuessed
     ? ` No reader has declared it as its dead-letter topic. Confirm that it is one (${pasteable`millrace topics role ${topic} --set letters`}), or let retention delete its records (${pasteable`millrace topics role ${topic} --clear`}).`
     : "";
-  return `Topic ${topic} has ${letters}. ${advice}${lost}${guess}`;
+  return `Topic ${topic} has ${letters}. ${advice}${steps}${lost}${guess}`;
 }
 
 export function problemsOf(

@@ -269,7 +269,8 @@ class Settling {
       firstAtMs ??= clock.monotonicMs();
       requestId ??= base64Of(random.fill(new Uint8Array(12)));
       const request = { ...query, topicId, cursor, requestId, repeatAgeMs };
-      const gate = query.from === undefined ? undefined : gates.retryFrom;
+      const ofFrom = query.from === undefined ? undefined : gates.retryFrom;
+      const gate = query.startsAfresh ? gates.startAfresh : ofFrom;
       const options = { gate, signal, timeoutMs };
       const { body } = await client.request(owner, "settleLetters", request, options);
       [requestId, cursor] = [body.outcomes.length > 0 ? undefined : requestId, body.next];

@@ -57,6 +57,7 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
   readonly #joined: Readiness;
   #reader: QueueRun | QueueLoop | undefined;
   #running: Promise<void> | undefined;
+  #buriesExpired = false;
   #hasStarted = false;
   #hasJoined = false;
   #fatal: MillraceError | undefined;
@@ -90,6 +91,7 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
     );
     this.#member = new QueueMember(link, {
       isPaused: () => fetcher.isPaused,
+      keepsExpired: () => config.onExpired !== "skip" || this.#buriesExpired,
       onAssigned: (assignedPartitions) => {
         this.#hasJoined = true;
         this.#missing.update(
@@ -161,6 +163,7 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
    */
   async run(handler: QueueHandler, options: QueueRunOptions = {}): Promise<void> {
     const run = new QueueRun(this.#context, handler, options);
+    this.#buriesExpired ||= options.deadLetterExpired === true;
     if (this.#begin(run)) {
       this.#running = run.execute().finally(() => this.#end());
       await this.#running;

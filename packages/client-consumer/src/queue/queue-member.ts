@@ -20,6 +20,8 @@ const WORKERS_PER_CONNECTION = 64;
 export interface MemberListener {
   onAssigned(assignedPartitions: readonly QueuePartition[]): void;
   isPaused(): boolean;
+  /** Whether the reader gets expired jobs, or makes dead letters of them. */
+  keepsExpired(): boolean;
   onFatal(error: MillraceError): void;
 }
 
@@ -111,6 +113,7 @@ export class QueueMember {
       startTimestamp,
       isolationLevel: isolationLevels[config.isolation],
       isPaused: this.#listener.isPaused(),
+      keepsExpired: this.#listener.keepsExpired() || undefined,
     };
     const options = { signal, timeoutMs: waitMs + config.requestTimeoutMs };
     this.#hasSentSettings = false;

@@ -20,7 +20,7 @@ const endedHoldSchema = map({
   /** A group before this offset has missed records or tombstones. */
   offset: integer(0),
   atMs: integer(0),
-  /** With "tombstones", they were too old, and the records around them stay. */
+  /** With "tombstones", whatever has ended their hold, the records around them stay. */
   cause: oneOf("age", "disk", "tombstones"),
   /** On a mirror, whose commits are younger than the source's: when it last copied a group that had lost its hold. */
   copiedAtMs: sparse<number | undefined>(integer(0), undefined),
@@ -85,7 +85,7 @@ export function holdRefusalOf(image: MetadataImage, topicId: TopicId): string | 
       `Retry the letters with ${pasteable`millrace dead replay ${name}`}, or remove them with ${pasteable`millrace dead drop ${name}`}${isGuessed ? `. If it is no dead-letter topic: ${pasteable`millrace topics role ${name} --clear`}` : ""}`,
     ],
     steps: [
-      "unfinished or failed job with the step",
+      "unfinished job with the step",
       `Let it finish or remove it; ${pasteable`millrace topics describe ${name}`} names it`,
     ],
   };

@@ -113,8 +113,12 @@ describe("a dead-letter topic", () => {
   it("is not one that its reader reads", () =>
     scenario(async (scene) => {
       await scene.admin.createTopic("orders");
-      await using consumer = scene.client.consumer({ group: "billing", topics: "orders" });
-      void consumer.run(() => {}, { deadLetter: "orders" });
+      await using consumer = scene.client.consumer({
+        group: "billing",
+        topics: "orders",
+        mode: "queue",
+      });
+      consumer.run(() => {}, { deadLetter: "orders" }).catch(() => {});
       await scene.sleep(5_000);
       expect(await rolesOf(scene)).toEqual({});
     }));

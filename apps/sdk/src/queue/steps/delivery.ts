@@ -119,7 +119,7 @@ export class Delivery {
       if (history.hasGap) {
         throw failure(
           "STEPS_LOST",
-          "some of the job's stored steps have been deleted or lost, so it could repeat them; add the job again to start afresh",
+          "some of the job's stored steps have been deleted or lost, so it could repeat them; to accept that, add the job again, or retry it with startAfresh if its letter was open for too long",
         );
       }
       await this.#forget();

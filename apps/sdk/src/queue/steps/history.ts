@@ -37,6 +37,8 @@ export type OwnRecord =
       readonly count: number;
       readonly hasSteps: boolean;
     }
+  /** The broker's records: the steps are deleted, a retry is on its way, or one starts without them (ADR 75). */
+  | { readonly type: "lost" | "resume" | "restart" }
   /** The handler has gone on after its job had left, so later deliveries stay this long. */
   | { readonly type: "late"; readonly patienceMs: number };
 
@@ -127,6 +129,9 @@ export class RunHistory {
   }
 
   add(record: Stored): void {
+    if (record.type === "restart") {
+      Object.assign(this, new RunHistory());
+    }
     this.records.push(record);
     this.entryCount += Number(isEntry(record));
     this.bytes += record.value?.length ?? 0;

@@ -13,12 +13,9 @@ import {
 import { type NodeId, queueTopicNames, type TopicId } from "@millrace/protocol";
 import { askDisks } from "../../nodes/ask-disks.js";
 import type { Partition } from "../../partitions/partition.js";
-import type { Steps } from "../../requests/caller.js";
 import { within } from "../../util/within.js";
-import { type DiskMeasures, type HeldBytes, judgeDisks } from "./disk-bounds.js";
+import { type DiskMeasures, type HeldBytes, judgeDisks, type Step } from "./disk-bounds.js";
 import { visibleEndBefore } from "./first-needed.js";
-import type { HeldLog } from "./held-log.js";
-import { isFirm } from "./rules.js";
 import type { HoldsBroker } from "./services.js";
 
 const CONTROLLER_TIMEOUT_MS = 2_000;
@@ -31,13 +28,16 @@ export interface Release extends Pick<HoldEnd, "cause" | "offset"> {
   readonly partition: Partition;
 }
 
-interface Measured extends HeldBytes {
+/** A hold of any kind, as the disks see it. */
+export interface WeighedHold extends Omit<HeldBytes, "replicas"> {
   readonly partition: Partition;
   /** The lowest holder that never gives way. */
   readonly firm: Pick<HoldRefusal, "kind" | "offset"> | undefined;
-  /** Absent for steps, which retention never deletes. */
-  readonly held?: HeldLog;
+  /** Returns the end to store; undefined if the hold ends in its own way. */
+  giveWay(step: Step): Release | undefined;
 }
+
+type Measured = WeighedHold & HeldBytes;
 
 export class HoldBounds {
   readonly #broker: HoldsBroker;
@@ -83,30 +83,18 @@ export class HoldBounds {
 
   /**
    * Updates the refusals, and resolves to the holds that must give way.
-   * @param logs all logs with holders that this broker leads, and that are not tiered
+   * @param holds all of this broker's led partitions that are not tiered: of records, tombstones and steps
    */
-  async judge(logs: readonly HeldLog[], nextSlice: Steps["next"]): Promise<Release[]> {
+  async judge(holds: readonly WeighedHold[]): Promise<Release[]> {
     const { controller, logs: storage, nodes, runtime } = this.#broker;
     const { image } = controller;
-    const measured: Measured[] = [];
-    const replicasOf = ({ partition, topicId }: Partition): readonly NodeId[] =>
-      image.topicsById.get(topicId)?.partitions[partition]?.replicas ?? [];
-    for (const held of logs) {
-      if (held.heldBytes > 0) {
-        const { partition } = held;
-        const holder = held.holders.find(isFirm);
-        const kind = holder?.kind === "jobs" ? "jobs" : "letters";
-        const firm = holder && ({ kind, offset: holder.offset } as const);
-        measured.push({ ...held.bytesOn(replicasOf(partition)), partition, firm, held });
-      }
-      await nextSlice();
-    }
-    for (const [partition, { heldBytes, offset }] of this.#broker.extensions.stepHolds?.all() ??
-      []) {
-      const bytes = { freedBy: { idle: 0, all: 0 }, firmBytes: heldBytes };
-      const firm = { kind: "steps", offset } as const;
-      measured.push({ ...bytes, replicas: replicasOf(partition), partition, firm });
-    }
+    const measured = holds.map((hold) => {
+      const { partition, topicId } = hold.partition;
+      return {
+        ...hold,
+        replicas: image.topicsById.get(topicId)?.partitions[partition]?.replicas ?? [],
+      };
+    });
     const disks = measured.length === 0 ? [] : await askDisks(nodes, image);
     const { givingWay, refusing } = judgeDisks(measured, disks, diskMaxPercent(image));
     await this.#refuse(refusing);
@@ -115,9 +103,7 @@ export class HoldBounds {
       return [];
     }
     this.#freeingUntilMs = nowMs + FREEING_MS;
-    return [...givingWay].flatMap(([{ held, partition }, step]) =>
-      held ? { partition, offset: held.without(step).keptOffset, cause: "disk" } : [],
-    );
+    return [...givingWay].flatMap(([hold, step]) => hold.giveWay(step) ?? []);
   }
 
   async #refuse(refusing: DiskMeasures<Measured>["refusing"]): Promise<void> {

@@ -8,7 +8,7 @@ const HARMLESS_SHARE = 0.1;
 /** Each step begins this many points of use below `balancer.disk.max.percent`. */
 const POINTS_BELOW_LIMIT = { idle: 15, all: 5 } as const;
 
-type Step = keyof typeof POINTS_BELOW_LIMIT;
+export type Step = keyof typeof POINTS_BELOW_LIMIT;
 
 /** The expired bytes of one partition, by who keeps them. */
 export interface HeldBytes {

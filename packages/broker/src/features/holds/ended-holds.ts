@@ -9,7 +9,7 @@ import {
 import type { GroupCoordinator, TopicPositions } from "@millrace/groups";
 import { DEAD_LETTER_MARKS_PREFIX, pasteable, type TopicId } from "@millrace/protocol";
 import type { GroupLoss } from "../../extensions.js";
-import { UNREAD_MS_MAX } from "./rules.js";
+import { type HoldRules, UNREAD_MS_MAX } from "./rules.js";
 
 /**
  * Whether the row has ended the group's hold on a partition. Without an offset there, the group has
@@ -32,7 +32,7 @@ const texts: Record<EndedHold["cause"], Record<"cause" | "lost" | "remedy", stri
   disk: { lost: "records", cause: "a disk was filling up", remedy: GO_ON },
   tombstones: {
     lost: "tombstones",
-    cause: WAITED,
+    cause: `${WAITED}, or a disk was filling up`,
     remedy: "Discard what the group has built from those partitions, and let it read them again",
   },
 };
@@ -63,13 +63,18 @@ function lossIn(image: MetadataImage, positions: TopicPositions): GroupLoss | un
 /** Returns the losses of all groups of the coordinator, or of one. A loss lasts until its group moves on. */
 export function lossesOf(
   image: MetadataImage,
+  rules: HoldRules,
   coordinator: GroupCoordinator,
   groupId?: string,
 ): GroupLoss[] {
   const hasRows = (topicId: TopicId): boolean => endedHolds.of(topicId).stored(image) !== undefined;
-  return [...coordinator.positions(hasRows, groupId)]
-    .filter((positions) => !positions.groupId.startsWith(DEAD_LETTER_MARKS_PREFIX))
-    .flatMap((positions) => lossIn(image, positions) ?? []);
+  return (
+    [...coordinator.positions(hasRows, groupId)]
+      .filter((positions) => !positions.groupId.startsWith(DEAD_LETTER_MARKS_PREFIX))
+      // Such a queue has lost only expired jobs.
+      .filter((it) => !(it.isQueue && rules.queuesOf(it.topic.name).includes(it.groupId)))
+      .flatMap((positions) => lossIn(image, positions) ?? [])
+  );
 }
 
 /** Returns the loss of a group that has had no offsets since they expired. */

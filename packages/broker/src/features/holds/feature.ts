@@ -24,26 +24,30 @@ export function holds(
     bounds: new HoldBounds(broker),
     survey: new HoldSurvey(broker, rules, letters),
   };
+  const tombstones = new TombstoneHolds(broker, parts);
   return {
     operations: withServices({ ...broker, rules }, operations),
     kafkaOperations: {},
     extensions: {
-      holds: new RecordHolds(broker, { ...parts, jobs: broker.heldJobs }),
-      tombstoneHolds: new TombstoneHolds(broker, parts),
+      holds: new RecordHolds(broker, { ...parts, jobs: broker.heldJobs, tombstones }),
+      tombstoneHolds: tombstones,
       letters,
-      groupHolds: groupHolds(broker),
+      groupHolds: groupHolds(broker, rules),
     },
     shares: { holdRules: rules } satisfies HoldShares,
     close: () => Promise.resolve(rules.close()),
   };
 }
 
-function groupHolds(broker: FeatureContext): GroupHolds {
+function groupHolds(broker: FeatureContext, rules: HoldRules): GroupHolds {
   const { controller, groups, runtime } = broker;
   return {
-    losses: () => groups.all().flatMap((coordinator) => lossesOf(controller.image, coordinator)),
-    lossesOf: (groupId) =>
-      [lossesOf, expiryOf].flatMap((find) => find(controller.image, groups.of(groupId), groupId)),
+    losses: () =>
+      groups.all().flatMap((coordinator) => lossesOf(controller.image, rules, coordinator)),
+    lossesOf: (groupId) => [
+      ...lossesOf(controller.image, rules, groups.of(groupId), groupId),
+      ...expiryOf(controller.image, groups.of(groupId), groupId),
+    ],
     async forget(groupId) {
       if (queueObjects.has(controller.image, groupId)) {
         await recordQueue(broker, { groupId, isDeleted: true });

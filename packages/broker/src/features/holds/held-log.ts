@@ -1,16 +1,16 @@
 // A led partition with its holders, and what retention would delete without some of them.
 
-import type { NodeId, Offset } from "@millrace/protocol";
+import type { Offset } from "@millrace/protocol";
 import type { RetentionForecast } from "@millrace/storage";
 import type { Partition } from "../../partitions/partition.js";
-import type { HeldBytes } from "./disk-bounds.js";
-import { isFirm, unreadMsMaxOf } from "./rules.js";
+import type { WeighedHold } from "./bounds.js";
+import { isFirm, isIdle, unreadMsMaxOf } from "./rules.js";
 import type { Holder } from "./survey.js";
 
 /** The holders that stay when some have given way. */
 const staying = {
   none: (): boolean => true,
-  idle: ({ kind }: Holder): boolean => kind !== "idle-group" && kind !== "unsubscribed-group",
+  idle: (holder: Holder): boolean => !isIdle(holder),
   all: isFirm,
 };
 
@@ -58,10 +58,14 @@ export class HeldLog {
     return this.#forecast(this.keptOffset(groups));
   }
 
-  bytesOn(replicas: readonly NodeId[]): HeldBytes {
+  weigh(): WeighedHold {
+    const { partition } = this;
+    const holder = this.holders.find(isFirm);
     const [none, idle, all] = [this.without("none"), this.without("idle"), this.without("all")];
     return {
-      replicas,
+      partition,
+      firm: holder && { kind: holder.kind === "jobs" ? "jobs" : "letters", offset: holder.offset },
+      giveWay: (step) => ({ partition, offset: this.without(step).keptOffset, cause: "disk" }),
       freedBy: { idle: idle.freedBytes - none.freedBytes, all: all.freedBytes - none.freedBytes },
       firmBytes: this.#forecast().freedBytes - all.freedBytes,
     };

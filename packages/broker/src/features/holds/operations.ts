@@ -11,11 +11,14 @@ import {
 import type { NativeOperation } from "../../handlers/base/handler.js";
 import { within } from "../../util/within.js";
 import { hasEnded } from "./ended-holds.js";
-import { type HoldRules, isFirm } from "./rules.js";
+import { type HoldRules, isFirm, isIdle } from "./rules.js";
 import type { HoldsBroker } from "./services.js";
 
 /** A shard that cannot commit must not hold up the others. A request to the own node has no timeout. */
 const COMMIT_TIMEOUT_MS = 750;
+
+/** A response names this many groups without readers, beside the lowest ones. */
+const IDLE_MAX = { partition: 50, response: 2_000 };
 
 type Holder = ResponseOf<"describeHolds">["holders"][number];
 
@@ -40,6 +43,8 @@ function kindOf(
 /** Keeps the holders that can be the lowest of their kind, also once the leader has fitted them to its log. */
 class LowestHolders {
   readonly #beside: string | undefined;
+  readonly idle: Pick<Holder, "groupId" | "index" | "offset">[] = [];
+  readonly #idleCounts: number[] = [];
   readonly #listed: Holder[] = [];
   readonly #byOffset: Partial<Record<HoldKind, Holder>>[] = [];
   readonly #byEpoch: Partial<Record<HoldKind, Holder>>[] = [];
@@ -54,6 +59,11 @@ class LowestHolders {
     if (isFirm(holder) || holder.groupId === this.#beside) {
       this.#listed.push(holder);
       return;
+    }
+    const idleCount = this.#idleCounts[index] ?? 0;
+    if (isIdle(holder) && idleCount < IDLE_MAX.partition && this.idle.length < IDLE_MAX.response) {
+      this.#idleCounts[index] = idleCount + 1;
+      this.idle.push({ index, groupId: holder.groupId, offset });
     }
     const [byOffset = {}, byEpoch = {}] = [this.#byOffset[index], this.#byEpoch[index]];
     if (offset < (byOffset[kind]?.offset ?? Number.POSITIVE_INFINITY)) {
@@ -80,8 +90,7 @@ function holderOf(
   { index, kind, partition }: Pick<Holder, "index" | "kind"> & { readonly partition: number },
 ): Holder | undefined {
   const { groupId, offsets } = positions;
-  const mayHaveEnded = kind === "idle-group" || kind === "unsubscribed-group";
-  const row = mayHaveEnded && ended.size > 0 && ended.get(String(partition));
+  const row = isIdle({ kind }) && ended.size > 0 && ended.get(String(partition));
   if (row && hasEnded(positions, partition, row)) {
     return undefined;
   }
@@ -132,6 +141,6 @@ export const describeHolds: NativeOperation<
         shards.push(shard);
       }),
     );
-    return { body: { shards, holders: lowest.all() } };
+    return { body: { shards, holders: lowest.all(), idle: lowest.idle } };
   },
 };

@@ -12,11 +12,12 @@ import { deletionTime, timeSlices } from "@millrace/runtime";
 import type { Holds, StoreHold } from "../../extensions.js";
 import type { Partition } from "../../partitions/partition.js";
 import type { HeldJobs } from "../queues/shared.js";
-import type { HoldBounds, Release } from "./bounds.js";
+import type { HoldBounds, Release, WeighedHold } from "./bounds.js";
 import { HeldLog } from "./held-log.js";
 import { type HoldRules, isFirm, type Keeps, UNREAD_MS_MAX, unreadMsMaxOf } from "./rules.js";
 import type { HoldsBroker } from "./services.js";
-import type { Holder, HoldSurvey } from "./survey.js";
+import { type Holder, type HoldSurvey, othersBefore } from "./survey.js";
+import type { TombstoneHolds } from "./tombstone-holds.js";
 
 /** While records are held, the disks are checked this often. */
 const DISK_CHECK_MS = 60_000;
@@ -28,6 +29,7 @@ interface Parts {
   readonly jobs: HeldJobs | undefined;
   readonly rules: HoldRules;
   readonly survey: HoldSurvey;
+  readonly tombstones: TombstoneHolds;
 }
 
 export class RecordHolds implements Holds {
@@ -53,7 +55,7 @@ export class RecordHolds implements Holds {
     partitions: readonly Partition[],
     where: "disk" | "tier",
   ): Promise<Map<Partition, Offset>> {
-    const { bounds, jobs, rules, survey } = this.#parts;
+    const { bounds, jobs, rules, survey, tombstones } = this.#parts;
     const { clock } = this.#broker.runtime;
     const nowMs = deletionTime(clock);
     const holdable = partitions.filter(({ topic }) => this.#canHaveHolders(topic));
@@ -68,31 +70,36 @@ export class RecordHolds implements Holds {
       this.#held.delete(partition);
     }
     const releases: Release[] = [];
+    const weighed: WeighedHold[] = [];
     const nextSlice = timeSlices(clock, SLICE_MS);
     for (const held of logs) {
       kept.set(held.partition, held.keptOffset());
       this.#held.set(held.partition, held);
-      for (const holder of held.holders.filter(({ kind }) => kind === "jobs")) {
+      for (const holder of held.holders.filter((it) => it.kind === "jobs" && isFirm(it))) {
         jobs?.storeProgress(held.partition, holder.groupId, holder.storedOffset);
       }
       releases.push(...this.#overdue(held, where));
+      if (where === "disk" && held.heldBytes > 0) {
+        weighed.push(held.weigh());
+      }
       await nextSlice();
     }
-    for (const release of where === "disk" ? await bounds.judge(logs, nextSlice) : []) {
-      releases.push(release);
+    if (where === "disk") {
+      const all = weighed.concat(tombstones.weigh(), this.#weighSteps());
+      for (const release of await bounds.judge(all)) {
+        releases.push(release);
+      }
+      this.#checkAtMs =
+        all.length > 0 ? clock.monotonicMs() + DISK_CHECK_MS : Number.POSITIVE_INFINITY;
     }
     // Under a chosen retention, only a silent coordinator gives way, and no group had a hold to end.
     const ends = releases.filter(
-      ({ partition }) => rules.keeps(partition.topic, "retention.ms").groups,
+      ({ cause, partition }) =>
+        cause === "tombstones" || rules.keeps(partition.topic, "retention.ms").groups,
     );
-    for (const { offset, partition } of (await bounds.end(ends)) ? releases : []) {
+    const ofRecords = releases.filter(({ cause }) => cause !== "tombstones");
+    for (const { offset, partition } of (await bounds.end(ends)) ? ofRecords : []) {
       kept.set(partition, Math.max(offset, kept.get(partition) ?? 0));
-    }
-    if (where === "disk") {
-      const isHolding =
-        logs.some(({ heldBytes }) => heldBytes > 0) ||
-        (this.#broker.extensions.stepHolds?.all().length ?? 0) > 0;
-      this.#checkAtMs = isHolding ? clock.monotonicMs() + DISK_CHECK_MS : Number.POSITIVE_INFINITY;
     }
     return kept;
   }
@@ -123,6 +130,11 @@ export class RecordHolds implements Holds {
       kind,
       untilMs: isFirm(lowest) ? null : arrivedAtMs + unreadMsMaxOf(log.config),
       isOfTombstones: false,
+      isOfSteps: false,
+      others: othersBefore(
+        lowest,
+        this.#inStore.get(partition)?.expiredOffset ?? held?.expiredOffset ?? 0,
+      ),
     };
   }
 
@@ -153,6 +165,17 @@ export class RecordHolds implements Holds {
         ? []
         : { partition: replica.partition, expiredOffset, holders: listed };
     });
+  }
+
+  /** The steps of failed jobs give way last, together with the groups that have readers. */
+  #weighSteps(): WeighedHold[] {
+    return (this.#broker.extensions.stepHolds?.weigh() ?? []).map((steps) => ({
+      partition: steps.partition,
+      freedBy: { idle: 0, all: steps.failedBytes },
+      firmBytes: steps.firmBytes,
+      firm: { kind: "steps", offset: steps.firmOffset },
+      giveWay: () => void steps.giveWay(),
+    }));
   }
 
   /** Whether a holder of the last pass has not ended since, as far as this broker knows. */

@@ -17,8 +17,13 @@ export const UNREAD_MS_MAX = 45 * 24 * 3_600_000;
 export const unreadMsMaxOf = ({ retentionMs }: { readonly retentionMs: number }): number =>
   Math.max(UNREAD_MS_MAX, retentionMs);
 
-export const isFirm = ({ kind }: { readonly kind: HoldKind }): boolean =>
-  kind === "jobs" || kind === "letters";
+/** Unfinished jobs and open letters never give way. */
+export const isFirm = (holder: { readonly kind: HoldKind; readonly isExpired?: true }): boolean =>
+  (holder.kind === "jobs" && !holder.isExpired) || holder.kind === "letters";
+
+/** Whether a holder gives way first, because nothing reads what it keeps. */
+export const isIdle = (holder: { readonly kind: HoldKind; readonly isExpired?: true }): boolean =>
+  holder.kind === "idle-group" || holder.kind === "unsubscribed-group" || holder.isExpired === true;
 
 /** The holders besides the queues that keep their jobs. */
 export interface Keeps {

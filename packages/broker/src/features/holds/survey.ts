@@ -12,9 +12,10 @@ import {
 import { inParallel } from "../../partitions/in-parallel.js";
 import type { Partition } from "../../partitions/partition.js";
 import { knownEnd } from "../queues/shared.js";
+import { ExpiredJobs } from "./expired-jobs.js";
 import { firstNeeded } from "./first-needed.js";
 import type { LetterPartitions } from "./letter-partitions.js";
-import { type HoldRules, isFirm, type Keeps } from "./rules.js";
+import { type HoldRules, isFirm, isIdle, type Keeps } from "./rules.js";
 import type { HoldsBroker } from "./services.js";
 
 /** The retention of all logs waits this long for a coordinator. */
@@ -27,12 +28,17 @@ export interface Holder {
   readonly offset: Offset;
   /** The stored position, which may lie before that record. */
   readonly storedOffset: Offset;
+  /** With `jobs`: the job will never run. */
+  readonly isExpired?: true;
+  /** With a group without readers: some such groups of the partition, perhaps this one too. */
+  readonly peers?: readonly { readonly groupId: string; readonly offset: Offset }[];
 }
 
 type Position = Omit<ResponseOf<"describeHolds">["holders"][number], "index">;
 
 interface Answers {
   readonly positionsOf: (index: number) => readonly Position[];
+  readonly idleOf: (index: number) => NonNullable<Holder["peers"]>;
   /** The shards of `__consumer_offsets` that have not answered. */
   readonly silent: ReadonlySet<number>;
 }
@@ -49,9 +55,11 @@ export class HoldSurvey {
   readonly #broker: HoldsBroker;
   readonly #rules: HoldRules;
   readonly #letters: LetterPartitions;
+  readonly #expired: ExpiredJobs;
 
   constructor(broker: HoldsBroker, rules: HoldRules, letters: LetterPartitions) {
     this.#letters = letters;
+    this.#expired = new ExpiredJobs(broker);
     this.#broker = broker;
     this.#rules = rules;
   }
@@ -69,7 +77,7 @@ export class HoldSurvey {
     if (partitions.length === 0) {
       return found;
     }
-    const { positionsOf, silent } = await this.#ask(partitions, beside);
+    const { idleOf, positionsOf, silent } = await this.#ask(partitions, beside);
     await inParallel([...partitions.entries()], async ([index, partition]) => {
       const keeps = keepsOf(partition.topic);
       const stored = positionsOf(index).filter(
@@ -77,11 +85,20 @@ export class HoldSurvey {
       );
       const implied = await this.#implied(partition, stored, keeps, silent);
       const holders = await Promise.all(
-        [...stored, ...implied].map((it) => this.#fit(partition, it)),
+        [...stored, ...implied].map(async (position) => {
+          const holder = await this.#fit(partition, position);
+          if (
+            holder.kind === "jobs" &&
+            !silent.has(this.#broker.groups.partitionOf(holder.groupId))
+          ) {
+            return await this.#splitAtExpiry(partition, holder, keeps);
+          }
+          return isIdle(holder) ? { ...holder, peers: idleOf(index) } : holder;
+        }),
       );
       found.set(
         partition,
-        holders.sort((one, other) => one.offset - other.offset),
+        holders.flat().sort((one, other) => one.offset - other.offset),
       );
     });
     return found;
@@ -105,7 +122,12 @@ export class HoldSurvey {
       bodies.flatMap(({ holders }) => holders),
       ({ index }) => index,
     );
+    const idle = Map.groupBy(
+      bodies.flatMap((body) => body.idle ?? []),
+      ({ index }) => index,
+    );
     return {
+      idleOf: (index) => idle.get(index) ?? [],
       positionsOf: (index) => positions.get(index) ?? [],
       silent: new Set([...shards.keys()].filter((shard) => !answered.has(shard))),
     };
@@ -139,15 +161,27 @@ export class HoldSurvey {
     ];
   }
 
+  /** Expired jobs hold only where groups do, and only until such a hold has ended. */
+  async #splitAtExpiry(partition: Partition, holder: Holder, keeps: Keeps): Promise<Holder[]> {
+    const alive = await this.#expired.firstAlive(partition, holder.groupId, holder.offset);
+    const offset = Math.max(holder.offset, this.#endedOffset(partition));
+    const firm = { ...holder, offset: alive };
+    return keeps.groups && offset < alive ? [{ ...holder, offset, isExpired: true }, firm] : [firm];
+  }
+
+  #endedOffset({ partition, topicId }: Partition): Offset {
+    return (
+      endedHolds.of(topicId).get(this.#broker.controller.image, String(partition))?.offset ?? 0
+    );
+  }
+
   async #fit(partition: Partition, position: Position): Promise<Holder> {
-    const { controller, runtime } = this.#broker;
+    const { runtime } = this.#broker;
     const { groupId, kind, leaderEpoch, offset: storedOffset } = position;
     const end =
       leaderEpoch < 0 ? partition.wholeLog.logEndOffset : knownEnd(partition, leaderEpoch);
-    const ended = isFirm(position)
-      ? undefined
-      : endedHolds.of(partition.topicId).get(controller.image, String(partition.partition));
-    const from = Math.max(Math.min(storedOffset, end), ended?.offset ?? 0);
+    const ended = isFirm(position) ? 0 : this.#endedOffset(partition);
+    const from = Math.max(Math.min(storedOffset, end), ended);
     const finished = position.progress === null ? [] : finishedOf(position, end);
     const offset = await firstNeeded(partition, runtime.compute, from, finished);
     return { kind, groupId: kind === "letters" ? "" : groupId, offset, storedOffset };
@@ -162,3 +196,7 @@ function finishedOf(marks: Position, end: Offset): OffsetRange[] {
     return [];
   }
 }
+
+/** Returns the other groups without readers that stand before `end`. One that lacks only a last offset may stand before a marker. */
+export const othersBefore = ({ groupId, peers = [] }: Holder, end: Offset): string[] =>
+  peers.flatMap((it) => (it.groupId !== groupId && it.offset + 1 < end ? it.groupId : []));

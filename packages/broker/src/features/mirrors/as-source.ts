@@ -103,9 +103,10 @@ const expiriesOf = (image: MetadataImage, access: Access): Description["expiredG
 const queuesOf = (image: MetadataImage, access: Access): Description["queues"] =>
   [...queueObjects.all(image)]
     .filter(([groupId]) => access.shows("group", groupId))
-    .map(([groupId, { expiresUnfinished, subscriptions }]) => ({
+    .map(([groupId, { expiresUnfinished, keepsExpired, subscriptions }]) => ({
       groupId,
       expiresUnfinished,
+      keepsExpired,
       subscriptions: subscriptions.filter(
         (name) => /[*?]/.test(name) || access.shows("topic", name),
       ),

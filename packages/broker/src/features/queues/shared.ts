@@ -1,6 +1,7 @@
 // The part of queues that other features may import.
 
 export type { HeldJobs, QueueShares } from "./answers/leader/held-jobs.js";
+export { hasExpired } from "./jobs/job-expiry.js";
 export { createdTopicsOf, recordQueue } from "./settings/queue-object.js";
 export { type QueueDefaults, QueueSettings } from "./settings/queue-settings.js";
 export { keepingQueues, type QueuesOfTopic } from "./settings/queues-of-topic.js";
@@ -10,3 +11,4 @@ export {
   countFinished,
   truncateProgress,
 } from "./storage/truncate-progress.js";
+export { unfinishedRanges } from "./storage/unfinished-jobs.js";

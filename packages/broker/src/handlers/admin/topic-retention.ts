@@ -105,9 +105,10 @@ export async function shownHold(
     (await extensions.holds?.holdOf(partition, showsJob)) ??
     extensions.tombstoneHolds?.holdOf(partition) ??
     (ofSteps && (showsJob ? ofSteps : { ...ofSteps, jobId: null }));
+  const others = hold?.others.filter((groupId) => access.shows("group", groupId)) ?? [];
   return hold?.holder && !access.shows("group", hold.holder)
-    ? { ...hold, holder: "", jobId: null }
-    : hold;
+    ? { ...hold, holder: "", jobId: null, others }
+    : hold && { ...hold, others };
 }
 
 /** Resolves to the present holders of a topic's expired records, without the names that the caller may not know. */

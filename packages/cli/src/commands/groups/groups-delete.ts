@@ -1,6 +1,7 @@
-// `millrace groups delete NAME`: the group forgets where it is.
+// `millrace groups delete NAME...`: the groups forget where they are.
 
 import type { Admin } from "@millrace/client-admin";
+import type { ClusterClient } from "@millrace/client-core";
 import { pasteable } from "@millrace/protocol";
 import { CliError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
@@ -36,70 +37,77 @@ async function protectQueue(admin: Admin, name: string, signal: AbortSignal): Pr
   });
 }
 
-async function deleteOffsets(
+/** Shows what the deletion releases. Resolves to the sentence that reports it. */
+async function prepare(
   context: CommandContext,
+  { admin, client }: { readonly admin: Admin; readonly client: ClusterClient },
   name: string,
-  options: DeleteOptions & { readonly topic: string },
-): Promise<void> {
+  { keepTopic, topic }: DeleteOptions,
+): Promise<string> {
   const { signal, terminal } = context;
-  const { topic } = options;
-  const question = `Forget how far the group ${name} is in ${topic}, and let retention delete what it has not read?`;
-  await withAdmin(context, options, async (admin, client) => {
-    // The deletion reports a group that is missing or forbidden.
+  // The deletion reports a group that is missing or forbidden.
+  if (topic !== undefined) {
     const offsets = await admin.listGroupOffsets(name, { signal }).catch(() => undefined);
     const hasOffsets = offsets?.some((each) => each.topic === topic);
     if (hasOffsets) {
       await showRemoval(context, client, { kind: "deleteGroup", group: name, topic });
     }
-    if (await isConfirmed(context, options, question, "deleted")) {
-      await admin.deleteGroupOffsets(name, topic, { signal });
-      const done =
-        hasOffsets === false
-          ? `The group ${name} had no offsets in ${topic}. To see its topics: ${pasteable`millrace groups describe ${name}`}`
-          : `Deleted the offsets of group ${name} in ${topic}.`;
-      terminal.out(options.json ? jsonText({ groupId: name, topic }) : done);
+    return hasOffsets === false
+      ? `The group ${name} had no offsets in ${topic}. To see its topics: ${pasteable`millrace groups describe ${name}`}`
+      : `Deleted the offsets of group ${name} in ${topic}.`;
+  }
+  const group = await admin.describeGroup(name, { signal }).catch(() => undefined);
+  if (group?.type === "share" && group.members.length === 0) {
+    if (!keepTopic) {
+      await protectQueue(admin, name, signal);
     }
-  });
+    terminal.note(`This group is a queue: ${RUNS_AGAIN}.`);
+  }
+  if (group !== undefined) {
+    await showRemoval(context, client, { kind: "deleteGroup", group: name });
+  }
+  return `Deleted group ${name}.`;
 }
 
-async function deleteGroup(
+function questionOf(names: readonly string[], topic: string | undefined): string {
+  const [groups, are, they, have] =
+    names.length === 1
+      ? [`the group ${names[0]}`, "is", "it", "has"]
+      : [`the groups ${names.join(", ")}`, "are", "they", "have"];
+  return topic === undefined
+    ? `Delete ${groups}, and forget how far ${they} ${are}?`
+    : `Forget how far ${groups} ${are} in ${topic}, and let retention delete what ${they} ${have} not read?`;
+}
+
+/** The first refusal ends the command. With `--json`, each group has its own object. */
+async function deleteGroups(
   context: CommandContext,
-  name: string,
+  given: readonly string[],
   options: DeleteOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
   const { keepTopic, topic } = options;
-  if (topic !== undefined) {
-    return await deleteOffsets(context, name, { ...options, topic });
-  }
-  const question = `Delete the group ${name}, and forget how far it is?`;
-  const isDeleted = await withAdmin(context, options, async (admin, client) => {
-    // The deletion reports a group that is missing or forbidden.
-    const group = await admin.describeGroup(name, { signal }).catch(() => undefined);
-    if (group?.type === "share" && group.members.length === 0) {
-      if (!keepTopic) {
-        await protectQueue(admin, name, signal);
-      }
-      terminal.note(`This group is a queue: ${RUNS_AGAIN}.`);
+  const names = [...new Set(given)];
+  await withAdmin(context, options, async (admin, client) => {
+    const reports = new Map<string, string>();
+    for (const name of names) {
+      reports.set(name, await prepare(context, { admin, client }, name, options));
     }
-    if (group !== undefined) {
-      await showRemoval(context, client, { kind: "deleteGroup", group: name });
+    if (!(await isConfirmed(context, options, questionOf(names, topic), "deleted"))) {
+      return;
     }
-    if (!(await isConfirmed(context, options, question, "deleted"))) {
-      return false;
+    for (const [groupId, report] of reports) {
+      await (topic === undefined
+        ? admin.deleteGroup(groupId, { keepTopic, signal })
+        : admin.deleteGroupOffsets(groupId, topic, { signal }));
+      terminal.out(options.json ? jsonText({ groupId, topic }) : report);
     }
-    await admin.deleteGroup(name, { keepTopic, signal });
-    return true;
   });
-  if (!isDeleted) {
-    return;
-  }
-  terminal.out(options.json ? jsonText({ groupId: name }) : `Deleted group ${name}.`);
 }
 
 export const groupsDeleteCommand: Definition = (command) =>
   command
-    .argument("<name>", "a consumer group")
+    .argument("<name...>", "consumer groups")
     .option("--topic <name>", "delete only its offsets in this topic, which no member may read")
     .option("--keep-topic", "delete a queue's group, although its topic and jobs stay")
     .option("-y, --yes", "do not ask")
@@ -107,5 +115,6 @@ export const groupsDeleteCommand: Definition = (command) =>
     .examples([
       "millrace groups delete billing --yes",
       "millrace groups delete billing --topic refunds",
+      "millrace groups delete cache-1 cache-2 cache-3",
     ])
-    .runs(deleteGroup);
+    .runs(deleteGroups);

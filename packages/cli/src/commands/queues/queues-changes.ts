@@ -24,6 +24,7 @@ interface Options extends ClientOptions {
   readonly topic?: string;
   readonly all?: boolean;
   readonly failed?: boolean;
+  readonly startAfresh?: boolean;
   readonly yes?: boolean;
   readonly key?: string;
   readonly from?: string;
@@ -145,7 +146,7 @@ async function retryByIds(
         signal,
         warn: (text) => terminal.note(escapeControls(text)),
       },
-      { action: "replay", jobId: job.jobId },
+      { action: "replay", jobId: job.jobId, startsAfresh: options.startAfresh },
     ).catch((error: unknown) => {
       // The other ids need none of the rights that a failed job needs.
       if (!isMillraceError(error) || !error.code.endsWith("_AUTHORIZATION_FAILED")) {
@@ -178,6 +179,9 @@ async function retry(
   options: Options,
 ): Promise<void> {
   const { all = false, failed = false, from, key, topic } = options;
+  if (options.startAfresh && (all || failed)) {
+    throw usageError("--start-afresh repeats steps, so it needs ids, without --all or --failed.");
+  }
   if (from !== undefined) {
     const [jobId] = jobIds;
     if (jobId === undefined || jobIds.length > 1 || all || key !== undefined) {
@@ -247,6 +251,7 @@ export const queuesRetryCommand: Definition = (command) =>
     .argument("[job-id...]", "the jobs, by the column JobId of `queues jobs`")
     .option("--all", "all retrying jobs, but no failed ones")
     .option("--failed", "all failed jobs, or those with the ids; each keeps its id")
+    .option("--start-afresh", "accept that a failed job whose steps were deleted repeats them")
     .option("--key <key>", "with --failed: only the jobs with this key", parseNotEmpty)
     .option("--from <step>", "forget this step of a failed job, and those after it", parseNotEmpty)
     .option("-y, --yes", "with --from: do not ask")

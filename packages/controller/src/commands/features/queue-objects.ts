@@ -9,6 +9,7 @@ import {
   type Infer,
   map,
   optional,
+  sparse,
   type TopicId,
   text,
 } from "@millrace/protocol";
@@ -30,6 +31,8 @@ const queueSchema = map({
   expiresUnfinished: optional(boolean, false),
   /** The group was deleted, so the jobs in the topic of its name wait for no worker. */
   isDeleted: optional(boolean, false),
+  /** A worker runs expired jobs, or makes dead letters of them. That ends with its group. */
+  keepsExpired: sparse<boolean | undefined>(boolean, undefined),
 });
 
 export type QueueObject = Infer<typeof queueSchema>;
@@ -74,8 +77,13 @@ export function changedQueue(
   const isRenewed =
     (change.subscriptions ?? change.createdTopicIds ?? change.newTopicIds ?? []).length > 0;
   const isDeleted = change.isDeleted ?? (!isRenewed && before?.isDeleted === true);
-  const isEmpty = subscriptions.length + createdTopicIds.length === 0 && !expiresUnfinished;
-  const after = isEmpty ? null : { subscriptions, createdTopicIds, expiresUnfinished, isDeleted };
+  const keepsExpired =
+    (change.isDeleted !== true && (change.keepsExpired || before?.keepsExpired)) || undefined;
+  const isEmpty =
+    subscriptions.length + createdTopicIds.length === 0 && !expiresUnfinished && !keepsExpired;
+  const after = isEmpty
+    ? null
+    : { subscriptions, createdTopicIds, expiresUnfinished, isDeleted, keepsExpired };
   return JSON.stringify(after) === JSON.stringify(before) ? undefined : after;
 }
 

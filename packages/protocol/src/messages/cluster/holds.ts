@@ -39,40 +39,50 @@ export const describeHoldsRequest = /* @__PURE__ */ withOptional<"beside">()(
   }),
 );
 
-export const describeHoldsResponse = map({
-  /** The partitions of `__consumer_offsets` whose groups the response covers. */
-  shards: array(count),
-  /** Every firm holder. Of each other kind, those with the lowest offset and the lowest epoch. */
-  holders: array(
-    tuple({
-      /** The partition's place in the request. */
-      index: count,
-      kind: holdKind,
-      groupId: text(),
-      offset: safeInteger,
-      /** The position knows no record of a later leader epoch; -1 if that is unknown. */
-      leaderEpoch: int32,
-      /** The marks of `letters`. */
-      progress: offsetProgressBytes,
-    }),
-  ),
-});
+const idleHolder = tuple({ index: count, groupId: text(), offset: safeInteger });
+
+export const describeHoldsResponse = /* @__PURE__ */ withOptional<"idle">()(
+  map({
+    /** The partitions of `__consumer_offsets` whose groups the response covers. */
+    shards: array(count),
+    /** Every firm holder. Of each other kind, those with the lowest offset and the lowest epoch. */
+    holders: array(
+      tuple({
+        /** The partition's place in the request. */
+        index: count,
+        kind: holdKind,
+        groupId: text(),
+        offset: safeInteger,
+        /** The position knows no record of a later leader epoch; -1 if that is unknown. */
+        leaderEpoch: int32,
+        /** The marks of `letters`. */
+        progress: offsetProgressBytes,
+      }),
+    ),
+    /** Some of the groups without readers in each partition, so that health can name them together. */
+    idle: sparse<readonly Infer<typeof idleHolder>[] | undefined>(array(idleHolder), undefined),
+  }),
+);
 
 /** The position that keeps a partition's expired records. */
 export const holdFields = {
-  /** The queue or the group; empty for `letters` and `unanswered`, or if the caller may not describe it. */
+  /** The queue or the group; empty for `unanswered`, for `letters` in their own topic, or if the caller may not describe it. */
   holder: text(),
   /** The offset of the first record that the holder needs. */
   offset: safeInteger,
-  /** With `jobs`: that job. null if the caller may not read the topic, or the job could not be read. */
+  /** With `jobs`, and with steps: that job. null if the caller may not read the topic, or the job could not be read. */
   jobId: nullable(text()),
   /** The bytes that retention would delete without the holder. */
   heldBytes: safeInteger,
   kind: optional(holdKind, "jobs"),
-  /** When the hold ends at the latest; null if it is firm. */
+  /** When the hold ends at the latest; null if it is firm. `jobs` has an end if the job has expired, and `letters` if it keeps steps. */
   untilMs: optional(nullable(safeInteger), null),
-  /** It keeps tombstones beyond `delete.retention.ms`, whose bytes are not counted. */
+  /** It keeps tombstones beyond `delete.retention.ms`. */
   isOfTombstones: optional(boolean, false),
+  /** It keeps the steps of a queue beyond their `keepMs`. */
+  isOfSteps: optional(boolean, false),
+  /** Some further groups without readers that keep expired records there too. */
+  others: optional(array(text()), []),
 };
 
 export const partitionHold = tuple(holdFields);

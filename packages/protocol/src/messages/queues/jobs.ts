@@ -271,18 +271,22 @@ export const countLettersRequest = map({
   topic: topicName,
 });
 
-export const countLettersResponse = map({
-  /** The failures that have an open letter. */
-  open: integer(0),
-  /** The part of `open` that is offsets which no leader has read, and so may be no letters. */
-  unread: integer(0),
-  /** The letters behind the last mark that the topic has deleted. */
-  deleted: sparse(integer(0), 0),
-  /** An open letter is older than half the topic's own `retention.ms`, which waits for no letter. */
-  isExpiring: sparse(boolean, false),
-  /** "guessed": no role says that the topic has letters. "none": its role says that it has none, and the counts are 0. */
-  standing: sparse(oneOf("declared", "guessed", "none"), "declared"),
-});
+export const countLettersResponse = /* @__PURE__ */ withOptional<"hasSteps">()(
+  map({
+    /** The failures that have an open letter. */
+    open: integer(0),
+    /** The part of `open` that is offsets which no leader has read, and so may be no letters. */
+    unread: integer(0),
+    /** The letters behind the last mark that the topic has deleted. */
+    deleted: sparse(integer(0), 0),
+    /** An open letter is older than half the topic's own `retention.ms`, which waits for no letter. */
+    isExpiring: sparse(boolean, false),
+    /** "guessed": no role says that the topic has letters. "none": its role says that it has none, and the counts are 0. */
+    standing: sparse(oneOf("declared", "guessed", "none"), "declared"),
+    /** The letters are those of a queue with steps. */
+    hasSteps: sparse<boolean | undefined>(boolean, undefined),
+  }),
+);
 
 export const readFailuresRequest = /* @__PURE__ */ withOptional<"wantsCount">()(
   map({

@@ -112,6 +112,7 @@ export const settleLettersRequest = /* @__PURE__ */ withOptional<
   | "allow"
   | "isForAll"
   | "withHeld"
+  | "startsAfresh"
   | "isDryRun"
   | "hasRetries"
   | "repeatAgeMs"
@@ -140,6 +141,8 @@ export const settleLettersRequest = /* @__PURE__ */ withOptional<
     isForAll: ifAny(boolean),
     /** Also sends the jobs that have a `hold`. */
     withHeld: ifAny(boolean),
+    /** With `jobId`: a job that has lost its steps runs them again. Without it, its outcome has an `error`. */
+    startsAfresh: ifAny(boolean),
     /** Only reports the outcomes. */
     isDryRun: ifAny(boolean),
     /** With `drop`: the client has sent a job again under its generated id. */

@@ -60,7 +60,7 @@ export const JOB_NOTE_BYTES_MAX = 1_024;
 
 const noteText = nullable(text(JOB_NOTE_BYTES_MAX));
 
-export const queueHeartbeatRequest = /* @__PURE__ */ withOptional<"isPaused">()(
+export const queueHeartbeatRequest = /* @__PURE__ */ withOptional<"isPaused" | "keepsExpired">()(
   map({
     groupId,
     memberId,
@@ -76,6 +76,8 @@ export const queueHeartbeatRequest = /* @__PURE__ */ withOptional<"isPaused">()(
     isolationLevel: optional(integer(0, 1), 1),
     /** For health: the worker has paused itself, and asks for no jobs. */
     isPaused: sparse(boolean, false),
+    /** The worker runs expired jobs, or makes dead letters of them. From then on, the queue keeps those like any unfinished job. */
+    keepsExpired: sparse<boolean | undefined>(boolean, undefined),
   }),
 );
 

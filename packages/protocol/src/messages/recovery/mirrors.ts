@@ -173,6 +173,7 @@ const queueObject = map({
   subscriptions: array(topicName),
   createdTopics: array(topicName),
   expiresUnfinished: optional(boolean, false),
+  keepsExpired: sparse<boolean | undefined>(boolean, undefined),
 });
 
 const expiredGroup = map({ groupId, atMs: integer(0) });

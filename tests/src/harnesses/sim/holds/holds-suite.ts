@@ -1,8 +1,8 @@
 // The holds suite: months pass in a cluster with default retention, abandoned groups, stuck jobs, open
 // letters, absent coordinators and tight disks. No record that is still needed may be deleted, unless a
-// recorded bound has ended a group's hold. Once all work is done, every log must be empty.
+// recorded bound has ended its hold, and no step may run twice. Once all work is done, every log must be empty.
 
-import type { ResponseOf } from "@millrace/protocol";
+import type { RequestOf, ResponseOf } from "@millrace/protocol";
 import { silentLogger } from "@millrace/runtime";
 import { Simulation } from "@millrace/runtime/sim";
 import { Millrace } from "millrace";
@@ -11,27 +11,62 @@ import { Shell } from "../operator/shell.js";
 import { Site } from "../site.js";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";
 import { fillDisks, passDays } from "./calendar.js";
+import { Checkout } from "./checkout.js";
 import { demand, GROUPS, Shop } from "./shop.js";
 
-const STEPS = 16;
+const STEPS = 22;
 
 type Holds = ResponseOf<"describeHolds">;
 
-/** The leader makes something else of the coordinators' answers. */
-const hearing = (change: (answer: Promise<Holds>) => Promise<Holds>): Planted => ({
+type Response = { readonly body: unknown };
+type Asking = (api: string, send: () => Promise<Response>, body: unknown) => Promise<Response>;
+
+/** The brokers' appends by key, for a planted bug. They outlast the restarts of a seed's brokers. */
+const counts = new Map<string, number>();
+
+/** Changes the requests that a broker sends to the nodes of its cluster. */
+const asking = (change: Asking): Planted => ({
   changeBroker(parts) {
     const { nodes } = parts;
     if (nodes === undefined) {
       return parts;
     }
-    const request = async (...call: Parameters<typeof nodes.request>): Promise<unknown> => {
-      const response = nodes.request(...call);
-      return call[1] === "describeHolds"
-        ? { body: await change(response.then(({ body }) => body as Holds)) }
-        : await response;
-    };
+    const request = (...call: Parameters<typeof nodes.request>): Promise<Response> =>
+      change(call[1], () => nodes.request(...call), call[2]);
     return { ...parts, nodes: withMethod(nodes, "request", request) };
   },
+});
+
+/** The leader makes something else of the coordinators' answers. */
+const hearing = (change: (answer: Promise<Holds>) => Promise<Holds>): Planted =>
+  asking(async (api, send) =>
+    api === "describeHolds"
+      ? { body: await change(send().then(({ body }) => body as Holds)) }
+      : await send(),
+  );
+
+/** The brokers' own appends to runs are confirmed, but lost where `isLost` says so for the count of their key. */
+function losingMarks(isLost: (count: number) => boolean): Planted {
+  return asking((api, send, body) => {
+    const key = api === "appendKeys" && String((body as RequestOf<"appendKeys">).appends[0]?.key);
+    const count = key ? (counts.get(key) ?? 0) : 0;
+    const results = [{ errorCode: 0, version: null, isDuplicate: false, errorMessage: null }];
+    return key && counts.set(key, count + 1) && isLost(count)
+      ? Promise.resolve({ body: { results } })
+      : send();
+  });
+}
+
+/** The pass over the steps takes every job for finished. */
+const overlookingJobs = asking(async (api, send, body) => {
+  const response = await send();
+  if (api !== "offsetFetch" || (body as RequestOf<"offsetFetch">).groupId !== "payments") {
+    return response;
+  }
+  const { partitions } = response.body as ResponseOf<"offsetFetch">;
+  return {
+    body: { partitions: partitions.map((it) => ({ ...it, offset: 10_000, progress: null })) },
+  };
 });
 
 const allShards = Array.from({ length: 16 }, (_, shard) => shard);
@@ -46,16 +81,25 @@ const bugs = {
     const later = holders.map((it) => (it.kind === "jobs" ? { ...it, offset: it.offset + 3 } : it));
     return { shards, holders: later };
   }),
+  "trims-steps-without-a-gap": losingMarks(() => true),
+  "does-not-renew-a-gap": losingMarks((count) => count > 0),
+  "trims-the-steps-of-unfinished-jobs": overlookingJobs,
   "ends-a-hold-unrecorded": { changeBroker: submitting("endHolds", () => ({ ends: [] })) },
 } satisfies Record<string, Planted>;
 
 type Bug = keyof typeof bugs;
 
-async function play(simulation: Simulation, site: Site, shop: Shop, desk: Shell): Promise<void> {
+async function play(
+  simulation: Simulation,
+  site: Site,
+  { checkout, shop }: { readonly checkout: Checkout; readonly shop: Shop },
+  desk: Shell,
+): Promise<void> {
   const { random } = simulation;
   const pick = <T>(choices: readonly T[]): T => choices[random.below(choices.length)] as T;
   const wait = async (days: number): Promise<void> => {
     shop.day += days;
+    checkout.noteBounds(false);
     await passDays(simulation, site, days, ["app"]);
   };
   const runGroup = async (group: string): Promise<void> => {
@@ -73,6 +117,11 @@ async function play(simulation: Simulation, site: Site, shop: Shop, desk: Shell)
     jobs: () =>
       shop.addJobs([1, 2, 3].map(() => pick(["done", "done", "failed", "stuck"] as const))),
     "a worker runs": () => shop.work(false),
+    payments: () =>
+      checkout.pay([1, 2, 3].map(() => pick(["done", "done", "failed", "waits"] as const))),
+    "failed payments return": () =>
+      pick([() => checkout.retry(false), () => checkout.retry(true), () => checkout.sendBack()])(),
+    "payments run": () => checkout.work(random.below(2) === 0),
     "days pass": () => wait(pick([1, 4, 8])),
     "weeks pass": () => wait(pick([15, 30, 50])),
     async "brokers are away"() {
@@ -92,6 +141,7 @@ async function play(simulation: Simulation, site: Site, shop: Shop, desk: Shell)
     },
     async "disks fill"() {
       shop.wasTight = true;
+      checkout.noteBounds(true);
       await fillDisks(site, pick([72, 82, 90]));
       await simulation.sleep(10_000);
       site.host.calm();
@@ -99,6 +149,7 @@ async function play(simulation: Simulation, site: Site, shop: Shop, desk: Shell)
     },
   };
   await shop.open();
+  await checkout.pay(["failed", "done"]);
   for (const group of GROUPS.slice(random.below(GROUPS.length))) {
     await runGroup(group);
   }
@@ -110,6 +161,7 @@ async function play(simulation: Simulation, site: Site, shop: Shop, desk: Shell)
   }
   await wait(1);
   await shop.finishJobs();
+  await checkout.finish();
   for (const group of GROUPS) {
     await runGroup(group);
   }
@@ -131,6 +183,7 @@ let shell: Shell | undefined;
 async function runSeed({ bug, log, seed }: SeedOptions<Bug>): Promise<SeedResult> {
   shell ??= await Shell.open();
   const desk = shell;
+  counts.clear();
   const simulation = new Simulation({ seed, maxVirtualMs: 7_200_000, ...(log && { log }) });
   let shop: Shop | undefined;
   const problem = await simulation
@@ -144,7 +197,12 @@ async function runSeed({ bug, log, seed }: SeedOptions<Bug>): Promise<SeedResult
         bootstrap: site.host.urls,
       });
       shop = new Shop(simulation, site, client);
-      await play(simulation, site, shop, desk);
+      await play(
+        simulation,
+        site,
+        { shop, checkout: new Checkout(simulation, shop, client) },
+        desk,
+      );
     })
     .then(() => undefined, String);
   const { day = 0, seen = new Map(), storedCount = 0 } = shop ?? {};
@@ -167,7 +225,14 @@ export const holdsSuite: Suite<Bug> = {
   bugs: Object.keys(bugs) as Bug[],
   plantedSeedsMax: 20,
   rareBugs: { "takes-silence-for-no-holder": 12 },
-  requiredFaults: ["a group holds", "a hold ends by age", "a hold gives way", "a run fails"],
+  requiredFaults: [
+    "a group holds",
+    "a hold ends by age",
+    "a hold gives way",
+    "a run fails",
+    "a retry is refused",
+    "a retry keeps its steps",
+  ],
   faultsSeenWithin: 40,
   run: runSeed,
 };

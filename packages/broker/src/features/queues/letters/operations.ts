@@ -200,8 +200,8 @@ export const settleLetters: NativeOperation<"settleLetters", Services> = {
     const { requestId, topicId } = request;
     const image = await ownedTopic(broker, topicId);
     call.access.demand([groupResource(deadLetterMarksGroup(image))]);
-    if (request.from !== undefined && request.jobId === undefined) {
-      throw new MillraceError("INVALID_REQUEST", "from needs jobId");
+    if ((request.from !== undefined || request.startsAfresh) && request.jobId === undefined) {
+      throw new MillraceError("INVALID_REQUEST", "from and startsAfresh need jobId");
     }
     const work = async (): Promise<Settled> => {
       // Calls that arrive together mean one failure, although the job may fail again before their turns.

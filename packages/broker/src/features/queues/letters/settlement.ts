@@ -27,6 +27,7 @@ import { EarlierAttempt } from "./earlier-attempt.js";
 import { GroupKinds } from "./group-kinds.js";
 import type { LetterPage } from "./letter-page.js";
 import { type LetterTopic, type StoredLetter, shown } from "./letter-topic.js";
+import { admitRetries } from "./lost-runs.js";
 import { requestHeader } from "./named-job.js";
 import { type Replay, ReplaySender } from "./replay-sender.js";
 import { type Failure, isSuperseded, judgeFailures, oldestJobFirst } from "./supersession.js";
@@ -285,12 +286,16 @@ export class Settlement {
         letters,
       );
     }
+    const due = letters.filter(
+      (it) => !this.#isHeld(it) && !this.#wasSent(it) && !this.#problemOf(target, it),
+    );
+    const lost = await admitRetries(topic.broker, target, due, this.#request);
     const own = new Set(chosen);
     return letters.flatMap((letter) => {
       const fate: Fate = this.#isHeld(letter)
         ? { fate: "open", hold: this.#holdOf(letter) }
         : { ...audience(letter), hold: this.#holdOf(letter) };
-      const problem = this.#problemOf(target, letter);
+      const problem = this.#problemOf(target, letter) ?? lost.get(letter);
       const refusal = problem && itemError(problem);
       if (fate.fate !== "open" && refusal === undefined) {
         // The readers of another topic are not the groups that have failed.

@@ -1,55 +1,40 @@
 // Reads the runs at the start of a log of steps, whose first records are older than their `keepMs`.
 
-import {
-  type DecodedRecord,
-  isStepVersion,
-  type Offset,
-  originOfRun,
-  STEP_HEADER,
-} from "@millrace/protocol";
+import type { DecodedRecord, Offset, OffsetRange } from "@millrace/protocol";
 import { type Clock, createTextDecoder, timeSlices } from "@millrace/runtime";
 import type { PeerLog } from "../letters/peer-log.js";
+import { factsOf, KEEP_MS_DEFAULT, type StepFacts } from "../letters/stored-run.js";
 
-const KEEP_MS_DEFAULT = 86_400_000;
 /** One pass decides on this many runs of a partition. */
 export const RUNS_MAX = 200_000;
 const SLICE_MS = 10;
 
 export interface Run {
+  readonly runId: string;
   readonly jobId: string;
   readonly firstOffset: Offset;
   /** The bytes of the old records before its first. */
   readonly bytesBefore: number;
+  lastOffset: Offset;
   newestMs: number;
   keepMs: number | undefined;
   /** A worker has written to it, so its job is not delayed. */
   hasStarted: boolean;
   /** Only notes of children are left, which do not name its `keepMs`. It has passed, because their parent's records are gone. */
   isRemainder: boolean;
+  /** Its last numbered record says that it has lost its steps. With "marked", that record lies behind the old ones. */
+  loss: "old" | "marked" | undefined;
 }
 
 export interface OldRuns {
-  /** By the generated id with which their name begins, the oldest first. */
-  readonly runs: ReadonlyMap<string, Run>;
+  /** The oldest first. */
+  readonly runs: readonly Run[];
   /** The offset behind the old records, and their bytes. */
   readonly end: Offset;
   readonly bytes: number;
 }
 
 const decoder = createTextDecoder();
-
-function factsOf({
-  headers,
-}: DecodedRecord): { jobId: string; keepMs?: number; number?: number; type?: string } | undefined {
-  try {
-    const facts = JSON.parse(
-      decoder.decode(headers.findLast(({ key }) => key === STEP_HEADER)?.value ?? undefined),
-    );
-    return isStepVersion(facts.version) && typeof facts.jobId === "string" ? facts : undefined;
-  } catch {
-    return undefined;
-  }
-}
 
 export const keepMsOf = ({ isRemainder, keepMs = KEEP_MS_DEFAULT }: Run): number =>
   isRemainder ? 0 : keepMs;
@@ -63,17 +48,30 @@ const sizeOf = ({ headers, key, value }: DecodedRecord): number =>
     (key?.length ?? 0) + (value?.length ?? 0),
   );
 
-/** Yields the committed records from an offset on, and lets other work run in between. */
-export async function* recordsFrom(
+/** Yields the committed records within the ranges, and lets other work run in between. */
+export async function* recordsIn(
   log: PeerLog,
-  offset: Offset,
+  ranges: readonly OffsetRange[],
   clock: Clock,
 ): AsyncGenerator<DecodedRecord> {
   const nextSlice = timeSlices(clock, SLICE_MS);
-  const span = { from: Math.max(offset, log.bounds.start), to: log.bounds.end };
-  for await (const { found } of log.read(span.from < span.to ? [span] : [])) {
+  const spans = ranges
+    .map(({ from, to }) => ({ from: Math.max(from, log.bounds.start), to }))
+    .filter(({ from, to }) => from < to);
+  for await (const { found } of log.read(spans)) {
     yield* found.map(({ record }) => record);
     await nextSlice();
+  }
+}
+
+/** @param formerMs the run's time before this record, if that lies behind the old ones */
+function noteLoss(run: Run, facts: StepFacts | undefined, formerMs: number | undefined): void {
+  if (facts?.type === "lost") {
+    run.loss = formerMs === undefined ? "old" : "marked";
+    // The mark of an interrupted pass must not keep the steps that it stands for.
+    run.newestMs = formerMs ?? run.newestMs;
+  } else if (facts?.number !== undefined) {
+    run.loss = undefined;
   }
 }
 
@@ -86,33 +84,39 @@ export async function oldRunsIn(
   let [end, bytes] = [0, 0];
   let isOld = true;
   for await (const record of records) {
-    const id = originOfRun(decoder.decode(record.key ?? undefined));
-    const known = runs.get(id);
+    const runId = decoder.decode(record.key ?? undefined);
+    const known = runs.get(runId);
     if (!isOld && known === undefined) {
       continue;
     }
     const facts = factsOf(record);
     const run = known ?? {
+      runId,
       jobId: facts?.jobId ?? "",
       firstOffset: record.offset,
       bytesBefore: bytes,
+      lastOffset: record.offset,
       newestMs: 0,
       keepMs: undefined,
       hasStarted: false,
       isRemainder: true,
+      loss: undefined,
     };
-    run.newestMs = Math.max(run.newestMs, record.timestamp);
+    const formerMs = run.newestMs;
+    run.lastOffset = record.offset;
+    run.newestMs = Math.max(formerMs, record.timestamp);
     run.keepMs = facts?.keepMs ?? run.keepMs;
     run.hasStarted ||= facts?.number !== undefined;
     run.isRemainder &&= facts?.type === "child";
     isOld &&=
       facts !== undefined && !isYoung(run, nowMs) && (known !== undefined || runs.size < RUNS_MAX);
+    noteLoss(run, facts, isOld ? undefined : formerMs);
     if (isOld) {
-      runs.set(id, run);
+      runs.set(runId, run);
       [end, bytes] = [record.offset + 1, bytes + sizeOf(record)];
     } else if (runs.size === 0) {
       break;
     }
   }
-  return { runs, end, bytes };
+  return { runs: [...runs.values()], end, bytes };
 }

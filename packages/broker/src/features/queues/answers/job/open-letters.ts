@@ -5,7 +5,9 @@ import type { TopicImage } from "@millrace/controller";
 import {
   hasOperatorsRetention,
   letterStanding,
+  roleOf,
   topicConfig,
+  topicOfQueue,
   visibleTopic,
 } from "@millrace/controller";
 import {
@@ -153,7 +155,10 @@ export const countLetters: NativeOperation<"countLetters", QueueBroker> = {
       countOpen(broker, "", topic),
       lossesOf(broker, topic),
     ]);
-    return { body: { open: count, unread, ...losses, standing } };
+    const { image } = broker.controller;
+    const { owner = "" } = roleOf(image, topic.topicId) ?? {};
+    const hasSteps = topicOfQueue(image, owner, "steps") && true;
+    return { body: { open: count, unread, ...losses, standing, hasSteps } };
   },
 };
 

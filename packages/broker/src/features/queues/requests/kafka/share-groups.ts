@@ -56,13 +56,13 @@ export const shareGroupHeartbeat: KafkaOperation<"shareGroupHeartbeat", QueueBro
     const settings = topics && { topics: legalNames(topics), ...unusedSettings };
     const request = { groupId, memberId, memberEpoch, maxWaitMs: 0, settings };
     validate("queueHeartbeat", { ...request, ...kafkaDefaults });
-    const response = await shareHeartbeat(broker, { ...request, share: kafkaDefaults }, call).catch(
-      (error: unknown) => {
-        throw isMillraceError(error) && error.code === "INCONSISTENT_GROUP_PROTOCOL"
-          ? new MillraceError("GROUP_ID_NOT_FOUND", error.reason)
-          : error;
-      },
-    );
+    // Kafka's clients know no expiry.
+    const heartbeat = { ...request, share: kafkaDefaults, keepsExpired: true };
+    const response = await shareHeartbeat(broker, heartbeat, call).catch((error: unknown) => {
+      throw isMillraceError(error) && error.code === "INCONSISTENT_GROUP_PROTOCOL"
+        ? new MillraceError("GROUP_ID_NOT_FOUND", error.reason)
+        : error;
+    });
     const intervalMs = new QueueSettings(groupId, broker).heartbeatIntervalMs;
     const { partitions: topicPartitions } = response;
     return {

@@ -1,10 +1,8 @@
 // Finds the jobs in a led partition that have the ids of new unique jobs.
 
-import type { DecodedRecord } from "@millrace/protocol";
-import { delayedJobId, EXPIRY_HEADER, jobStates } from "@millrace/protocol";
+import { delayedJobId, jobStates } from "@millrace/protocol";
 import { inParallel } from "../../../../partitions/in-parallel.js";
 import type { Partition } from "../../../../partitions/partition.js";
-import { headerText } from "../../../../util/header-text.js";
 import type { SentJob } from "../../../scheduling/shared.js";
 import { adoptResult } from "../../answers/job/job-answer.js";
 import {
@@ -16,6 +14,7 @@ import {
 import type { QueueReader } from "../../answers/job/queue-reader.js";
 import { jobName, mayHaveName } from "../../answers/leader/named-records.js";
 import { type LeaderJob, type Reading, readOwnJobs } from "../../answers/leader/read-jobs.js";
+import { hasExpired } from "../../jobs/job-expiry.js";
 import type { Holder } from "./holder.js";
 
 const RUNNING = jobStates.indexOf("running");
@@ -89,6 +88,7 @@ async function findUnfinished(
   const nowMs = reader.broker.runtime.clock.nowMs();
   const unexpired: FoundJob[] = [];
   await reading.visitUnfinished(ids, (found, record) => {
+    // An expired job will never run, so it holds no id.
     if (found.job.state === RUNNING || !hasExpired(record, nowMs)) {
       unexpired.push(asFound(found));
     }
@@ -110,10 +110,6 @@ async function findUnfinished(
   await inParallel(candidates, choose, PARALLEL_LOOKUPS);
   return holders;
 }
-
-/** A job whose `ttlMs` is over waits until a worker skips it. It will never run, so it holds no id. */
-const hasExpired = ({ headers }: DecodedRecord, nowMs: number): boolean =>
-  Number(headerText(headers, EXPIRY_HEADER)) <= nowMs;
 
 /** A record with a copied id counts only if it is the replay of one of the id's jobs. */
 async function rightfulAmong(
