@@ -51,7 +51,7 @@ export {
   type QueueChange,
   queueObjects,
 } from "./commands/features/queue-objects.js";
-export { rolesOfQueue, topicOfQueue } from "./commands/features/queue-roles.js";
+export { otherTopicsOf, rolesOfQueue, topicOfQueue } from "./commands/features/queue-roles.js";
 export {
   type CommandName,
   type CommandRequest,

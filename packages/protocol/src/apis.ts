@@ -278,6 +278,7 @@ const adminApis = () =>
       transactions.abortTransactionRequest,
       transactions.abortTransactionResponse,
     ),
+    checkPromotion: forClients(1272, mirrors.checkPromotionRequest, mirrors.checkPromotionResponse),
     describeMirrors: forClients(
       1040,
       mirrors.describeMirrorsRequest,

@@ -319,6 +319,7 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
   raiseRetention: () => ({ topic: TOPIC, retentionMs: -1, validateOnly: true }),
   declareTopicRole: () => ({ topic: TOPIC, role: "letters", owner: GROUP, isCreated: false }),
   alterTopicRole: () => ({ topic: TOPIC, role: "none", owner: "" }),
+  checkPromotion: () => ({ name: "none" }),
   claimQueueTopic: ({ topicId }) => ({ queue: TOPIC, topicId }),
   listEndedJobs: () => ({
     groupId: GROUP,

@@ -9,6 +9,7 @@ import {
   hasDefinedRetention,
   type Mirror,
   mirrorsOf,
+  otherTopicsOf,
   queueObjects,
   SCHEMAS_TOPIC,
   topicConfig,
@@ -37,10 +38,10 @@ type Description = ResponseOf<"describeMirrorSource">;
 
 export async function describeSource(
   broker: MirrorBroker,
-  { pattern, withGroups }: RequestOf<"describeMirrorSource">,
+  { pattern, withGroups, withQueueTopics }: RequestOf<"describeMirrorSource">,
   access: Access,
 ): Promise<Description> {
-  const standingOf = await checkLeaders(broker, pattern);
+  const standingOf = await checkLeaders(broker, pattern, withQueueTopics);
   const { image } = broker.controller;
   const schemas = image.topicsByName.get(SCHEMAS_TOPIC);
   const [schemasLog] = schemas === undefined ? [] : broker.partitions.ledOf(schemas);
@@ -52,10 +53,11 @@ export async function describeSource(
   for (const { topicId, waitingCount } of sections) {
     delayed.set(topicId, (delayed.get(topicId) ?? 0) + waitingCount);
   }
-  const topics = matchingTopics(image, pattern)
+  const topics = matchingTopics(image, pattern, withQueueTopics)
     .filter(({ name }) => access.may("read", "topic", name))
     .map((topic) => ({
       ...describeTopic(broker, topic, standingOf),
+      queueTopics: queueTopicsOf(image, topic.name),
       role: shownRoleOf(image, topic.topicId, access),
       delayedRecords: delayed.get(topic.topicId) ?? 0,
     }));
@@ -81,10 +83,22 @@ export async function describeSource(
   };
 }
 
-function checkLeaders(broker: MirrorBroker, pattern: string): Promise<LeaderStandings> {
+function checkLeaders(
+  broker: MirrorBroker,
+  pattern: string,
+  withQueueTopics: boolean | undefined,
+): Promise<LeaderStandings> {
   const { image } = broker.controller;
-  const topics = [...matchingTopics(image, pattern), image.topicsByName.get(SCHEMAS_TOPIC)];
+  const topics = [
+    ...matchingTopics(image, pattern, withQueueTopics),
+    image.topicsByName.get(SCHEMAS_TOPIC),
+  ];
   return broker.leaderCheck.confirm(topics.flatMap((topic) => topic?.partitions ?? []));
+}
+
+function queueTopicsOf(image: MetadataImage, queue: string): string[] | undefined {
+  const others = otherTopicsOf(image, queue);
+  return others.length > 0 ? others.map(({ name }) => name) : undefined;
 }
 
 const groupConfigs = (image: MetadataImage, access: Access): Description["groupConfigs"] =>
@@ -117,7 +131,7 @@ function describeTopic(
   broker: MirrorBroker,
   topic: TopicImage,
   standingOf: LeaderStandings,
-): Omit<Description["topics"][number], "delayedRecords" | "role"> {
+): Omit<Description["topics"][number], "delayedRecords" | "queueTopics" | "role"> {
   const { image } = broker.controller;
   const { name, topicId } = topic;
   const entry = entryOf(image, topicId);

@@ -13,6 +13,7 @@ import { OwnCluster } from "./own-cluster.js";
 import { entryOf, isInactive } from "./phases.js";
 import { alterMirror } from "./requests/alter-mirror.js";
 import { addMirrorMetrics, describeMirror } from "./requests/describe-mirrors.js";
+import { missingTopics } from "./requests/missing-topics.js";
 import { Resealer } from "./resealer.js";
 import { MirrorSecrets } from "./secrets.js";
 import type { MirrorBroker } from "./services.js";
@@ -57,6 +58,10 @@ export class MirrorService {
 
   alter(request: RequestOf<"alterMirror">): Promise<ResponseOf<"alterMirror">> {
     return alterMirror(this.#services, request);
+  }
+
+  missingTopics(name: string, access: Access): Promise<string[]> {
+    return missingTopics(this.#services, name, access);
   }
 
   describeSource(

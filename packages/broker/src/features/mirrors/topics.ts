@@ -7,12 +7,15 @@ import {
   type Mirror,
   type MirroredTopic,
   mirroredTopics,
+  mirrorsOf,
+  otherTopicsOf,
   type TopicImage,
   topicConfig,
 } from "@millrace/controller";
 import { matchesTopicPattern } from "@millrace/groups";
 import { topicConfigValues } from "../../partitions/topic-config-values.js";
 import type { SwitchedTopic } from "../feature-state.js";
+import { isInactive } from "./phases.js";
 import { fault } from "./problems.js";
 import type { MirrorBroker } from "./services.js";
 
@@ -66,11 +69,29 @@ export const isPattern = (pattern: string): boolean => /[*?]/.test(pattern);
 export const covers = (pattern: string, topic: string): boolean =>
   matchesTopicPattern(pattern, topic) && (!topic.startsWith("__") || pattern.startsWith("__"));
 
-export const matchingTopics = (image: MetadataImage, pattern: string): TopicImage[] =>
-  [...image.topicsById.values()].filter(
-    ({ isInternal, name, topicId }) =>
-      !isInternal && covers(pattern, name) && !isHidden(image, topicId),
+/** @param withQueueTopics whether the other topics of a matching queue count too */
+export function matchingTopics(
+  image: MetadataImage,
+  pattern: string,
+  withQueueTopics = false,
+): TopicImage[] {
+  const own = [...image.topicsById.values()].filter(
+    ({ isInternal, name }) => !isInternal && covers(pattern, name),
   );
+  const others = withQueueTopics ? own.flatMap(({ name }) => otherTopicsOf(image, name)) : [];
+  return [...new Set([...own, ...others])].filter(({ topicId }) => !isHidden(image, topicId));
+}
+
+/** Whether a mirror takes a queue's other topic along. One that exists here, or has a mirror of its own, stays as it is. */
+export function takesAlong(image: MetadataImage, mirror: string, topic: string): boolean {
+  const existing = image.topicsByName.get(topic);
+  return existing === undefined
+    ? ![...mirrorsOf(image).values()].some(
+        (it) =>
+          it.name !== mirror && !it.isOutbound && !isInactive(it) && covers(it.pattern, topic),
+      )
+    : mirroredTopics(image).get(existing.topicId)?.mirror === mirror;
+}
 
 export type OwnTopic = SwitchedTopic;
 

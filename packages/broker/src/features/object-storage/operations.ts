@@ -69,13 +69,13 @@ export const restoreTopic: NativeOperation<"restoreTopic", Services> = {
   },
   audit: ({ name, topic }) => [`${topicText(name)} from a backup of ${topicText(topic)}`],
   quota: "time",
-  async handle(broker, request, { access, caller }) {
+  async handle(broker, request, call) {
     const { restores } = await demandBackups(broker);
-    const forbidden = access.problemOf("read", "topic", request.topic);
+    const forbidden = call.access.problemOf("read", "topic", request.topic);
     if (forbidden !== undefined) {
       throw forbidden;
     }
-    return { body: await restores.begin(request, caller) };
+    return { body: await restores.begin(request, call) };
   },
 };
 

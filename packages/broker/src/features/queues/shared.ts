@@ -2,6 +2,7 @@
 
 export type { HeldJobs, QueueShares } from "./answers/leader/held-jobs.js";
 export { hasExpired } from "./jobs/job-expiry.js";
+export { factsOf } from "./letters/stored-run.js";
 export { createdTopicsOf, recordQueue } from "./settings/queue-object.js";
 export { type QueueDefaults, QueueSettings } from "./settings/queue-settings.js";
 export { keepingQueues, type QueuesOfTopic } from "./settings/queues-of-topic.js";

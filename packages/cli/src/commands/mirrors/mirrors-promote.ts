@@ -1,15 +1,20 @@
 // `millrace mirrors promote NAME`: this cluster takes the topics over.
 
 import type { MirrorPromotion } from "@millrace/client-admin";
+import type { ClusterClient } from "@millrace/client-core";
+import { isMillraceError } from "@millrace/protocol";
 import { counted } from "@millrace/runtime";
 import { usageError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
+import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
 import { isRemovalAccepted } from "../../terminal/removal.js";
+import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";
 import { waiting } from "./with-mirrors.js";
 
+const CHECK_MS = 45_000;
 const BLOCK_CONDITION =
   'A promotion can block only a Millrace cluster on which the mirror has the right "alter cluster".';
 
@@ -48,6 +53,29 @@ const rewindLines = ({ mirror: { cutTimeMs = 0, topics } }: MirrorPromotion): st
   ),
 ];
 
+/** Names the topics that the mirror's queues lack, and asks if there are some. */
+async function isCompleteEnough(
+  context: CommandContext,
+  client: ClusterClient,
+  name: string,
+  options: { readonly yes?: boolean },
+): Promise<boolean> {
+  const { signal, terminal } = context;
+  const ask = () =>
+    client.request("any", "checkPromotion", { name }, { signal, timeoutMs: CHECK_MS });
+  const missing = await client.retry(ask, { signal, timeoutMs: CHECK_MS }).then(
+    ({ body }) => body.missing,
+    // A broker of the previous release cannot tell.
+    (error: unknown) =>
+      isMillraceError(error) && error.code === "UNSUPPORTED_VERSION" ? [] : Promise.reject(error),
+  );
+  for (const line of missing) {
+    terminal.note(escapeControls(line));
+  }
+  const question = "Jobs may fail, or repeat their steps. Promote all the same?";
+  return missing.length === 0 || (await isConfirmed(context, options, question, "changed"));
+}
+
 async function promote(
   context: CommandContext,
   name: string,
@@ -67,7 +95,9 @@ async function promote(
   const wait = waiting(context);
   const result = await withAdmin(context, options, async ({ mirrors }, client) => {
     const removal = { kind: "promoteNow", mirror: name, isConsistent: consistent } as const;
-    const isAccepted = !now || (await isRemovalAccepted(context, client, removal, options));
+    const isAccepted = await (now
+      ? isRemovalAccepted(context, client, removal, options)
+      : isCompleteEnough(context, client, name, options));
     return isAccepted ? await mirrors.promote(name, { now, consistent, ...wait }) : undefined;
   });
   if (result === undefined) {

@@ -18,11 +18,12 @@ interface Options extends ClientOptions {
 }
 
 function describe({ terminal }: CommandContext, topic: string, restored: RestoredTopic): void {
-  const { name, sizeBytes, timeMs, warnings } = restored;
+  const { name, otherTopics, sizeBytes, timeMs, warnings } = restored;
   const subject = name === topic ? name : `${topic} as ${name}`;
   const done = `Restored topic ${subject} (${formatBytes(sizeBytes)}), with its settings and its groups' positions.`;
   terminal.out(`${terminal.colors.green("✓")} ${done}`);
   for (const line of [
+    ...(otherTopics ? [`The queue's other topics are back too: ${otherTopics.join(", ")}.`] : []),
     `Records acknowledged after ${timeText(timeMs)} may be missing.`,
     ...warnings,
   ]) {

@@ -85,3 +85,16 @@ export function roleMigrations(image: MetadataImage, nowMs: number): MetadataRec
     ...stale.map((topicId) => roleRecord(topicId, null)),
   ];
 }
+
+/** Returns the topics beside a queue's own. Workers write to a topic of letters whether or not it is declared. */
+export function otherTopicsOf(image: MetadataImage, queue: string): TopicImage[] {
+  const implied = rolesOfQueue(image, queue);
+  const isQueue = implied.length > 0 || topicOfQueue(image, queue, "jobs") !== undefined;
+  return (isQueue ? topicRoleNames.filter((role) => role !== "jobs") : []).flatMap((role) => {
+    const topic = image.topicsByName.get(queueTopicNames(queue)[role]);
+    if (topic === undefined || roleOf(image, topic.topicId) !== undefined) {
+      return topicOfQueue(image, queue, role) ?? [];
+    }
+    return role === "letters" || implied.some((it) => it.topicId === topic.topicId) ? topic : [];
+  });
+}

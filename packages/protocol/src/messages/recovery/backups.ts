@@ -4,6 +4,7 @@ import {
   array,
   boolean,
   bytes,
+  type Infer,
   integer,
   map,
   nullable,
@@ -12,6 +13,7 @@ import {
   sparse,
   text,
   tuple,
+  withOptional,
 } from "../../schema.js";
 import { count, int32, safeInteger, topicId, topicName } from "../fields.js";
 
@@ -73,14 +75,23 @@ export const restoreTopicRequest = map({
   atMs: nullable(safeInteger),
 });
 
-export const restoreTopicResponse = map({
-  /** The new topic's id. */
-  topicId,
-  /** The time of the backup. */
-  timeMs: safeInteger,
-  /** Warnings about data that the topic will lack, and about surprising results. */
-  warnings: array(text()),
-});
+const restoredTopic = map({ name: topicName, topicId });
+
+export const restoreTopicResponse = /* @__PURE__ */ withOptional<"others">()(
+  map({
+    /** The new topic's id. */
+    topicId,
+    /** The time of the backup. */
+    timeMs: safeInteger,
+    /** Warnings about data that the topic will lack, and about surprising results. */
+    warnings: array(text()),
+    /** The other topics of a queue, whose restores have begun too. */
+    others: sparse<readonly Infer<typeof restoredTopic>[] | undefined>(
+      array(restoredTopic),
+      undefined,
+    ),
+  }),
+);
 
 export const describeRestoreRequest = map({ topicId });
 

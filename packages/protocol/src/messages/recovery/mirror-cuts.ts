@@ -25,7 +25,13 @@ const tokens = array(token, ENTRIES_MAX);
 const topicIds = array(topicId, ENTRIES_MAX);
 const content = bytes(0x7fffffff);
 
-export const takeMirrorCutRequest = map({ pattern: text(249) });
+export const takeMirrorCutRequest = /* @__PURE__ */ withOptional<"withQueueTopics">()(
+  map({
+    pattern: text(249),
+    /** As in `describeMirrorSource`. */
+    withQueueTopics: sparse<boolean | undefined>(boolean, undefined),
+  }),
+);
 
 export const takeMirrorCutResponse = map({
   cutId,

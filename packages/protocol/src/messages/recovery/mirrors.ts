@@ -155,16 +155,25 @@ export const abortedAtPromotion = map({
   firstOffset: integer(0),
 });
 
+export const checkPromotionRequest = map({ name });
+
+export const checkPromotionResponse = map({
+  /** A sentence for each topic that the mirror's queues need, and that its promotion would not make writable here. */
+  missing: array(text()),
+});
+
 const sourceQuestion = map({
   pattern: name,
   /** The response has `groupConfigs`. */
   withGroups: sparse<boolean | undefined>(boolean, undefined),
+  /** The other topics of a matching queue count as matching too. */
+  withQueueTopics: sparse<boolean | undefined>(boolean, undefined),
   /** Only a broker of 0.11.0 reads it, and needs true to include the settings for keys. */
   withKeySettings: sparse<boolean | undefined>(boolean, undefined),
 });
 
 export const describeMirrorSourceRequest = /* @__PURE__ */ withOptional<
-  "withGroups" | "withKeySettings"
+  "withGroups" | "withKeySettings" | "withQueueTopics"
 >()(sourceQuestion);
 
 const groupConfig = map({ groupId, config: textMap });
@@ -222,6 +231,8 @@ export const describeMirrorSourceResponse = /* @__PURE__ */ withOptional<
         inheritsRetention: sparse<boolean | undefined>(boolean, undefined),
         /** A queue's definition has set the topic's `retention.ms`, which therefore ends no hold. */
         hasDefinedRetention: sparse<boolean | undefined>(boolean, undefined),
+        /** For a queue's topic: its other topics, also those that the caller may not read. */
+        queueTopics: sparse<readonly string[] | undefined>(array(topicName), undefined),
         role: sparse<TopicRole | undefined>(topicRole, undefined),
         /** The partitions in which retention has stopped waiting for groups. */
         endedHolds: sparse<readonly Infer<typeof endedHold>[] | undefined>(

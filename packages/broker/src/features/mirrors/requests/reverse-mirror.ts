@@ -17,7 +17,7 @@ import { allPartitions } from "../plan/follow-topics.js";
 import type { MirrorBroker } from "../services.js";
 import { invalid, isKafka } from "../sources/settings.js";
 import type { SourceTopic, SourceView } from "../sources/source.js";
-import { matchingTopics, withSchemaScope } from "../topics.js";
+import { covers, matchingTopics, withSchemaScope } from "../topics.js";
 import type { MirrorServices } from "../workers/worker.js";
 import { describeRemote, isRepeated, refusal, requested } from "./begin-mirror.js";
 
@@ -70,7 +70,10 @@ export async function reverseMirror(
   const { pattern, schemas } = promotion;
   const topics: AlterMirrorRequest["topics"][number][] = [];
   const warnings: string[] = [];
-  for (const topic of matchingTopics(image, pattern)) {
+  const promoted = matchingTopics(image, pattern, true).filter(
+    (topic) => covers(pattern, topic.name) || promotionOf(reversal, topic),
+  );
+  for (const topic of promoted) {
     const fate = fateOf(reversal, topic);
     if (fate.kind === "saving") {
       topics.push({ topicId: topic.topicId, entry: fate.entry });

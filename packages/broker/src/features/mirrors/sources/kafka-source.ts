@@ -74,6 +74,7 @@ export class KafkaSource implements Source {
         hasDefinedRetention: false,
         endedHolds: undefined,
         role: undefined,
+        queueTopics: undefined,
         lineage: [],
         isMirror: false,
         generation: 0,

@@ -1,8 +1,8 @@
 // A cut of a mirror's source, as the mirror reads it from the source's brokers.
 
 import type { ClusterClient } from "@millrace/client-core";
-import type { NodeId, RequestOf, ResponseOf } from "@millrace/protocol";
-import { SCHEDULED_TOPIC } from "@millrace/protocol";
+import type { NodeId, ResponseOf } from "@millrace/protocol";
+import { type RequestOf, SCHEDULED_TOPIC } from "@millrace/protocol";
 import { partitionKey } from "../../../util/partition-map.js";
 import type { DelayChanges, DelayLogEnd } from "../../scheduling/shared.js";
 
@@ -37,8 +37,11 @@ export class RemoteCut {
   }
 
   /** @throws MillraceError `UNSUPPORTED_VERSION` if the source takes no cuts of these topics */
-  static async take(client: ClusterClient, pattern: string): Promise<RemoteCut> {
-    const { body } = await client.request("any", "takeMirrorCut", { pattern }, longTimeout);
+  static async take(
+    client: ClusterClient,
+    request: RequestOf<"takeMirrorCut">,
+  ): Promise<RemoteCut> {
+    const { body } = await client.request("any", "takeMirrorCut", request, longTimeout);
     return new RemoteCut(client, body);
   }
 

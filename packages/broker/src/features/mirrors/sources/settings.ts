@@ -9,7 +9,7 @@ import { fault } from "../problems.js";
 
 export type RemoteSettings = Pick<
   Mirror,
-  "address" | "credentials" | "name" | "pattern" | "remoteClusterId" | "sealedSecrets"
+  "address" | "credentials" | "last" | "name" | "pattern" | "remoteClusterId" | "sealedSecrets"
 >;
 
 export const kafkaMechanisms: readonly string[] = ["SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN"];

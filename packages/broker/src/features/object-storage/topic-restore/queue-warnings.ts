@@ -1,32 +1,15 @@
-// A deleted queue is more than its topic. These warnings name the parts that a restore leaves out.
+// A restore leaves the settings of a queue as they are, so a warning names those that have changed.
 
 import type { MetadataImage } from "@millrace/controller";
-import { groupConfig, queueObjects, queueSettings } from "@millrace/controller";
-import { pasteable, queueTopicNames } from "@millrace/protocol";
+import { groupConfig, queueSettings } from "@millrace/controller";
 import type { Found } from "./backup-choice.js";
 
-export function queueWarnings(
-  { backup, source: { name } }: Found,
-  image: MetadataImage,
-  atMs: number | null,
-): string[] {
+export function queueWarnings({ backup, source: { name } }: Found, image: MetadataImage): string[] {
   const present = groupConfig(image, name);
   const changed = [...(groupConfig(backup.image, name) ?? [])].filter(
     ([key, value]) => present?.get(key) !== value,
   );
-  const restoreCommand = (topic: string): string =>
-    atMs === null
-      ? pasteable`millrace topics restore ${topic}`
-      : pasteable`millrace topics restore ${topic} --at ${new Date(atMs).toISOString()}`;
-  const sideTopics = queueObjects.has(backup.image, name)
-    ? Object.values(queueTopicNames(name)).filter((topic) => topic !== name)
-    : [];
-  const warnings = sideTopics
-    .filter((topic) => backup.image.topicsByName.has(topic) && !image.topicsByName.has(topic))
-    .map(
-      (topic) =>
-        `The queue ${name} also had the topic ${topic}. Restore it before you start senders or workers: ${restoreCommand(topic)}`,
-    );
+  const warnings: string[] = [];
   if (changed.length > 0) {
     const commands = changed.flatMap(
       ([key, value]) =>

@@ -18,7 +18,7 @@ import {
   type TopicId,
 } from "@millrace/protocol";
 import type { Partition } from "../../../partitions/partition.js";
-import type { Caller } from "../../../requests/caller.js";
+import type { Call } from "../../../requests/operation.js";
 import { hasSlept } from "../../../util/has-slept.js";
 import type { TopicPart } from "../../feature-state.js";
 import { stepsOf } from "../../states.js";
@@ -64,8 +64,8 @@ export class TopicRestores {
   }
 
   /** Serves `restoreTopic`. The caller's permissions apply to the import of schemas. */
-  begin(request: RequestOf<"restoreTopic">, caller: Caller): Promise<ResponseOf<"restoreTopic">> {
-    return beginRestore(this.#context, request, caller);
+  begin(request: RequestOf<"restoreTopic">, call: Call): Promise<ResponseOf<"restoreTopic">> {
+    return beginRestore(this.#context, request, call);
   }
 
   hasBackupOf(topic: string): Promise<boolean> {

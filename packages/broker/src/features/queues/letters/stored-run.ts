@@ -36,6 +36,8 @@ export interface StepFacts {
   /** Notes have none. */
   readonly number?: number;
   readonly type?: string;
+  /** With the type `children`: their queue. */
+  readonly queue?: unknown;
 }
 
 /** Returns undefined for a record that is no step of a known version. */

@@ -1,0 +1,140 @@
+// Names the topics that a mirror's queues need, and that its promotion would leave behind. Without its
+// steps a job would repeat them, and without its children a parent would fail.
+
+import { type Mirror, mirroredTopics, mirrorsOf, type TopicImage } from "@millrace/controller";
+import {
+  batchHeaders,
+  LATEST_TIMESTAMP,
+  pasteable,
+  queueTopicNames,
+  readBatch,
+  reasonOf,
+} from "@millrace/protocol";
+import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
+import { STORED } from "../../../partitions/partition.js";
+import type { Access } from "../../../security/access.js";
+import { factsOf } from "../../queues/shared.js";
+import { openSource } from "../sources/open-source.js";
+import { topicsOf } from "../topics.js";
+import type { MirrorServices } from "../workers/worker.js";
+
+/** The search for the queues of children ends after this time. */
+const SEARCH_MS = 15_000;
+
+/** Resolves to the other topics of the source's queues. A source that is away has none, and fails the promotion itself. */
+async function queuesAtSource(
+  { broker, secrets }: MirrorServices,
+  mirror: Mirror,
+): Promise<Map<string, readonly string[]>> {
+  const source = openSource(broker, secrets.opened(mirror));
+  try {
+    const { topics } = await source.describe();
+    // A source of the previous release names only the topics that a queue has created.
+    const { queues = [] } = (await source.groupMetadata?.()) ?? {};
+    const created = new Map(queues.map((it) => [it.groupId, it.createdTopics]));
+    return new Map(
+      Array.from(topics.values(), ({ name, queueTopics }) => {
+        const { steps, wakes } = queueTopicNames(name);
+        const own = created.get(name) ?? [];
+        return [name, queueTopics ?? (own.includes(steps) ? [...own, wakes] : own)];
+      }),
+    );
+  } catch {
+    return new Map();
+  } finally {
+    await source.close();
+  }
+}
+
+/** Adds the queues in which the runs of this copy have started children. */
+async function findChildren(
+  { broker, own }: MirrorServices,
+  steps: TopicImage,
+  found: Set<string>,
+  endMs: number,
+): Promise<void> {
+  const { clock, compute } = broker.runtime;
+  const options = { compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX };
+  const addChildren = async (records: Uint8Array): Promise<void> => {
+    for (const { header, position } of batchHeaders(records)) {
+      for (const record of header.isControl ? [] : await readBatch(records, position, options)) {
+        const queue = factsOf(record)?.queue;
+        if (typeof queue === "string") {
+          found.add(queue);
+        }
+      }
+    }
+  };
+  for (const { partition } of steps.partitions) {
+    const end = await own.offsetAt(steps, partition, LATEST_TIMESTAMP);
+    for (let offset = await own.startOffset(steps, partition); offset < end;) {
+      if (clock.monotonicMs() > endMs) {
+        throw new Error("it takes too long");
+      }
+      const { nextOffset, records } = await own.read(steps, partition, offset, STORED);
+      await addChildren(records);
+      offset = nextOffset;
+    }
+  }
+}
+
+export async function missingTopics(
+  services: MirrorServices,
+  name: string,
+  access: Access,
+): Promise<string[]> {
+  const { controller, runtime } = services.broker;
+  const mirror = mirrorsOf(controller.image).get(name);
+  const copies = mirror && !mirror.isOutbound ? topicsOf(controller.image, mirror, "copying") : [];
+  if (mirror === undefined || copies.length === 0) {
+    return [];
+  }
+  const queues = await queuesAtSource(services, mirror);
+  const { image } = controller;
+  const faultOf = (topic: string): string[] => {
+    const here = image.topicsByName.get(topic);
+    const entry = here && mirroredTopics(image).get(here.topicId);
+    if (here === undefined) {
+      return [
+        `which is not copied. Let the mirror's login read it, or give it a mirror: ${pasteable`millrace mirrors create ${topic} --from ${mirror.address}`}`,
+      ];
+    }
+    if (entry?.phase === "copying") {
+      return entry.mirror === name
+        ? []
+        : [
+            `which has a mirror of its own. Promote that too: ${pasteable`millrace mirrors promote ${entry.mirror}`}`,
+          ];
+    }
+    return entry?.lineage.includes(mirror.remoteClusterId)
+      ? []
+      : ["and the topic of that name here is no copy of it."];
+  };
+  const missing: string[] = [];
+  const endMs = runtime.clock.monotonicMs() + SEARCH_MS;
+  for (const queue of copies
+    .map(({ topic }) => topic.name)
+    .filter((it) => access.shows("topic", it))) {
+    const others = queues.get(queue) ?? [];
+    const steps = copies.find(({ topic }) => topic.name === queueTopicNames(queue).steps)?.topic;
+    const children = new Set<string>();
+    if (steps !== undefined) {
+      await findChildren(services, steps, children, endMs).catch((error: unknown) =>
+        missing.push(
+          `The steps of ${queue} could not be searched for the queues of children: ${reasonOf(error)}.`,
+        ),
+      );
+    }
+    missing.push(
+      ...others.flatMap((topic) =>
+        faultOf(topic).map((fault) => `The queue ${queue} also has the topic ${topic}, ${fault}`),
+      ),
+      ...[...children].flatMap((topic) =>
+        faultOf(topic).map(
+          (fault) => `The queue ${queue} has children in the queue ${topic}, ${fault}`,
+        ),
+      ),
+    );
+  }
+  return missing;
+}
