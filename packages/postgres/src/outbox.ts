@@ -178,6 +178,7 @@ export class Outbox {
   ): Promise<ResultOut> {
     const { signal: given, timeoutMs } = readOptions(options, resultOptions, {}, refuseUnknown);
     const queue = this.#client.queue(definition);
+    // This checks the id.
     Queue.jobsOfId(queue as Queue<unknown>, jobId);
     const timeout = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs);
     const { signal, unlink } = linkSignals([given, timeout]);

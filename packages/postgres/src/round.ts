@@ -50,19 +50,20 @@ export class Round {
       return rows;
     }
     const jobs = new RowJobs(this.#parts.client);
-    const look = async (row: OutgoingRow): Promise<void> => {
-      const { position, record } = row;
+    const look = async (ofId: readonly OutgoingRow[]): Promise<void> => {
       try {
-        if (await jobs.has(row)) {
+        for await (const { position } of jobs.present(ofId)) {
           this.sent.add(position);
         }
       } catch (error) {
-        if (!isMissingQueue(error)) {
+        const open = isMissingQueue(error) ? [] : ofId.filter((it) => !this.sent.has(it.position));
+        for (const { position, record } of open) {
           this.#fail(position, error, `cannot tell whether ${record.topic} still has a resent job`);
         }
       }
     };
-    await Promise.all(resent.map(look));
+    const byId = Map.groupBy(resent, ({ record }) => `${record.topic} ${record.recordId}`);
+    await Promise.all(byId.values().map(look));
     return rows.filter(({ position }) => !this.sent.has(position) && !this.failed.has(position));
   }
 

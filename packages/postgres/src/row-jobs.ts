@@ -58,19 +58,27 @@ export class RowJobs {
     this.#cluster = Client.clusterOf(client);
   }
 
-  /** Resolves to whether the queue still has the job that an earlier send of this row has added. */
-  async has({ id, queue, record }: OutgoingRow): Promise<boolean> {
+  /** Yields those of one job id's rows whose job the queue still has from an earlier send. */
+  async *present(rows: readonly OutgoingRow[]): AsyncGenerator<OutgoingRow> {
+    const { id, queue = {}, record } = rows[0] as OutgoingRow;
     const { recordId = id, topic } = record;
-    const jobs = await this.#jobsOf({ topic, jobId: recordId, queue: queue ?? {} });
+    const jobs = await this.#jobsOf({ topic, jobId: recordId, queue });
+    const left = new Map(rows.map((row) => [sendIdText(topic, row.id), row]));
     for await (const job of jobs.all(this.#options)) {
-      if (
-        recordId === id ||
-        sendIdIn(await jobs.headersOf(job, this.#options), topic) === sendIdText(topic, id)
-      ) {
-        return true;
+      // A row's own id names no other job.
+      const sendId =
+        recordId === id
+          ? sendIdText(topic, id)
+          : sendIdIn(await jobs.headersOf(job, this.#options), topic);
+      const row = left.get(sendId ?? "");
+      if (row !== undefined) {
+        left.delete(sendId as string);
+        yield row;
+      }
+      if (left.size === 0) {
+        return;
       }
     }
-    return false;
   }
 
   /** Makes the row's call. Resolves to why its job cannot get a notification, or to undefined. */

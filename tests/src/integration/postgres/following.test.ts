@@ -194,6 +194,59 @@ describe.skipIf(lacksPostgres())("the jobs of an outbox", () => {
     expect(warnings.join()).toContain("dropped a notification");
   });
 
+  it("need only the rights that the guide names for the relay, and wait for a missing one", async () => {
+    const pool = await connect();
+    const { box, call, client, jobs, queue } = await open(pool);
+    const { acls, users } = client.admin();
+    const allow = (resourceType, name, ...operations) =>
+      operations.map((operation) => ({
+        ...{ principal: "ANONYMOUS", patternType: "literal", effect: "allow" },
+        ...{ operation, resourceType, name },
+      }));
+    await queue.ready();
+    await users.create("root", "the superuser's password");
+    await acls.add([
+      { ...allow("everything", "", "all")[0], principal: "root" },
+      ...allow("cluster", "", "all"),
+    ]);
+    await acls.enforce();
+    startRelay(box);
+    /** The call's row must wait for the rules, which stay only until it is sent. */
+    const needs = async (rules, work) => {
+      await work();
+      await expect
+        .poll(() => box.backlog(), { timeout: 20_000 })
+        .toMatchObject({ error: expect.stringContaining("acls add") });
+      await acls.add(rules);
+      await expect.poll(() => box.backlog(), { timeout: 20_000 }).toMatchObject({ count: 0 });
+      await acls.remove(rules);
+    };
+    const toSee = [...allow("topic", "docs", "read"), ...allow("group", "docs", "describe")];
+    await acls.add(allow("topic", "docs", "write"));
+    await call("add", "once", { id: "a" });
+    await expect.poll(() => box.backlog()).toMatchObject({ count: 0 });
+    await needs(toSee, () => box.resend(everything));
+    await needs(
+      [
+        ...toSee,
+        ...allow("topic", "docs-steps", "read", "write"),
+        ...allow("topic", "docs-wakes", "write"),
+      ],
+      () => call("notify", "a", "approval"),
+    );
+    await needs([...allow("topic", "docs", "read"), ...allow("group", "docs", "read")], () =>
+      call("remove", "a"),
+    );
+    await acls.add([
+      ...toSee,
+      ...["docs-steps", "docs-results"].flatMap((it) => allow("topic", it, "read")),
+    ]);
+    expect([await jobs(), await queue.job("a", { steps: true })]).toMatchObject([
+      ["once"],
+      { state: "removed", steps: [{ name: "approval" }] },
+    ]);
+  });
+
   it("refuse a wrong call before it writes", async () => {
     const pool = await connect();
     const { box, call } = await open(pool);

@@ -45,6 +45,7 @@ export class QueueSettings {
   readonly #groupId: string;
   readonly #broker: Broker;
   #parsed: { readonly config: unknown; readonly values: QueueSettingValues } | undefined;
+  #role: { readonly image: unknown; readonly name: string | undefined } | undefined;
 
   constructor(groupId: string, broker: Broker) {
     this.#groupId = groupId;
@@ -67,8 +68,11 @@ export class QueueSettings {
   /** Whether the jobs wake the runs of another queue. Their keys take turns without a setting. */
   get isOfWakes(): boolean {
     const { image } = this.#broker.controller;
-    const topic = image.topicsByName.get(this.#groupId);
-    return topic !== undefined && roleOf(image, topic.topicId)?.role === "wakes";
+    if (this.#role?.image !== image) {
+      const topic = image.topicsByName.get(this.#groupId);
+      this.#role = { image, name: topic && roleOf(image, topic.topicId)?.role };
+    }
+    return this.#role.name === "wakes";
   }
 
   get lockMs(): number {
