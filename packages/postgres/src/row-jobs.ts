@@ -70,10 +70,9 @@ export class RowJobs {
         recordId === id
           ? sendIdText(topic, id)
           : sendIdIn(await jobs.headersOf(job, this.#options), topic);
-      const row = left.get(sendId ?? "");
-      if (row !== undefined) {
-        left.delete(sendId as string);
-        yield row;
+      if (sendId !== undefined && left.has(sendId)) {
+        yield left.get(sendId) as OutgoingRow;
+        left.delete(sendId);
       }
       if (left.size === 0) {
         return;

@@ -37,7 +37,7 @@ async function start(handler) {
 describe("a retry from a step", () => {
   it("passes a caught failure, which a plain retry names as stored", async () => {
     let isUp = false;
-    const { calls, end, ids, queue } = await start(async (job, step) => {
+    const { broker, calls, end, ids, queue } = await start(async (job, step) => {
       await step("plan");
       const answer = await step("ask", () => (isUp ? "summary" : fail("503"))).catch(
         async (error) => {
@@ -62,6 +62,19 @@ describe("a retry from a step", () => {
     const { steps } = await queue.job("run", { steps: true });
     expect(steps.map(({ name }) => name)).toEqual(["plan", "ask", "pause"]);
     expect(await queue.retry("run", { from: "ask" })).toBe(false);
+    const stored = (await broker.records("agents-steps")).map((it) =>
+      JSON.parse(it.header("__step")),
+    );
+    expect(stored.filter(({ version }) => version !== 1)).toEqual([
+      {
+        version: 2,
+        jobId: "run",
+        type: "forget",
+        name: "ask",
+        number: 4,
+        place: expect.any(String),
+      },
+    ]);
   });
 
   it("keeps the steps that began before it or with it, and counts for one retry", async () => {
