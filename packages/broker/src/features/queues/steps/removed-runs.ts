@@ -2,7 +2,7 @@
 // children, with its own rights (ADR 73).
 
 import { textBytes } from "@millrace/client-core";
-import { type TopicImage, visibleTopic } from "@millrace/controller";
+import { type TopicImage, topicOfQueue } from "@millrace/controller";
 import {
   type DecodedRecord,
   firstRecordIn,
@@ -11,8 +11,6 @@ import {
   partitionForKey,
   RecordBatchBuilder,
   runIdOf,
-  stepsTopicOf,
-  wakesQueueOf,
 } from "@millrace/protocol";
 import { Budget, retry } from "@millrace/runtime";
 import type { Partition } from "../../../partitions/partition.js";
@@ -78,8 +76,8 @@ export class RemovedRuns {
   }
 
   #topicsOf({ topic }: Partition): Topics | undefined {
-    const [jobs, steps, wakes] = [topic, stepsTopicOf(topic), wakesQueueOf(topic)].map((name) =>
-      visibleTopic(this.#broker.controller.image, name),
+    const [jobs, steps, wakes] = (["jobs", "steps", "wakes"] as const).map((role) =>
+      topicOfQueue(this.#broker.controller.image, topic, role),
     );
     return jobs && steps && wakes && { jobs, steps, wakes };
   }
