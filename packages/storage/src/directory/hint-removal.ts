@@ -9,6 +9,7 @@ import {
   OFFSET_INDEX_SUFFIX,
   parsePartitionDirectory,
   parseSegmentFileName,
+  RECORD_TIMES_SUFFIX,
   TIME_INDEX_SUFFIX,
 } from "../files/segment-name.js";
 import { INDEX_STATE_SUFFIX } from "../segment/index-state.js";
@@ -18,6 +19,7 @@ const HINT_SUFFIXES: readonly string[] = [
   TIME_INDEX_SUFFIX,
   OFFSET_INDEX_SUFFIX,
   INDEX_STATE_SUFFIX,
+  RECORD_TIMES_SUFFIX,
 ];
 
 /**

@@ -10,6 +10,8 @@ const DELETED_DIRECTORY = /^(.+)\.[0-9a-f]{32}-delete$/;
 export const LOG_SUFFIX = ".log";
 export const OFFSET_INDEX_SUFFIX = ".index";
 export const TIME_INDEX_SUFFIX = ".timeindex";
+/** Millrace's own: see record-times-file.ts. */
+export const RECORD_TIMES_SUFFIX = ".record-times";
 /** Millrace's own: see producer-snapshot.ts. */
 export const PRODUCER_SNAPSHOT_SUFFIX = ".producer-state";
 /** Kafka's: see kafka-producer-snapshot.ts. */

@@ -1,5 +1,11 @@
-import { batchHeaders, RecordBatchBuilder, readBatch } from "@millrace/protocol";
-import type { CompressionCodec, Compute, ServerRuntime } from "@millrace/runtime";
+import { randomBytes } from "node:crypto";
+import { batchHeaders, patchMaxTimestamp, RecordBatchBuilder, readBatch } from "@millrace/protocol";
+import {
+  type CompressionCodec,
+  type Compute,
+  type ServerRuntime,
+  withBudgets,
+} from "@millrace/runtime";
 import { createSimRuntime } from "@millrace/runtime/sim";
 import * as fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
@@ -13,9 +19,15 @@ import { altered } from "../testdata/keyed-log.js";
 
 const CONFIG = { "segment.bytes": "700", "index.interval.bytes": "150", "retention.bytes": "2500" };
 const TIMESTAMP_MAX = 60;
+const ARRIVAL_MS = 1_000_000;
 
 type Step =
-  | { readonly kind: "append"; readonly timestamps: readonly number[]; readonly codec: string }
+  | {
+      readonly kind: "append";
+      readonly timestamps: readonly number[];
+      readonly codec: string;
+      readonly isLate: boolean;
+    }
   | { readonly kind: "deleteRecords" | "truncate"; readonly share: number }
   | { readonly kind: "retention" | "restart" | "kill" | "loseIndexes" | "switchType" };
 
@@ -27,6 +39,7 @@ const steps = fc.array(
         kind: fc.constant("append" as const),
         timestamps: fc.array(fc.nat(TIMESTAMP_MAX), { minLength: 1, maxLength: 6 }),
         codec: fc.constantFrom("none", "none", "gzip", "snappy", "lz4", "zstd"),
+        isLate: fc.boolean(),
       }),
     },
     {
@@ -103,6 +116,7 @@ async function runSteps(plan: readonly Step[], search: Search): Promise<void> {
   const { simulation, node, runtime } = createSimRuntime();
   await simulation.run(async () => {
     let type = "CreateTime";
+    let leaderEpoch = 0;
     let alive: ServerRuntime = runtime;
     const open = async (): Promise<{ manager: LogManager; log: Log }> => {
       const manager = await openManager({ runtime: alive, config: { tailCacheBytes: 500 } });
@@ -114,7 +128,11 @@ async function runSteps(plan: readonly Step[], search: Search): Promise<void> {
     for (const step of plan) {
       switch (step.kind) {
         case "append": {
-          const outcome = log.append(await compressed(step, alive.compute), { leaderEpoch: 0 });
+          const batch = await compressed(step, alive.compute);
+          if (step.isLate) {
+            patchMaxTimestamp(batch, 0, { maxTimestamp: ARRIVAL_MS, compute: alive.compute });
+          }
+          const outcome = log.append(batch, { leaderEpoch });
           expect(outcome.ok).toBe(true);
           await log.whenFlushed(log.logEndOffset - 1);
           break;
@@ -127,6 +145,7 @@ async function runSteps(plan: readonly Step[], search: Search): Promise<void> {
         case "truncate": {
           const span = log.logEndOffset - log.logStartOffset;
           await log.truncateTo(log.logStartOffset + Math.floor(step.share * span));
+          leaderEpoch += 1;
           break;
         }
         case "retention":
@@ -168,6 +187,62 @@ describe("finding records by timestamp", () => {
       { numRuns: 60 },
     );
   });
+
+  it("does so too with a mark of the records' own times on every batch", () =>
+    withBudgets(
+      ({ defaultLimit, name }) => (name === "log.record.times.bytes" ? 30 : defaultLimit),
+      () =>
+        fc.assert(
+          fc.asyncProperty(steps, (plan) => runSteps(plan, engine)),
+          { numRuns: 150 },
+        ),
+    ));
+
+  it.each(["none", "zstd"])(
+    "reads little of an import, also after a restart (%s)",
+    async (codec) => {
+      const { simulation, node, runtime } = createSimRuntime();
+      await simulation.run(async () => {
+        const { compute, fileSystem } = runtime;
+        let manager = await openManager({ runtime });
+        let log = await createLog(manager, {});
+        for (let timestamp = 0; timestamp < 200; timestamp++) {
+          const builder = new RecordBatchBuilder();
+          builder.append({ key: null, value: randomBytes(60_000), timestamp });
+          const batch = await builder.buildCompressed({ compute, codec });
+          patchMaxTimestamp(batch, 0, { maxTimestamp: ARRIVAL_MS, compute });
+          log.append(batch, { leaderEpoch: 0 });
+          await log.whenFlushed(timestamp);
+        }
+        let readBytes = 0;
+        const open = fileSystem.open.bind(fileSystem);
+        using _ = vi.spyOn(fileSystem, "open").mockImplementation(async (...parameters) => {
+          const file = await open(...parameters);
+          const read = file.read.bind(file);
+          file.read = (target, position) => {
+            readBytes += target.length;
+            return read(target, position);
+          };
+          return file;
+        });
+        const megabytesOfSearch = async (change = () => {}) => {
+          await manager.close();
+          change();
+          manager = await openManager({ runtime });
+          log = await createLog(manager, {});
+          readBytes = 0;
+          expect(await log.offsetForTimestamp(150)).toEqual({ offset: 150, timestamp: 150 });
+          expect(await log.maxTimestampOffset()).toEqual({ offset: 199, timestamp: 199 });
+          return readBytes / 2 ** 20;
+        };
+        expect(await megabytesOfSearch()).toBeLessThan(4);
+        const hint = node.disk.paths().find((path) => path.endsWith(".record-times"));
+        expect(await megabytesOfSearch(() => node.disk.loseFile(hint))).toBeGreaterThan(11);
+        expect(await megabytesOfSearch()).toBeLessThan(4);
+        await manager.close();
+      });
+    },
+  );
 
   it("would be caught taking the batch's first record for the one that is wanted", async () => {
     const firstOfBatch: Search = async (log, timestamp) => {

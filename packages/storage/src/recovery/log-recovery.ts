@@ -32,6 +32,8 @@ import {
   parseSegmentFileName,
   partitionDirectoryName,
   QUARANTINE_FILE,
+  RECORD_TIMES_SUFFIX,
+  segmentFileName,
   TEMPORARY_SUFFIX,
 } from "../files/segment-name.js";
 import type { LogConfig } from "../log-config.js";
@@ -288,6 +290,12 @@ async function findSegments(
     const parsed = parseSegmentFileName(name);
     if (parsed?.suffix === LOG_SUFFIX) {
       bases.push(parsed.baseOffset);
+    } else if (
+      parsed?.suffix === RECORD_TIMES_SUFFIX &&
+      !names.includes(segmentFileName(parsed.baseOffset, LOG_SUFFIX))
+    ) {
+      // A release that does not know this hint has deleted its segment.
+      await removeIfPresent(fileSystem, `${options.directory}/${name}`);
     }
   }
   bases.sort((left, right) => left - right);

@@ -10,6 +10,7 @@ import {
   DELETED_SUFFIX,
   LOG_SUFFIX,
   OFFSET_INDEX_SUFFIX,
+  RECORD_TIMES_SUFFIX,
   segmentFileName,
   TIME_INDEX_SUFFIX,
 } from "../files/segment-name.js";
@@ -35,6 +36,7 @@ export const SEGMENT_SUFFIXES = [
   OFFSET_INDEX_SUFFIX,
   TIME_INDEX_SUFFIX,
   INDEX_STATE_SUFFIX,
+  RECORD_TIMES_SUFFIX,
 ] as const;
 
 export type SegmentSummary = Pick<
@@ -116,6 +118,14 @@ export class Segment {
   get path(): string {
     const { directory, baseOffset } = this.#location;
     return `${directory}/${segmentFileName(baseOffset, LOG_SUFFIX)}${this.#suffix}`;
+  }
+
+  /** Undefined once the names of its hints may be another segment's. */
+  get recordTimesPath(): string | undefined {
+    const { directory, baseOffset } = this.#location;
+    return this.#hasIndexFiles
+      ? `${directory}/${segmentFileName(baseOffset, RECORD_TIMES_SUFFIX)}`
+      : undefined;
   }
 
   get sizeBytes(): number {
