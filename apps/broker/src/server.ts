@@ -7,7 +7,7 @@ import { mismatch, plainConfig } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import type { Logger, ServerRuntime } from "@millrace/runtime";
 import { withStallMonitor } from "@millrace/runtime";
-import { createNodeRuntime } from "@millrace/runtime/node";
+import { asStartUp, createNodeRuntime } from "@millrace/runtime/node";
 import { storageConfigDefaults } from "@millrace/storage";
 import { loadDashboard } from "./dashboard-files.js";
 import { HeapWatch } from "./host/heap-watch.js";
@@ -146,16 +146,18 @@ export async function startServerNode(
     });
     const { signal } = options;
     const identityProvider = await openIdentityProvider(options, runtime);
-    const node = await startNode({
-      runtime,
-      config,
-      signal,
-      page,
-      readProcess,
-      processLimits: { openFilesMax: () => filesMax, heap: () => heap?.read() },
-      identityProvider,
-      siblings,
-    });
+    const node = await asStartUp(() =>
+      startNode({
+        runtime,
+        config,
+        signal,
+        page,
+        readProcess,
+        processLimits: { openFilesMax: () => filesMax, heap: () => heap?.read() },
+        identityProvider,
+        siblings,
+      }),
+    );
     const dashboardUrl = page && node.url.replace(/^ws/, "http");
     const trust = fingerprint === undefined ? {} : { fingerprint };
     logListening(node, logger, { ...(page && { dashboardUrl }), ...trust });

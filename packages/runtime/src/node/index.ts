@@ -5,6 +5,7 @@
 
 export { bootstrapFromEnvironment } from "./environment.js";
 export { nodeFileSystem } from "./files/node-file-system.js";
+export { asStartUp } from "./files/start-up-calls.js";
 export { nodeNetwork } from "./network/node-network.js";
 export { nodeClock } from "./node-clock.js";
 export { nodeCompute } from "./node-compute.js";

@@ -20,6 +20,9 @@ import type { LogEnvironment, RecoveredLog } from "../recovery/log-recovery.js";
 import { recoverAnyLog } from "../recovery/unreadable-log.js";
 import { START_EMPTY } from "./remedies.js";
 
+/** A log has it until its topic's settings are known. */
+const defaultConfig = parseLogConfig();
+
 export interface FoundLog {
   readonly environment: LogEnvironment;
   readonly path: string;
@@ -61,7 +64,7 @@ export async function recoverFoundLog(found: FoundLog): Promise<RecoveredLog | u
     environment,
     id: { topic, topicId, partition },
     directory,
-    config: parseLogConfig(),
+    config: defaultConfig,
   });
   const { parts, report } = recovered;
   tell(environment, report, parts.doubt);

@@ -33,13 +33,11 @@ import { removeJournal } from "../journal/remove-journal.js";
 import type { StorageRuntime } from "../storage-config.js";
 import { unreadableDamage } from "./unreadable-log.js";
 
-/** As many as a start recovers at once by default. */
-const EPOCHS_AT_ONCE_MAX = 4;
-
 interface ReplayOptions {
   readonly runtime: Pick<StorageRuntime, "fileSystem" | "compute" | "logger">;
   /** The data directory. */
   readonly path: string;
+  readonly logsAtOnceMax: number;
   /** Returns whether some records are on no other broker. */
   readonly hasOnlyCopies: () => Promise<boolean>;
 }
@@ -57,7 +55,7 @@ async function assertReplicated({ hasOnlyCopies }: ReplayOptions, path: string):
  * place without a gap is quarantined.
  */
 export async function replayJournal(options: ReplayOptions): Promise<void> {
-  const { path, runtime } = options;
+  const { logsAtOnceMax, path, runtime } = options;
   let isCollecting = true;
   // Afterwards only verified frames are read, and an error must not put other bytes into a log.
   const salvage = new Salvage(runtime.fileSystem, () => isCollecting);
@@ -78,13 +76,18 @@ export async function replayJournal(options: ReplayOptions): Promise<void> {
       damages.unshift(salvage.found);
     }
     await noteDamage(options, damages);
-    for (const [name, extents] of found) {
-      bytes += await replayLog(options, name, extents);
-    }
+    const existing: [directory: string, extents: readonly ExtentPlace[]][] = [];
+    await forEachBounded([...found], logsAtOnceMax, async ([name, extents]) => {
+      const directory = `${path}/${name}`;
+      const last = await lastSegment(runtime.fileSystem, directory);
+      if (last !== undefined) {
+        existing.push([directory, extents]);
+        const replayed = await replayLog(options, { directory, last }, extents);
+        bytes += replayed;
+      }
+    });
     // Last, because the batches must be in place, and these files must not take their space.
-    await forEachBounded([...found], EPOCHS_AT_ONCE_MAX, ([name, extents]) =>
-      replayEpochs(runtime, `${path}/${name}`, extents),
-    );
+    await forEachBounded(existing, logsAtOnceMax, (log) => replayEpochs(runtime, ...log));
   } finally {
     await Promise.all(journals.map(({ file }) => file.close()));
   }
@@ -154,15 +157,10 @@ async function findCurrent(
 
 async function replayLog(
   options: ReplayOptions,
-  name: string,
+  { directory, last }: { readonly directory: string; readonly last: number },
   extents: readonly ExtentPlace[],
 ): Promise<number> {
   const { runtime } = options;
-  const directory = `${options.path}/${name}`;
-  const last = await lastSegment(runtime.fileSystem, directory);
-  if (last === undefined) {
-    return 0;
-  }
   // A sealed segment was synced before its successor was made, and may have been compacted or
   // removed since.
   const due = extents.filter(({ baseOffset, kind }) => kind === "extent" && baseOffset === last);
@@ -222,7 +220,7 @@ async function replayEpochs(
 ): Promise<void> {
   const name = EPOCH_CHECKPOINT_FILE;
   const place = extents.findLast(({ kind }) => kind === "epochs");
-  if (place === undefined || (await lastSegment(fileSystem, directory)) === undefined) {
+  if (place === undefined) {
     return;
   }
   const text = await readTextIfPresent(fileSystem, `${directory}/${name}`);

@@ -38,6 +38,7 @@ import {
 } from "../files/segment-name.js";
 import type { LogConfig } from "../log-config.js";
 import type { LogId, RecoveryReport } from "../log-types.js";
+import { INDEX_STATE_SUFFIX } from "../segment/index-state.js";
 import { LeaderEpochs } from "../segment/leader-epochs.js";
 import { Segment } from "../segment/segment.js";
 import { EpochCheckpoint, loadEpochs } from "../state/epoch-checkpoint.js";
@@ -123,7 +124,7 @@ export async function recoverLog(options: RecoverLogOptions): Promise<RecoveredL
   const lost = storedEpochs === undefined ? await rebuildEpochs({ ...location, bases }) : undefined;
   const epochs = storedEpochs ?? lost?.epochs;
   const isAlone = names.every((name) => parseSegmentFileName(name) === undefined);
-  const known = { ...options, bases, doubt, epochs, isAlone, marked, storedFlush };
+  const known = { ...options, bases, doubt, epochs, isAlone, marked, names, storedFlush };
   const found = await recoverSegments(known);
   await checkCommitted(known, found);
   const { active, segments } = found;
@@ -189,7 +190,7 @@ export async function recoverLog(options: RecoverLogOptions): Promise<RecoveredL
   if (damage === undefined) {
     fitEpochs(parts, options.logStartOffset === undefined ? undefined : start, end);
   }
-  const snapshots = await removeSnapshotsBeyond(location, logEnd);
+  const snapshots = await removeSnapshotsBeyond(location, logEnd, names);
   await storeFoundEpochs(parts);
   const skipped = await replayProducers(parts, logEnd, snapshots);
   parts.damage ??= await durableDamage({ ...options, marked: undefined }, skipped?.message);
@@ -332,6 +333,7 @@ interface SegmentsOptions extends RecoverLogOptions, Notes {
   readonly doubt: Doubt;
   /** No segment has left anything. */
   readonly isAlone: boolean;
+  readonly names: readonly string[];
   readonly bases: readonly number[];
   readonly epochs: LeaderEpochs | undefined;
 }
@@ -369,6 +371,7 @@ async function recoverSegments(options: SegmentsOptions): Promise<RecoveredSegme
     isQuarantined: options.marked !== undefined,
     isUnreadable: options.unreadable !== undefined,
     isSizeDurable: options.areNamesDurable,
+    hasIndexState: options.names.includes(segmentFileName(last, INDEX_STATE_SUFFIX)),
     onDoubt: (evidence) => options.doubt.found(evidence),
   });
   damage ??= active.damage;

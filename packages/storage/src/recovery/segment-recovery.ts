@@ -108,6 +108,8 @@ export interface ActiveRecoveryOptions {
    * file's age.
    */
   readonly isSizeDurable: boolean;
+  /** Most small logs have no stored indexes, and a look for a missing file is dear. */
+  readonly hasIndexState: boolean;
   /** Stores the evidence that the tail, which is cut next, may have been acknowledged. */
   readonly onDoubt: (evidence: string) => Promise<void>;
 }
@@ -153,7 +155,7 @@ export async function recoverActive(
       size,
       isSizeDurable,
     });
-    const stored = await readIndexState(location);
+    const stored = options.hasIndexState ? await readIndexState(location) : undefined;
     if (stored !== undefined && stored.logBytes !== indexes.logBytes) {
       // It may describe batches that are gone, and must not be believed when others take their
       // place.
@@ -208,7 +210,7 @@ interface TrustedWalk {
  * else from the beginning. Undefined when something is wrong with it.
  */
 async function trustedPart(walk: TrustedWalk): Promise<SegmentIndexes | undefined> {
-  const stored = await loadRewound(walk);
+  const stored = walk.options.hasIndexState ? await loadRewound(walk) : undefined;
   const found = stored && (await walkToRecoveryPoint(walk, stored));
   return found ?? (await walkToRecoveryPoint(walk, new SegmentIndexes(walk.location)));
 }

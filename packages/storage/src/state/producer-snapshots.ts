@@ -84,8 +84,9 @@ export async function loadProducerSnapshot(
 export async function removeSnapshotsBeyond(
   location: SnapshotLocation,
   endOffset: number,
+  names?: readonly string[],
 ): Promise<readonly number[]> {
-  const offsets = await listSnapshots(location);
+  const offsets = await listSnapshots(location, names);
   const beyond = offsets.filter((offset) => offset > endOffset);
   for (const offset of beyond) {
     await removeSnapshot(location, offset);
@@ -96,10 +97,13 @@ export async function removeSnapshotsBeyond(
   return offsets.filter((offset) => offset <= endOffset);
 }
 
-async function listSnapshots(location: SnapshotLocation): Promise<number[]> {
-  const entries = await location.fileSystem.readDirectory(location.directory);
-  return entries
-    .map((entry) => parseSegmentFileName(entry.name))
+/** @param names the directory's entries, if the caller has just listed them */
+async function listSnapshots(
+  { directory, fileSystem }: SnapshotLocation,
+  names?: readonly string[],
+): Promise<number[]> {
+  return (names ?? (await fileSystem.readDirectory(directory)).map(({ name }) => name))
+    .map(parseSegmentFileName)
     .filter((name) => name?.suffix === PRODUCER_SNAPSHOT_SUFFIX)
     .map((name) => name?.baseOffset ?? 0)
     .sort((left, right) => left - right);

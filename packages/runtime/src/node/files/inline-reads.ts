@@ -15,16 +15,18 @@ const POOL_MS_MAX = 5_000;
 
 export class InlineReads {
   readonly #nowMs: () => number;
+  readonly #blockedMsMax: number;
   #inTurn = 0;
   #poolUntilMs = Number.NEGATIVE_INFINITY;
   #period = { blockedMs: 0, endMs: Number.NEGATIVE_INFINITY };
 
-  constructor(nowMs: () => number) {
+  constructor(nowMs: () => number, blockedMsMax: number = BLOCKED_MS_PER_PERIOD_MAX) {
     this.#nowMs = nowMs;
+    this.#blockedMsMax = blockedMsMax;
   }
 
   /** Returns the result of `read`, or undefined if the pool must do it. */
-  attempt(length: number, read: () => number): number | undefined {
+  attempt<Result>(length: number, read: () => Result): Result | undefined {
     const startMs = this.#nowMs();
     if (length > BYTES_MAX || this.#inTurn === READS_PER_TURN || startMs < this.#poolUntilMs) {
       return undefined;
@@ -49,7 +51,7 @@ export class InlineReads {
       this.#period = { blockedMs: 0, endMs: startMs + PERIOD_MS };
     }
     this.#period.blockedMs += endMs - startMs;
-    if (this.#period.blockedMs >= BLOCKED_MS_PER_PERIOD_MAX) {
+    if (this.#period.blockedMs >= this.#blockedMsMax) {
       this.#poolUntilMs = endMs + Math.min(this.#period.blockedMs * POOL_TIMES, POOL_MS_MAX);
     }
   }

@@ -14,7 +14,8 @@ import { waitingForHeldFiles } from "../../files/held-files.js";
 import { errnoOf, toFileError } from "../file-errors.js";
 import { setTimeout } from "../real-time.js";
 import { lockDirectory } from "./directory-lock.js";
-import { NodeFile } from "./node-file.js";
+import { closeDescriptor, NodeFile } from "./node-file.js";
+import { duringStartUp } from "./start-up-calls.js";
 
 const { constants, promises } = fs;
 
@@ -48,12 +49,11 @@ async function attempt<Value>(
   }
 }
 
-const openDescriptor = (path: string, mode: OpenMode, permissions: number): Promise<number> =>
-  new Promise((resolve, reject) => {
-    fs.open(path, flags[mode], permissions, (error, descriptor) =>
-      error ? reject(toFileError(error, "open", path)) : resolve(descriptor),
-    );
-  });
+// Yarn's Plug'n'Play replaces `promises.open`, and its handles cannot sync.
+const [open, fsync] = [promisify(fs.open), promisify(fs.fsync)];
+
+const openDescriptor = async (path: string, how: number, permissions?: number): Promise<number> =>
+  duringStartUp(() => fs.openSync(path, how, permissions)) ?? (await open(path, how, permissions));
 
 async function syncDirectory(path: string): Promise<void> {
   if (process.platform === "win32") {
@@ -62,12 +62,11 @@ async function syncDirectory(path: string): Promise<void> {
     await promises.stat(path);
     return;
   }
-  // Yarn's Plug'n'Play replaces `promises.open`, and its handles cannot sync.
-  const directory = await promisify(fs.open)(path, constants.O_RDONLY | constants.O_DIRECTORY);
+  const directory = await openDescriptor(path, constants.O_RDONLY | constants.O_DIRECTORY);
   try {
-    await promisify(fs.fsync)(directory);
+    await fsync(directory);
   } finally {
-    await promisify(fs.close)(directory);
+    await closeDescriptor(directory);
   }
 }
 
@@ -127,25 +126,31 @@ async function areTwoDirectories(...paths: [string, string]): Promise<boolean> {
 }
 
 async function statusOf(path: string): Promise<FileStatus> {
-  const status = await promises.stat(path);
+  const status = duringStartUp(() => fs.statSync(path)) ?? (await promises.stat(path));
   return { kind: kindOf(status), size: status.size, modifiedMs: status.mtimeMs };
 }
 
 const plainFileSystem: FileSystem = {
   async open(path, mode, options): Promise<FileHandle> {
     const permissions = options?.isSecret === true ? SECRET_PERMISSIONS : FILE_PERMISSIONS;
-    return new NodeFile(path, await openDescriptor(path, mode, permissions));
+    const opening = () => openDescriptor(path, flags[mode], permissions);
+    return new NodeFile(path, await attempt("open", path, opening));
   },
   readFile: (path) =>
     attempt("read", path, async () => {
-      const content = await promises.readFile(path);
+      // A small result lies in Node's shared pool, so it is copied.
+      const readNow = (): Uint8Array => new Uint8Array(fs.readFileSync(path));
+      const content = duringStartUp(readNow) ?? (await promises.readFile(path));
       return new Uint8Array(content.buffer, content.byteOffset, content.length);
     }),
   status: (path) => attempt("stat", path, () => statusOf(path)),
   createDirectory: (path) => attempt("create directory", path, () => createDirectory(path)),
   readDirectory: (path) =>
     attempt("list", path, async () => {
-      const entries = await promises.readdir(path, { withFileTypes: true });
+      const options = { withFileTypes: true } as const;
+      const entries =
+        duringStartUp(() => fs.readdirSync(path, options)) ??
+        (await promises.readdir(path, options));
       return entries.map((entry) => ({ name: entry.name, kind: kindOf(entry) }));
     }),
   rename: (from, to) => attempt(`rename (to ${to})`, from, () => rename(from, to)),

@@ -3,15 +3,27 @@
 // gives one without an error).
 
 import * as fs from "node:fs";
+import { promisify } from "node:util";
 import { totalBytes } from "../../chunks.js";
 import { FileError, type FileHandle } from "../../file-system.js";
 import { toFileError } from "../file-errors.js";
 import { InlineReads } from "./inline-reads.js";
+import { duringStartUp } from "./start-up-calls.js";
 
 type Callback<Value> = (error: Error | null, value: Value) => void;
 
 /** All files share one event loop. */
 const inlineReads = new InlineReads(() => performance.now());
+
+const close = promisify(fs.close);
+
+export async function closeDescriptor(descriptor: number): Promise<void> {
+  const closeNow = (): true => {
+    fs.closeSync(descriptor);
+    return true;
+  };
+  await (duringStartUp(closeNow) ?? close(descriptor));
+}
 
 export class NodeFile implements FileHandle {
   readonly path: string;
@@ -34,9 +46,16 @@ export class NodeFile implements FileHandle {
     // The kernel may return less than asked before the end (a signal, a network file system).
     while (count < target.length) {
       const start = count;
-      const more = await this.#run<number>("read", (done) =>
-        fs.read(this.#descriptor, target, start, target.length - start, position + start, done),
-      );
+      const range = [
+        this.#descriptor,
+        target,
+        start,
+        target.length - start,
+        position + start,
+      ] as const;
+      const more =
+        this.#atStartUp("read", () => fs.readSync(...range), target.length) ??
+        (await this.#run<number>("read", (done) => fs.read(...range, done)));
       if (more === 0) {
         break;
       }
@@ -59,14 +78,15 @@ export class NodeFile implements FileHandle {
     }
   }
 
-  write(chunks: readonly Uint8Array[], position: number): Promise<number> {
-    return this.#run<number>("write", (done) => {
-      if (totalBytes(chunks) === 0) {
-        done(null, 0);
-      } else {
-        fs.writev(this.#descriptor, chunks, position, done);
-      }
-    });
+  async write(chunks: readonly Uint8Array[], position: number): Promise<number> {
+    const bytes = totalBytes(chunks);
+    const write = (): number => this.writeSync(chunks, position);
+    return (
+      (bytes === 0 ? write() : duringStartUp(write, bytes)) ??
+      (await this.#run<number>("write", (done) =>
+        fs.writev(this.#descriptor, chunks, position, done),
+      ))
+    );
   }
 
   writeSync(chunks: readonly Uint8Array[], position: number): number {
@@ -101,7 +121,9 @@ export class NodeFile implements FileHandle {
   }
 
   async size(): Promise<number> {
-    const status = await this.#run<fs.Stats>("stat", (done) => fs.fstat(this.#descriptor, done));
+    const status =
+      this.#atStartUp("stat", () => fs.fstatSync(this.#descriptor)) ??
+      (await this.#run<fs.Stats>("stat", (done) => fs.fstat(this.#descriptor, done)));
     return status.size;
   }
 
@@ -120,11 +142,18 @@ export class NodeFile implements FileHandle {
         this.#whenIdle = resolve;
       });
     }
-    await new Promise<void>((resolve, reject) => {
-      fs.close(this.#descriptor, (error) =>
-        error ? reject(toFileError(error, "close", this.path)) : resolve(),
-      );
+    await closeDescriptor(this.#descriptor).catch((error: unknown) => {
+      throw toFileError(error, "close", this.path);
     });
+  }
+
+  #atStartUp<Value>(operation: string, call: () => Value, bytes = 0): Value | undefined {
+    this.#assertOpen(operation);
+    try {
+      return duringStartUp(call, bytes);
+    } catch (error) {
+      throw toFileError(error, operation, this.path);
+    }
   }
 
   #assertOpen(operation: string): void {
