@@ -1,7 +1,8 @@
 // One client's waits for the results of one queue. They share a long poll.
 //
 // Only a check ends a wait (check-wait.ts). A wait is checked when it is added, and when the feed shows a
-// record about its job. Ends that write no such record, such as a removal, are found by a timer: it asks
+// record about its job. Of a long list, only the waits whose jobs may have moved are checked (quiet-waits.ts).
+// Ends that write no such record, such as a removal, are found by a timer: it asks
 // each leader which of the awaited offsets have ended, and checks the delayed jobs in turn.
 //
 // Invariants:
@@ -27,6 +28,7 @@ import {
   switchOverError,
   type WaitEnd,
 } from "./check-wait.js";
+import { areQuiet, type PlacedWait } from "./quiet-waits.js";
 import type { FeedListener, FeedResult } from "./result-feed.js";
 
 type Response = ResponseOf<"awaitJobs">;
@@ -74,6 +76,8 @@ export class WaitSession implements FeedListener {
   #checksInRow = 0;
   /** The waits about which the next ticks ask, last one first. */
   #toWatch: Wait[] = [];
+  /** The looks at long lists of new waits follow each other. */
+  #sifted: Promise<void> = Promise.resolve();
   #timer: Timer | undefined;
   #takenOverAtMs: number | undefined;
 
@@ -95,6 +99,7 @@ export class WaitSession implements FeedListener {
   }
 
   change({ added, dropped }: RequestOf<"awaitJobs">): void {
+    const placed: (Wait & PlacedWait)[] = [];
     for (const { jobId, previous, record, waitId } of added) {
       this.#remove(waitId);
       const wait: Wait = {
@@ -113,7 +118,14 @@ export class WaitSession implements FeedListener {
       };
       this.#waits.set(waitId, wait);
       this.#list(wait);
-      this.#due.add(wait);
+      if (record !== null && added.length > CHECKS_AT_ONCE.limit) {
+        placed.push(wait as Wait & PlacedWait);
+      } else {
+        this.#due.add(wait);
+      }
+    }
+    for (const [partition, waits] of Map.groupBy(placed, ({ record }) => record.partition)) {
+      this.#sifted = this.#sifted.then(() => this.#sift(partition, waits));
     }
     for (const waitId of dropped) {
       this.#remove(waitId);
@@ -222,6 +234,21 @@ export class WaitSession implements FeedListener {
     } else if (this.#has(wait)) {
       this.#unwatched.add(wait);
     }
+  }
+
+  /** Checks only those of the waits that need it. Never rejects. */
+  async #sift(partition: number, added: readonly (Wait & PlacedWait)[]): Promise<void> {
+    // A check that has begun meanwhile may have changed a wait's record.
+    const waits = added
+      .filter((wait) => this.#has(wait) && (wait as Wait).record?.partition === partition)
+      .sort((one, other) => one.record.offset - other.record.offset);
+    // The checks meet the cause of a failure again, and report it.
+    const quiet =
+      waits.length === 0 ? [] : await areQuiet(this.reader, partition, waits).catch(() => []);
+    for (const wait of waits.filter((_, at) => !quiet[at])) {
+      this.#checkSoon(wait);
+    }
+    await new Promise<void>((resolve) => this.reader.broker.runtime.clock.defer(resolve));
   }
 
   #checkSoon(wait: Wait): void {
