@@ -351,7 +351,9 @@ export class QueueWindow<Holder> {
   dropBefore(logStart: Offset): number {
     this.outcomes.forgetBefore(logStart);
     this.removed.dropBefore(logStart);
-    if (logStart <= this.start) {
+    // A running job can stay before the log's start for long, and each fetch comes here.
+    const firstUnlocked = this.#ranges.find(({ first, holder }) => !holder || first >= logStart);
+    if (logStart <= Math.min(firstUnlocked?.first ?? this.#next, this.#next, this.parked.first)) {
       return 0;
     }
     const removedBefore = this.pendingRemovals().length;

@@ -4,7 +4,7 @@
 //
 // Each subqueue stands in a line, in which the one that was served last stands last. A new subqueue
 // joins the first line. A prioritized queue has a further line for each priority. A subqueue whose key
-// is paused or has no token *rests* outside all lines, so that no search passes it.
+// is at its limit *rests* outside all lines, so that no search passes it.
 
 import type { Offset } from "@millrace/protocol";
 import { firstIndexWhere } from "@millrace/runtime";

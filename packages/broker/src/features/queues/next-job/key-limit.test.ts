@@ -1,5 +1,6 @@
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { QueueWindow } from "../jobs/queue-window.js";
+import { changeJobs } from "../jobs/transitions.js";
 import { KeyBuckets } from "./key-buckets.js";
 import { KeyLimit, keyHashOf } from "./key-limit.js";
 import { PrioritySubqueues } from "./priority-subqueues.js";
@@ -58,6 +59,50 @@ it.each(["plain", "ranked"])(
   },
   60_000,
 );
+
+it("passes the keys with a running job only once, until that job ends", () => {
+  const [keys, priorities] = [100, 10];
+  const window = new QueueWindow(0);
+  const records = Array.from({ length: keys * (1 + priorities) }, (_, offset) => ({
+    offset,
+    key: Buffer.from(`k${offset % keys}`),
+    headers: [{ key: "__job.priority", value: Buffer.from(String(Math.floor(offset / keys))) }],
+  }));
+  const keyLimit = new KeyLimit({
+    window,
+    gate: { values: { maxRunningPerKey: 1, prioritized: true } },
+    store: { arePagesFull: false },
+    nowMs: () => 0,
+  });
+  const holder = {};
+  changeJobs(window, { first: 0, last: keys - 1 }, { event: "deliver", holder, untilMs: 1 });
+  for (let offset = keyLimit.unreadLock(); offset !== undefined; offset = keyLimit.unreadLock()) {
+    keyLimit.learn(records[offset].key);
+  }
+  const held = records.slice(keys).map(({ offset }) => ({
+    offset,
+    attempts: 0,
+    interruptions: 0,
+    subqueue: Math.floor(offset / keys),
+  }));
+  window.parked.holdBack(held, 0);
+  const ranked = new PrioritySubqueues(window.parked, keyLimit);
+  const nextJob = () => {
+    let next = ranked.next();
+    while (next !== undefined && !ranked.confirm(next, (offset) => records[offset])) {
+      window.parked.stored(window.parked.changes);
+      next = ranked.next();
+    }
+    return next && window.parked.oldestHeldBack(next);
+  };
+  expect(nextJob()).toBeUndefined();
+  using looks = vi.spyOn(keyLimit, "mayServe");
+  expect(nextJob()).toBeUndefined();
+  expect(looks).not.toHaveBeenCalled();
+  changeJobs(window, { first: 7, last: 7 }, { event: "accept" });
+  expect(nextJob()).toBe(keys + 7);
+  expect(looks).toHaveBeenCalledOnce();
+});
 
 it.each([
   [5, 1_000],

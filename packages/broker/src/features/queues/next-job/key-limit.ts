@@ -7,8 +7,8 @@
 // limit, its oldest jobs return to the window as released ones.
 //
 // Invariants, of which `locked` asserts the first two:
-//   1. The running jobs of each key are counted from the window's locks, again after each change of
-//      the window. No count is kept apart from them, so no slot can leak.
+//   1. The running jobs of each key are compared with the window's locks after each change of the
+//      window. No event must be reported for that, so no slot can leak.
 //   2. No job is locked while the key of another lock is unknown, as after a worker's claim.
 //   3. A new job never overtakes a job of its key that is held back. `mustWait` decides that for the
 //      plain and the ranked order.
@@ -79,10 +79,10 @@ export function keyHashOf(key: Uint8Array | null | undefined): KeyHash {
 
 export class KeyLimit {
   readonly #queue: LimitedQueue;
-  /** The keys of the locked offsets, as far as they are known. */
-  #keys = new Map<Offset, KeyHash>();
+  /** The keys of the locked offsets, as far as they are known, each with the last revision that had its lock. */
+  readonly #keys = new Map<Offset, { readonly keyHash: KeyHash; revision: number }>();
   /** The locks by key. */
-  #running = new Map<number, number>();
+  readonly #running = new Map<number, number>();
   /** The locked offsets whose keys are unknown, the lowest last. */
   #unread: Offset[] = [];
   /** The window's revision for which the three fields above hold. */
@@ -97,6 +97,8 @@ export class KeyLimit {
   #buckets: KeyBuckets | undefined;
   /** The subqueues that wait for a token. */
   #rests = noRests();
+  /** The subqueues that wait for the end of a running job, by their key. */
+  readonly #restsOfKeys = new Map<number, number[]>();
   #recent = new Set<number>();
   #lessRecent = new Set<number>();
   /** The jobs that the last turn has returned to the window. */
@@ -119,12 +121,20 @@ export class KeyLimit {
   update(nowMs: number, end: Offset): void {
     this.#end = end;
     this.#readSettings();
+    this.noteEnds();
     const rests = this.#rests;
     while ((rests.peek()?.untilMs ?? NEVER) <= nowMs) {
       this.#queue.window.parked.subqueues.lineUp((rests.pop() as Rest).subqueue);
     }
     if (rests.length > 0) {
       this.#queue.wakeAt((rests.peek() as Rest).untilMs);
+    }
+  }
+
+  /** Lines up the subqueues of the keys whose jobs have ended. */
+  noteEnds(): void {
+    if (this.#restsOfKeys.size > 0) {
+      this.#count();
     }
   }
 
@@ -249,20 +259,23 @@ export class KeyLimit {
     }
   }
 
-  /** Returns whether the key is below its limit. If only time or a user can change that, its subqueue rests. */
+  /** Returns whether the key is below its limit. Otherwise its subqueue rests, so that no later search passes it. */
   mayServe(subqueue: number, keyHash: number): boolean {
     if (!this.#isAtLimit(keyHash)) {
       return true;
     }
     const untilMs = this.#buckets?.readyAtMs(keyHash) ?? 0;
     const isPaused = this.#paused.has(keyHash);
-    // A token may have arrived since the look above, and that rest ends at once.
-    if (isPaused || this.#runningOf(keyHash) < this.#limit) {
-      this.#queue.window.parked.subqueues.rest(subqueue);
-      if (!isPaused) {
-        this.#rests.push({ subqueue, untilMs });
-        this.#queue.wakeAt(untilMs);
-      }
+    this.#queue.window.parked.subqueues.rest(subqueue);
+    if (isPaused) {
+      return false;
+    }
+    if (this.#runningOf(keyHash) >= this.#limit) {
+      this.#restsOfKeys.set(keyHash, [...(this.#restsOfKeys.get(keyHash) ?? []), subqueue]);
+    } else {
+      // A token may have arrived since the look above, and that rest ends at once.
+      this.#rests.push({ subqueue, untilMs });
+      this.#queue.wakeAt(untilMs);
     }
     return false;
   }
@@ -288,7 +301,7 @@ export class KeyLimit {
     this.#readSettings();
     this.#count();
     const keys = new Map<number, { offset?: Offset; subqueue?: number; waiting: number }>();
-    for (const [offset, keyHash] of this.#keys) {
+    for (const [offset, { keyHash }] of this.#keys) {
       if (keyHash !== null) {
         keys.set(keyHash, { offset, waiting: 0 });
       }
@@ -330,6 +343,7 @@ export class KeyLimit {
     this.#values = values;
     this.#paused = new Set(pausedKeys?.map(keyHashOf));
     this.#rests = noRests();
+    this.#restsOfKeys.clear();
     const { subqueues } = this.#queue.window.parked;
     for (const subqueue of subqueues.numbers()) {
       subqueues.lineUp(subqueue);
@@ -442,26 +456,50 @@ export class KeyLimit {
     if (revision === this.#revision) {
       return;
     }
-    const known = this.#keys;
     this.#revision = revision;
-    this.#keys = new Map();
-    this.#running = new Map();
     this.#unread = [];
-    for (const { first, last } of ranges.filter(({ holder }) => holder !== undefined)) {
-      for (let offset = first; offset <= last; offset++) {
-        const keyHash = known.get(offset);
-        if (keyHash === undefined) {
+    // Most changes end or begin few locks, so the maps stay.
+    for (const { first, holder, last } of ranges) {
+      for (let offset = first; holder !== undefined && offset <= last; offset++) {
+        const lock = this.#keys.get(offset);
+        if (lock === undefined) {
           this.#unread.push(offset);
         } else {
-          this.#note(offset, keyHash);
+          lock.revision = revision;
         }
       }
     }
     this.#unread.reverse();
+    this.#keys.forEach((lock, offset) => {
+      if (lock.revision !== revision) {
+        this.#forget(offset, lock.keyHash);
+      }
+    });
+  }
+
+  #forget(offset: Offset, keyHash: KeyHash): void {
+    this.#keys.delete(offset);
+    if (keyHash === null) {
+      return;
+    }
+    const running = (this.#running.get(keyHash) ?? 0) - 1;
+    if (running > 0) {
+      this.#running.set(keyHash, running);
+    } else {
+      this.#running.delete(keyHash);
+    }
+    for (const subqueue of this.#restsOfKeys.get(keyHash) ?? []) {
+      this.#queue.window.parked.subqueues.lineUp(subqueue);
+    }
+    this.#restsOfKeys.delete(keyHash);
   }
 
   #note(offset: Offset, keyHash: KeyHash): void {
-    this.#keys.set(offset, keyHash);
+    const former = this.#keys.get(offset);
+    if (former !== undefined) {
+      this.#forget(offset, former.keyHash);
+    }
+    this.#keys.set(offset, { keyHash, revision: this.#revision });
     if (keyHash !== null) {
       this.#running.set(keyHash, (this.#running.get(keyHash) ?? 0) + 1);
     }

@@ -15,7 +15,11 @@ const recordAt = (offset) => {
 
 it("writes the vector of a page with ranked jobs", () => {
   const parked = new ParkedJobs();
-  const subqueues = new PrioritySubqueues(parked, { isSet: true, mustWait: () => true });
+  const subqueues = new PrioritySubqueues(parked, {
+    isSet: true,
+    mustWait: () => true,
+    noteEnds() {},
+  });
   for (const offset of vector.records.keys()) {
     const subqueue = subqueues.subqueueOfRetry(recordAt(offset));
     parked.holdBack([{ offset, attempts: 0, interruptions: 0, subqueue }], 0);
@@ -30,6 +34,7 @@ it("reads that vector in the order of its priorities", () => {
   const subqueues = new PrioritySubqueues(parked, {
     isSet: true,
     mayServe: () => true,
+    noteEnds() {},
     yieldsTurn: () => false,
     mustWait,
   });

@@ -49,6 +49,7 @@ export class PrioritySubqueues {
   /** Returns the subqueue whose turn it is; undefined if each one waits for its key. */
   next(): number | undefined {
     const { subqueues } = this.#parked;
+    this.#keyLimit.noteEnds();
     for (const subqueue of subqueues.firstLine) {
       const priority = standsForKey(subqueue) ? this.#rankOf(subqueue) : subqueue;
       if (priority === undefined) {
