@@ -124,6 +124,13 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Mirror {{ $labels.mirror }} is more than five minutes behind"
+      - alert: MillraceLagUnknown
+        # The alerts on lag are silent while their metrics are absent.
+        expr: max by (group) (millrace_group_lag_omitted_partitions) > 0 or max by (mirror) (millrace_mirror_lag_unknown_partitions) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The lag of {{ $labels.group }}{{ $labels.mirror }} is unknown; millrace groups list or mirrors list says why"
       - alert: MillraceEventLoopStalls
         expr: increase(millrace_event_loop_stalls_total[10m]) > 3
         for: 5m

@@ -155,13 +155,24 @@ export {
 } from "./internal/cluster-figures.js";
 export { type ConnectedClient, connectedClients } from "./internal/connected-clients.js";
 export type { DeadLetterCount } from "./internal/dead-letter-counts.js";
-export { isFailing } from "./internal/failing-mirrors.js";
+export { isFailing, mirrorLagText } from "./internal/failing-mirrors.js";
 export {
+  deletedText,
   type GroupHealth,
+  lagText,
   missingTopicsText,
 } from "./internal/group-health.js";
 export { hasLogin } from "./internal/has-login.js";
 export { holdText } from "./internal/held-logs.js";
+export {
+  type Delays,
+  deadlineOf,
+  delaysOf,
+  delayTexts,
+  jobWaitText,
+  shownStateOf,
+  shownStepState,
+} from "./internal/job-waits.js";
 export { type PartitionLag, type PartitionVerdict, verdictsOn } from "./internal/partition-lag.js";
 export { partitionWarning } from "./internal/partition-warning.js";
 export { readableConfigs } from "./internal/readable-config.js";

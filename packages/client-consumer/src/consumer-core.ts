@@ -45,6 +45,7 @@ import type { PartitionState } from "./partitions/partition-state.js";
 import { Pauses } from "./partitions/pauses.js";
 import type { StartPosition } from "./partitions/start-lookup.js";
 import { Subscription } from "./partitions/subscription.js";
+import type { RunWait } from "./processing/group-journal.js";
 import type { Run } from "./processing/run.js";
 import type { RunContext } from "./processing/run-context.js";
 import { Readiness } from "./readiness.js";
@@ -92,6 +93,8 @@ export class ConsumerCore {
   onPassed: ((state: PartitionState) => void) | undefined;
   /** Called when compaction may have removed tombstones before the consumer has read them. */
   onMissedTombstones: ((state: PartitionState) => unknown) | undefined;
+  /** Returns the wait for which a library has paused the partition. */
+  pausedFor: ((state: PartitionState) => RunWait | undefined) | undefined;
   /** The topics whose missed tombstones that listener repairs. */
   repairedTopics: readonly string[] = [];
   #hasSkippedReplay = false;
@@ -415,6 +418,7 @@ export class ConsumerCore {
         drop: (states) => this.subscription.drop(states),
         run: () => this.#lastRun ?? this.#run?.run,
         activity: (state) => this.#fetcher.activity(state),
+        pausedFor: (state) => this.pausedFor?.(state),
         repairsTombstones: (topic) => this.repairedTopics.includes(topic),
         hearsGaps: () => this.events.isHeard("gap"),
         onTopicDeleted: (error) => this.events.tell("topicDeleted", error),

@@ -109,6 +109,9 @@ export const metricsCatalogue = {
   millrace_group_lag_omitted_partitions: gauge(
     "Partitions that a group's lag metrics omit, because their leaders have not answered.",
   ),
+  millrace_group_deleted_records: gauge(
+    "Offsets that were deleted before a group had read them, and are no part of its lag. Absent if there is none.",
+  ),
   millrace_group_lag_records: gauge("Records that a group has not processed yet."),
   millrace_group_lag_seconds: gauge("Age of the oldest record that a group has not processed."),
   millrace_group_waiting_seconds: gauge(
@@ -124,6 +127,9 @@ export const metricsCatalogue = {
     "Transactions rolled back because their timeout passed or their client disconnected.",
   ),
   millrace_queue_records: gauge("Unfinished records of a queue: waiting, running or delayed."),
+  millrace_queue_suspended_jobs: gauge(
+    "Delayed jobs that wait for a notification, a time or their children. Absent while a new leader cannot tell.",
+  ),
   millrace_queue_oldest_seconds: gauge("Age of a queue's oldest unfinished record."),
   millrace_queue_waiting_seconds: gauge(
     "For how long the oldest job has waited for a worker. A backoff, the queue's pause and its limits do not count.",
@@ -202,7 +208,12 @@ export const metricsCatalogue = {
     "Bytes searched for the option keys in topics without key.index.",
   ),
   millrace_mirror_problems: gauge("Lasting problems of a mirror on this node, by cause."),
-  millrace_mirror_lag_records: gauge("Offsets that a mirror's partitions on this node lack."),
+  millrace_mirror_lag_records: gauge(
+    "Offsets that a mirror's partitions on this node lack. Absent while that is unknown.",
+  ),
+  millrace_mirror_lag_unknown_partitions: gauge(
+    "A mirror's partitions on this node whose lag is unknown, because it is paused or does not reach its source.",
+  ),
   millrace_mirror_lag_seconds: gauge(
     "Longest time since a mirrored partition on this node was complete.",
   ),

@@ -39,6 +39,9 @@ test("every metric of the catalogue is there from the start, each with its help 
     const text = await ask(world, "/metrics?detail=partitions");
     const lines = text.split("\n").filter((line) => line.startsWith("# TYPE"));
     const needMore = [
+      "group_deleted_records",
+      "mirror_lag_unknown_partitions",
+      "queue_suspended_jobs",
       "group_members",
       "group_rebalances_total",
       "group_lag_omitted_partitions",

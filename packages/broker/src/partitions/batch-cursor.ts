@@ -33,7 +33,7 @@ export class OpenBatch implements StoredBatch {
   /** The start of each record in the payload. */
   readonly #starts: number[] = [];
 
-  constructor(bytes: Uint8Array, { header, payload }: RecordBatch) {
+  constructor(bytes: Uint8Array, { header, payload }: Pick<RecordBatch, "header" | "payload">) {
     this.header = header;
     this.bytes = bytes;
     this.#payload = payload;
@@ -141,6 +141,18 @@ export class BatchCursor {
       : this.get(offset, offset < partition.readableEnd(isolation) ? isolation : UNCOMMITTED);
   }
 
+  /** Like `get`, and also reads behind an open transaction. A batch of an open or aborted one comes without records. */
+  async getAcknowledged(offset: Offset, isolation: Isolation): Promise<OpenBatch> {
+    if (offset < this.#partition.readableEnd(isolation)) {
+      return await this.get(offset, isolation);
+    }
+    const batch = await this.get(offset, UNCOMMITTED);
+    const header = { ...batch.header, recordCount: 0 };
+    return isAcknowledged(this.#partition, header)
+      ? batch
+      : new OpenBatch(batch.bytes, { header, payload: new Uint8Array() });
+  }
+
   /** Counts the offsets without a record, from `offset` up to `to`: `end`, or the end of one read. */
   async countGaps(
     offset: Offset,
@@ -226,6 +238,17 @@ export class BatchCursor {
         : new MillraceError("PARTITION_QUARANTINED", `${message}: ${damage}`);
     }
   }
+}
+
+/** Whether a batch behind an open transaction has records that are certain to reach their readers. */
+export function isAcknowledged({ log }: Partition, header: BatchHeader): boolean {
+  const { baseOffset, isControl, isTransactional, producerId } = header;
+  const { aborted, open } = log.producers.transactions;
+  const openFrom = open.get(producerId)?.firstOffset ?? Number.POSITIVE_INFINITY;
+  return (
+    !isTransactional ||
+    (!isControl && baseOffset < openFrom && !aborted.has(producerId, baseOffset))
+  );
 }
 
 export const covers = ({ header }: StoredBatch, offset: Offset): boolean =>

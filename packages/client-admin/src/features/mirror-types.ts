@@ -104,8 +104,10 @@ export interface MirrorDescription {
   readonly delayedRecords: number;
   readonly topics: readonly {
     readonly name: string;
-    /** The missing offsets as of the last contact; null: unknown. */
+    /** The missing offsets; null: unknown, as while the mirror is paused or cut off. */
     readonly lagRecords: number | null;
+    /** Set if `lagRecords` is from the last contact with the source, and so a lower bound. */
+    readonly isStale?: boolean | undefined;
     /** The time since the topic was last known to be complete; null: unknown. */
     readonly lagMs: number | null;
     /** The topic that holds the `lostRecords` which a reversal or a consistent promotion cut off. */

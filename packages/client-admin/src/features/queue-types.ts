@@ -118,6 +118,14 @@ export interface QueueJob extends JobPosition {
   readonly error?: string;
   /** When that attempt failed. */
   readonly failedAt?: TimestampMs;
+  /** The calls at which a retrying job with steps waits. A list has up to eight, and none after a change of leader. */
+  readonly waitingFor?: readonly {
+    readonly name: string;
+    readonly kind: "step" | "sleep" | "waitFor" | "children";
+    readonly untilMs: number | null;
+  }[];
+  /** The failed tries of its steps. They use no attempt. */
+  readonly failedTries?: number;
   /** The job waits because its key is paused, is at a limit, or has had its turn. */
   readonly isHeldBack?: boolean;
   /** The `priority` of its `add`. It is absent for a job without one, which counts as 0. */

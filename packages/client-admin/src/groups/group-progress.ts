@@ -23,6 +23,8 @@ export interface GroupLag {
   readonly endOffset: Offset;
   /** Records between the two that are still there. */
   readonly lag: number;
+  /** The offsets that were deleted before the group had read them. Absent if there is none, and for a queue. */
+  readonly deleted?: number;
   /** The member that owns the partition; null if none does. */
   readonly memberId: string | null;
   /** The metadata that the consumer committed with the offset; null for none. */
@@ -116,7 +118,7 @@ export async function groupLag(
 /** A queue finishes records out of order, and stores its leader's claim in place of metadata. */
 function withQueue(rows: readonly GroupLag[], partitions: readonly QueuePartition[]): GroupLag[] {
   const byName = new Map(partitions.map((each) => [`${each.topic}-${each.partition}`, each]));
-  return rows.map((row) => {
+  return rows.map(({ deleted: _deleted, ...row }) => {
     const queue = byName.get(`${row.topic}-${row.partition}`);
     const figures = queue && { queue, lag: queue.waiting + queue.running + queue.delayed };
     return { ...row, metadata: null, ...figures };
@@ -126,12 +128,13 @@ function withQueue(rows: readonly GroupLag[], partitions: readonly QueuePartitio
 function lagIn(
   { end, isOffline, start }: PartitionRange,
   committedOffset: Offset | null,
-): Pick<GroupLag, "committedOffset" | "endOffset" | "lag" | "isOffline"> {
+): Pick<GroupLag, "committedOffset" | "deleted" | "endOffset" | "lag" | "isOffline"> {
   if (isOffline) {
     return { committedOffset, endOffset: committedOffset ?? 0, lag: 0, isOffline };
   }
   const lag = Math.max(0, end - Math.max(start, committedOffset ?? start));
-  return { committedOffset, endOffset: end, lag };
+  const deleted = Math.min(start, end) - (committedOffset ?? start);
+  return { committedOffset, endOffset: end, lag, ...(deleted > 0 && { deleted }) };
 }
 
 export async function planGroupMove(

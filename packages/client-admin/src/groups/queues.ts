@@ -19,6 +19,10 @@ export interface QueuePartition {
   readonly running: number;
   /** Records that were released with a delay that is not over. */
   readonly delayed: number;
+  /** The part of `delayed` that waits for a notification, a time or children. Absent if there is none. */
+  readonly suspended?: number;
+  /** Set if `suspended` may be too low by up to this many jobs, as after a change of leader. */
+  readonly unreported?: number;
   /** The timestamp of the oldest unfinished record; null for none. */
   readonly oldestTimestamp: TimestampMs | null;
   /** The partition is at its limit of running and delayed records, and hands out no new one. */
@@ -46,11 +50,15 @@ export function describeQueue(
           errorMessage: _message,
           topicId: _id,
           waits: _waits,
+          suspended,
           unreadWaiting,
+          unreported,
           ...figures
         }) => ({
           ...figures,
           ...(unreadWaiting !== undefined && { unreadWaiting }),
+          ...(suspended !== undefined && { suspended }),
+          ...(unreported !== undefined && { unreported }),
           oldestTimestamp: figures.oldestTimestamp < 0 ? null : figures.oldestTimestamp,
         }),
       )

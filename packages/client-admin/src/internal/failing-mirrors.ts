@@ -1,4 +1,4 @@
-// Tells which topics of a mirror its problems affect.
+// Tells which topics of a mirror its problems affect, and what is known of their lag.
 
 import type { MirrorDescription } from "../features/mirror-types.js";
 
@@ -15,4 +15,11 @@ export function isFailing(
     const isOfOneTopic = topicCauses.has(cause) && topics.some(({ name }) => names.includes(name));
     return !isOfOneTopic || topic === undefined || names.includes(topic);
   });
+}
+
+export function mirrorLagText(
+  { isStale, lagRecords }: MirrorDescription["topics"][number],
+  countText: (count: number) => string,
+): string {
+  return lagRecords === null ? "unknown" : `${isStale ? "≥" : ""}${countText(lagRecords)}`;
 }

@@ -1,6 +1,7 @@
 // The lag of a consumer group in records and in time, and whether the group has stalled.
 
 import { type GroupWork, pasteable, type WaitReason } from "@millrace/protocol";
+import { counted } from "@millrace/runtime";
 import type { GroupListing } from "../groups/groups.js";
 import {
   nameOf,
@@ -35,6 +36,10 @@ export interface GroupHealth extends GroupSummary {
   readonly topics: readonly string[];
   /** The unprocessed records of all partitions; null if `failure` is set. */
   readonly lag: number | null;
+  /** The offsets that were deleted before the group had read them. Absent if there is none. */
+  readonly deleted?: number;
+  /** Set if `lag` lacks topics that the user may not describe. */
+  readonly hasHiddenTopics?: true;
   /** A field of `--json`: every group is measured. */
   readonly isEstimate: false;
   /** The age of the oldest unprocessed record; null if there is none or it cannot be read. */
@@ -71,6 +76,19 @@ export interface GroupHealth extends GroupSummary {
 
 export const missingTopicsText = (groupId: string, topics: readonly string[]): string =>
   `Group ${groupId} subscribes to ${topics.join(", ")}, which ${topics.length === 1 ? "does" : "do"} not exist. Create or restore the topic, or stop the group's consumers.`;
+
+/** Returns a lag as lists show it, such as "12", "≥12" or "unknown". */
+export function lagText(
+  { hasHiddenTopics, lag }: Pick<GroupHealth, "lag"> & { readonly hasHiddenTopics?: boolean },
+  countText: (count: number) => string,
+): string {
+  return lag === null || (hasHiddenTopics && lag === 0)
+    ? "unknown"
+    : `${hasHiddenTopics ? "≥" : ""}${countText(lag)}`;
+}
+
+export const deletedText = (groupId: string, deleted: number): string =>
+  `Retention or a trim has deleted up to ${counted(deleted, "record")} that ${groupId} had not read. Its lag does not include them.`;
 
 type Findings = Pick<
   GroupHealth,
@@ -165,6 +183,8 @@ export function healthOf(work: GroupWork, nowMs: number, isAdvancing: boolean): 
     memberCount,
     topics,
     lag,
+    ...(work.deleted !== undefined && { deleted: work.deleted }),
+    ...(work.hasHiddenTopics && { hasHiddenTopics: true }),
     lagMs,
     ...findings,
     stall,

@@ -42,11 +42,12 @@ export const verdictsOn = (rows: readonly PartitionLag[]): PartitionVerdict[] =>
 
 /** Leaves out the fields that say nothing. */
 export function partitionLagOf(work: PartitionWork): PartitionLag {
-  const { busyMs, busyOffset, isOffline, isPaused, queue, waits, ...row } = work;
+  const { busyMs, busyOffset, deleted, isOffline, isPaused, queue, waits, ...row } = work;
   const { activity: _activity, unreadWaiting, ...figures } = queue ?? {};
   const { partition, topic } = row;
   return {
     ...row,
+    ...(deleted !== undefined && { deleted }),
     ...(isOffline && { isOffline }),
     ...(queue && {
       queue: {

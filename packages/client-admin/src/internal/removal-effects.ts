@@ -87,7 +87,11 @@ export async function planPromotion(
     return NO_LOSS;
   }
   const behind = mirror.topics.flatMap(({ lagRecords, name: topic }) =>
-    lagRecords ? `At least ${counted(lagRecords, "record")} of ${topic} will be missing.` : [],
+    lagRecords === null
+      ? `The lag of ${topic} is unknown, so any number of its records may be missing.`
+      : lagRecords > 0
+        ? `At least ${counted(lagRecords, "record")} of ${topic} will be missing.`
+        : [],
   );
   const lines = [
     "This gives up the source's records that have not arrived.",

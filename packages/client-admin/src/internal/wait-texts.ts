@@ -134,6 +134,7 @@ const texts: Record<WaitReason, string | Line> = {
     "If that is too long, add workers, or raise their concurrency.",
   ],
   "backing-off": "Jobs wait for their retries.",
+  postponed: "Jobs were postponed, or wait for a notification, a time or their children.",
   gathering: "The consumer is gathering a list.",
   "awaiting-turn": "The consumer is at work on its other partitions.",
 };
@@ -171,5 +172,6 @@ const startReasons: readonly WaitReason[] = [
   "limited",
   "awaiting-worker",
   "backing-off",
+  "postponed",
   "gathering",
 ];

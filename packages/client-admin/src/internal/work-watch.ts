@@ -26,7 +26,8 @@ export interface WorkReading {
   readonly problems: readonly WorkProblem[];
 }
 
-export interface DescribedWork extends Pick<GroupWork, "memberCount" | "missingTopics"> {
+export interface DescribedWork
+  extends Pick<GroupWork, "deleted" | "hasHiddenTopics" | "memberCount" | "missingTopics"> {
   readonly partitions: readonly PartitionLag[];
   /** How a queue's jobs have fared in each partition that a worker has used lately. */
   readonly activity: readonly QueueActivity[];
@@ -142,11 +143,17 @@ export class WorkWatch {
 
   /** Describes one group with all its partitions. @throws MillraceError `GROUP_ID_NOT_FOUND`, ... */
   async describe(groupId: string, { signal }: ReadOptions = {}): Promise<DescribedWork> {
-    const { memberCount, missingTopics, partitions } = await describeWork(this.#context, groupId, {
-      signal,
-    });
+    const work = await describeWork(this.#context, groupId, { signal });
+    const { deleted, hasHiddenTopics, memberCount, missingTopics, partitions } = work;
     const activity = partitions.flatMap(({ queue }) => queue?.activity ?? []);
-    return { memberCount, missingTopics, partitions: partitions.map(partitionLagOf), activity };
+    return {
+      deleted,
+      hasHiddenTopics,
+      memberCount,
+      missingTopics,
+      partitions: partitions.map(partitionLagOf),
+      activity,
+    };
   }
 
   /** Runs `work` with a signal that aborts with `outer`, or after the timeout. */

@@ -29,7 +29,7 @@ const HEARTBEAT_WAIT_MS = 10_000;
 
 export interface GroupOptions
   extends Pick<PositionsOptions, "run" | "states">,
-    Pick<Reader, "activity"> {
+    Pick<Reader, "activity" | "pausedFor"> {
   readonly client: ClusterPort;
   readonly config: ConsumerConfig & { readonly group: GroupConfig };
   readonly supervisor: Supervisor;

@@ -29,6 +29,8 @@ export interface Reader {
   states(): Iterable<PartitionState>;
   run(): RunUnderWay | undefined;
   activity(state: PartitionState): PartitionActivity;
+  /** Returns the wait for which a library has paused the partition. */
+  pausedFor(state: PartitionState): RunWait | undefined;
 }
 
 /**
@@ -68,10 +70,10 @@ export function waitReporter(
       const { offset = -1, sinceMs = nowMs } = reader.delivery.workIn(each) ?? {};
       const busyMs = Math.round(nowMs - sinceMs);
       const isLong = busyMs >= WORK_MS_MIN;
-      const own = isPaused ? undefined : reader.run()?.waitIn(each);
+      const own = isPaused ? reader.pausedFor(each) : reader.run()?.waitIn(each);
       processed += each.processedPosition;
-      if (isPaused || isLong) {
-        held.push({ topicId, partition, isPaused, busyMs, offset });
+      if ((isPaused && !own) || isLong) {
+        held.push({ topicId, partition, isPaused: isPaused && !own, busyMs, offset });
       }
       if (isLong) {
         state(each, { reason: "handling", sinceMs, offset });

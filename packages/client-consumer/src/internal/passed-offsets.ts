@@ -3,6 +3,7 @@
 import type { TopicPartition } from "@millrace/protocol";
 import { Consumer } from "../consumer.js";
 import type { PartitionOffset } from "../partitions/offset-query.js";
+import type { RunWait } from "../processing/group-journal.js";
 
 /**
  * Calls `listener` with the new position when a loop passes transaction markers or compacted
@@ -46,4 +47,12 @@ export function setUpToDateAt(
   atMs: number,
 ): void {
   Consumer.coreOf(consumer).subscription.state(topic, partition).upToDateAtMs = atMs;
+}
+
+/** Lets a reader that pauses its partitions tell the group's coordinator what it waits for. */
+export function explainPauses(
+  consumer: Consumer,
+  waitIn: (place: TopicPartition) => RunWait | undefined,
+): void {
+  Consumer.coreOf(consumer).pausedFor = waitIn;
 }

@@ -441,17 +441,14 @@ function entryOf({ action, delayMs, job }: Outcome) {
 }
 
 function notesOf(outcomes: readonly Outcome[]) {
-  return outcomes
-    .filter(
-      ({ action, job }) =>
-        job.errorText ??
-        ((action === queueActions.renew || action === queueActions.postpone) && job.progress),
-    )
-    .map(({ job }) => ({
-      offset: job.record.offset,
-      progress: job.progress,
-      error: job.errorText,
-    }));
+  return outcomes.flatMap(({ action, job: { errorText, progress, record, stepsNote } }) => {
+    const steps = action === queueActions.accept ? undefined : stepsNote?.();
+    const goesOn = action === queueActions.renew || action === queueActions.postpone;
+    const error = errorText ?? steps?.error ?? null;
+    return error !== null || steps || (goesOn && progress)
+      ? { offset: record.offset, progress, error, steps }
+      : [];
+  });
 }
 
 function markRemoved(outcomes: readonly Outcome[], offsets: readonly number[] = []): void {

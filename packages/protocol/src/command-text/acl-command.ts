@@ -13,5 +13,5 @@ export function aclCommand(verb: "add" | "remove", rule: AclRule): string {
   }
   // Without the option, the command would read the last character as a wildcard.
   const literal = patternType === "literal" && /.\*$/s.test(name) ? ["--literal"] : [];
-  return pasteable`millrace acls ${verb} ${principal} ${operation} ${resourceText(rule)} ${deny} ${literal}`;
+  return pasteable`millrace acls ${verb} ${principal} ${operation} ${resourceText(rule, String)} ${deny} ${literal}`;
 }

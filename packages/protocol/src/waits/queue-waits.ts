@@ -32,7 +32,11 @@ const timeSinceSuccessMs = (partitions: readonly Active[]): number =>
     Number.POSITIVE_INFINITY,
   );
 
-/** A queue that has had a success is failing once this many attempts have failed since. */
+/** Whether a job with these waits needs a notification, a time or its children, and no step's next try. */
+export const isSuspended = (waits: readonly { readonly kind: string }[] = []): boolean =>
+  waits.length > 0 && waits.every(({ kind }) => kind !== "step");
+
+/** A queue is failing once this many attempts have failed without a success. */
 export const FAILURES_IN_A_ROW = 3;
 
 /** Returns for how long attempts have failed while no job has succeeded. */
@@ -45,8 +49,7 @@ export function failingMsOf(partitions: readonly Active[]): number {
     (most, it) => Math.max(most, it.activity?.retryingForMs ?? 0),
     0,
   );
-  const isWorking = Number.isFinite(sinceSuccessMs) && failures.length < FAILURES_IN_A_ROW;
-  return isWorking ? 0 : Math.min(sinceSuccessMs, failingMs);
+  return failures.length < FAILURES_IN_A_ROW ? 0 : Math.min(sinceSuccessMs, failingMs);
 }
 
 /** Returns the waits of each partition. */

@@ -46,8 +46,10 @@ const rules = {
   limited: "intended",
   /** A job could start, and no worker has asked for it. */
   "awaiting-worker": ["notice", STARVING_AFTER_MS],
-  /** Jobs wait for the end of a backoff, or were postponed. */
+  /** Jobs wait for the end of a backoff. */
   "backing-off": "intended",
+  /** Jobs were postponed, or wait for a notification, a time or their children. */
+  postponed: "intended",
   /** A list of `runBatches` lingers. */
   gathering: "intended",
   /** The member is at work on its other partitions. */

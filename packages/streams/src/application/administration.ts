@@ -3,7 +3,12 @@
 import { Admin, type GroupLag } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
 import { AbortSource } from "@millrace/client-core";
-import { type LateRecords, lateRecordsIn, MillraceError } from "@millrace/protocol";
+import {
+  isMillraceError,
+  type LateRecords,
+  lateRecordsIn,
+  MillraceError,
+} from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import {
   changelogOf,
@@ -16,9 +21,10 @@ import {
   unless,
 } from "./manifest.js";
 import { withOwnIds } from "./provision.js";
+import { type Standing, standingOf } from "./standing.js";
 import { TopicCatalog } from "./topic-catalog.js";
 
-export interface ApplicationDescription extends Omit<Manifest, "version"> {
+export interface ApplicationDescription extends Omit<Manifest, "version">, Standing {
   readonly name: string;
   readonly tasks: number;
   /** The number of running processes. */
@@ -33,9 +39,13 @@ interface Cancellable {
   readonly signal?: AbortSignalLike | undefined;
 }
 
+/** @param options.onRefused gets each application that the user may see, but not read */
 export async function listApplications(
   client: ClusterClient,
-  { signal }: Cancellable = {},
+  {
+    onRefused,
+    signal,
+  }: Cancellable & { readonly onRefused?: (name: string, reason: string) => void } = {},
 ): Promise<ApplicationDescription[]> {
   const topics = await new Admin({ client }).listTopics({ signal });
   const applications: ApplicationDescription[] = [];
@@ -45,7 +55,12 @@ export async function listApplications(
     const found = await unless(
       ["INVALID_CONFIG_VALUE", "GROUP_ID_NOT_FOUND", "OFFSET_OUT_OF_RANGE"],
       describeApplication(client, name, { signal }),
-    );
+    ).catch((error: unknown) => {
+      if (!isMillraceError(error) || !error.code.endsWith("_AUTHORIZATION_FAILED")) {
+        throw error;
+      }
+      onRefused?.(name, error.reason);
+    });
     applications.push(...(found ? [found] : []));
   }
   return applications;
@@ -65,7 +80,7 @@ export async function describeApplication(
   const admin = new Admin({ client });
   const { deadLetter, edges, stores, topics } = manifest;
   const group = await ifExists(admin.describeGroup(name, { signal }));
-  const offsets = (await ifExists(admin.groupLag(name, { signal }))) ?? [];
+  const offsets = (await ifExists(admin.groupLag(name, { signal, allowOffline: true }))) ?? [];
   return {
     name,
     tasks: Math.max(...topics.map(({ partitions }) => partitions)),
@@ -76,6 +91,7 @@ export async function describeApplication(
     deadLetter,
     offsets,
     late: lateRecordsIn(offsets),
+    ...(await standingOf(client, name, { topics, offsets, signal })),
   };
 }
 

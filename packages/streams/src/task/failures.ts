@@ -53,7 +53,19 @@ function isUnfit(error: unknown): boolean {
   return code === "CORRUPT_RECORD" || code === "INVALID_RECORD";
 }
 
+/** The failures of one record or timer so far. */
+export interface Retries {
+  /** The monotonic time of the first. */
+  readonly sinceMs: number;
+  readonly attempts: number;
+  /** A timer has neither. */
+  readonly topic?: string;
+  readonly offset?: number;
+}
+
 export class Failures {
+  /** Those that `retryAtMs` belongs to. */
+  retries: Retries | undefined;
   /** The monotonic time of the next attempt; undefined while the task waits for none. */
   retryAtMs: number | undefined;
   readonly #config: StreamsConfig;
@@ -116,6 +128,8 @@ export class Failures {
         "an operator failed; its task retries after a backoff",
       );
       this.retryAtMs = clock.monotonicMs() + fate.delayMs;
+      const sinceMs = (attempts > 1 ? this.retries?.sinceMs : undefined) ?? clock.monotonicMs();
+      this.retries = { ...place, sinceMs, attempts };
       return undefined;
     }
     if (topic === undefined) {

@@ -22,7 +22,7 @@ import {
   parseWatermark,
   type Watermark,
 } from "./event-time.js";
-import { type FailureListener, Failures, type TaskRuntime } from "./failures.js";
+import { type FailureListener, Failures, type Retries, type TaskRuntime } from "./failures.js";
 import { PendingWork, type PendingWorkOptions } from "./pending-work.js";
 import { createPipeline, type Stage } from "./pipeline.js";
 import { type Misfits, type Placement, ruleOut } from "./placement.js";
@@ -181,6 +181,11 @@ export class Task {
   /** The monotonic time at which a failed operator is tried again; infinite until `wake`. */
   get retryAtMs(): number | undefined {
     return this.#failures.retryAtMs;
+  }
+
+  /** The failures of the operator that waits for its next attempt. */
+  get retries(): Retries | undefined {
+    return Number.isFinite(this.retryAtMs) ? this.#failures.retries : undefined;
   }
 
   /** The least event time of the operators with timers; null while one of them has none. */

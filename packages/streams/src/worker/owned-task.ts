@@ -30,6 +30,7 @@ import { checkPosition, hasBranches } from "../application/positions.js";
 import type { Deployment } from "../application/provision.js";
 import type { StateStore } from "../state/store.js";
 import { readCheckpoint } from "../task/checkpoint.js";
+import type { Retries } from "../task/failures.js";
 import { Task, type TaskOptions } from "../task/task.js";
 import type { TaskInput } from "../task/task-input.js";
 import { joinedTables } from "../topology/joined-tables.js";
@@ -154,6 +155,10 @@ export class OwnedTask {
 
   get isRunning(): boolean {
     return this.#task !== undefined;
+  }
+
+  get retries(): Retries | undefined {
+    return this.#task?.retries;
   }
 
   get health(): TaskHealth {

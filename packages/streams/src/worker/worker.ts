@@ -3,6 +3,7 @@
 
 import type { Consumer, Gap } from "@millrace/client-consumer";
 import {
+  explainPauses,
   onMissedTombstones,
   onPassedOffsets,
   ownListener,
@@ -113,6 +114,11 @@ export class Worker {
       this.#failUnlessStopping(changeRefusal(config.name, [change]));
     });
     onPassedOffsets(this.#consumer, ({ partition }) => this.#tasks.get(partition)?.skipSoon());
+    explainPauses(this.#consumer, ({ partition, topic }) => {
+      const retries = this.#tasks.get(partition)?.retries;
+      const reason = (retries?.topic ?? topic) === topic ? "retrying" : "awaiting-turn";
+      return retries && { ...retries, reason };
+    });
     const tables = graph.inputs.filter(({ role }) => role === "table").map(({ topic }) => topic);
     const repair = ({ partition, topic }: TopicPartition): boolean => {
       const isTable = tables.includes(topic);

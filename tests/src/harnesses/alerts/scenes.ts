@@ -219,7 +219,12 @@ export const scenes: readonly Scene[] = [
   },
   {
     name: "a mirror whose source is away",
-    fires: ["MillraceMirrorFailing", "MillraceMirrorBehind", "MillraceOperationStalled"],
+    fires: [
+      "MillraceMirrorFailing",
+      "MillraceMirrorBehind",
+      "MillraceLagUnknown",
+      "MillraceOperationStalled",
+    ],
     async play(stage) {
       const source = await startMirror(stage);
       await stage.minutes(1);

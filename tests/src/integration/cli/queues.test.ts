@@ -71,7 +71,9 @@ it("counts delayed jobs, finds a job without its topic, and points to the right 
   await queue.add(1, { id: "now" });
   await queue.add(2, { delayMs: "1h" });
   await queue.add(3, { delayMs: "1h" });
-  expect((await run("queues list")).stdout).toMatch(/Delayed +Failed\n.* 1 +0 +0 +mails +2 +0\n/);
+  expect((await run("queues list")).stdout).toMatch(
+    /Delayed +Failed +Suspended\n.* 1 +0 +0 +mails +2 +0 +0\n/,
+  );
   for (const name of ["now", "--partition 0 --offset 0"]) {
     expect((await run(`queues job mails ${name}`)).stdout).toMatch(/now +waiting/);
   }

@@ -249,3 +249,12 @@ it("sends committed records to Kafka, through restarts of both sides", () =>
     await eu.admin.mirrors.delete("orders");
     expect(await eu.admin.mirrors.list()).toEqual([]);
   }));
+
+it("gives a paused mirror no lag of 0", () =>
+  withSites(async ({ eu, us }) => {
+    await us.admin.mirrors.create("orders", { from: "ws://eu-1:9092" });
+    await us.caughtUp();
+    await us.admin.mirrors.pause("orders");
+    await eu.write("orders", numbered(50));
+    expect(await us.admin.mirrors.list()).toMatchObject([{ topics: [{ lagRecords: null }] }]);
+  }));

@@ -67,6 +67,45 @@ describe("beside an open transaction", () => {
       expect(await dataThatRuns(scene)).toEqual([0, 1, 2, 4]);
     }));
 
+  it("lists have the acknowledged jobs, which can be removed by their places", () =>
+    behindTransaction(async ({ client, queue }) => {
+      const { jobs } = await queue.jobs({ state: "waiting" });
+      expect(jobs.map(({ data }) => data)).toEqual([0, 2, 3, 4]);
+      expect(await client.admin().queues.remove("mails", jobs.slice(1))).toBe(3);
+      expect((await queue.jobs({ state: "waiting" })).jobs).toHaveLength(1);
+    }));
+
+  it("the list and the count have the jobs that failed behind one", () =>
+    simulated(async ({ client, sleep, world }) => {
+      const queue = client.queue(mails);
+      void queue.work(() => Promise.reject(new Error("no")));
+      await sleep(2_000);
+      await openTransaction(world.prod, "mails-dead", "1");
+      await queue.add(0, { id: "mail" });
+      await sleep(2_000);
+      expect((await queue.counts()).failed).toBe(1);
+      expect((await queue.jobs({ state: "failed" })).jobs).toMatchObject([{ jobId: "mail" }]);
+    }));
+
+  it("the count has the delayed jobs behind one, and their list waits for it", () =>
+    simulated(async ({ client, connect, sleep }) => {
+      const queue = client.queue(mails);
+      await client.admin().createTopic("other");
+      const delayed = { topic: "other", value: "1", delayMs: "1h" };
+      const records = Array.from({ length: 100 }, (_, at) => ({ ...delayed, recordId: `r${at}` }));
+      const commit = await heldTransaction(connect(), records);
+      for (const number of [1, 2, 3]) {
+        await queue.add(number, { delayMs: "1h" });
+      }
+      expect((await queue.counts()).delayed).toBe(3);
+      const { counts, unlisted } = await client.admin().scheduled.list();
+      expect([[...counts], unlisted]).toEqual([[["mails", 3]], 3]);
+      const listed = queue.jobs({ state: "delayed" });
+      await sleep(3_000);
+      await commit();
+      expect((await listed).jobs).toHaveLength(3);
+    }));
+
   it.each([
     ["retryFailed", (queue) => queue.retryFailed(), 1],
     ["retry", (queue) => queue.retry("mail"), true],

@@ -31,3 +31,22 @@ it("shows who changed what, as a table and as JSON, and of one user alone", asyn
   expect(json.stdout).not.toContain("canary");
   expect((await audit("--user", "bob")).stderr).toContain("There is nothing of bob");
 });
+
+it("finds a user's last events behind those of others", async () => {
+  const server = await startWithAlice();
+  const env = {
+    MILLRACE_BOOTSTRAP: server.url,
+    MILLRACE_USER: "alice",
+    MILLRACE_PASSWORD: PASSWORD,
+  };
+  const admin = clientOf(server, { auth: alice }).admin();
+  await admin.users.create("bob", PASSWORD);
+  await clientOf(server, { auth: { username: "bob", password: PASSWORD } })
+    .admin()
+    .createTopic("of-bob");
+  await admin.createTopic("of-alice");
+  const audit = async (...options: string[]) =>
+    (await millrace(["audit", "--from", "last:1", ...options], { env })).stdout;
+  await expect.poll(() => audit(), { timeout: 30_000 }).toContain("of-alice");
+  expect(await audit("--user", "bob")).toMatch(/^Time.*\n.*of-bob.*\n$/);
+});

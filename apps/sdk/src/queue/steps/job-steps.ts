@@ -31,6 +31,7 @@ import type { RunHistory } from "./history.js";
 import type { QueueRuns } from "./queue-runs.js";
 import { failure, RunLog } from "./run-log.js";
 import type { ChildOptions, JobSteps, StepContext, StepKind } from "./step-types.js";
+import { stepsNoteOf } from "./steps-note.js";
 import { stepName } from "./values.js";
 
 /** The clocks of a worker and its broker may differ by this much. */
@@ -186,6 +187,7 @@ export function runWithSteps(
   Object.assign(job, stepsOf(host, delivery, childJobs));
   return delivery.run(() => {
     host.hurriedUntilMs = hurriedUntilMs(log.history, nowMs());
+    held.stepsNote = () => stepsNoteOf(log.history, place);
     return held.sections.runHandler(host.scopeOf(null), handler);
   });
 }

@@ -1,15 +1,22 @@
 // A queue's runs for the command line, the dashboard and the test broker, which have no definition of it.
 
-import type { JobStatus } from "@millrace/client-admin";
+import { findJob, type JobStatus, type QueueJob, runOfJob } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
-import { MillraceError, stepsTopicOf, wakesQueueOf } from "@millrace/protocol";
+import {
+  jobIdAt,
+  MillraceError,
+  NOTED_WAITS_MAX,
+  stepsTopicOf,
+  wakesQueueOf,
+} from "@millrace/protocol";
 import { keyOn } from "../../keys/key-on.js";
 import { hasCode } from "../error-codes.js";
 import { notify } from "./notifications.js";
 import { QueueRuns } from "./queue-runs.js";
 import { forgottenFrom, type StepsOfJob, stepsOfJob } from "./queue-steps.js";
 import type { JobStep } from "./step-types.js";
+import { stepsNoteOf } from "./steps-note.js";
 import { noteOf } from "./values.js";
 
 /** The calls take a job that `admin.queues.job` has returned. */
@@ -17,6 +24,8 @@ export interface Runs {
   stepsOf(job: JobStatus): Promise<StepsOfJob>;
   /** Resolves to the calls that a retry from this step forgets. It rejects if that retry is refused. */
   forgottenFrom(job: JobStatus, step: string): Promise<JobStep[]>;
+  /** Completes a listed job whose waits its leader does not know, as after a change of leader. */
+  withWaits<Job extends QueueJob>(job: Job): Promise<Job>;
   /** Resolves to why the job cannot get the value, or to undefined if it can. */
   notify(job: JobStatus, name: string, value: unknown): Promise<string | undefined>;
 }
@@ -61,6 +70,46 @@ async function queueRunsOn(cluster: ClusterClient, queue: string): Promise<Queue
   );
 }
 
+const LOOK_UP_TIMEOUT_MS = 10_000;
+const KNOWN_JOBS_MAX = 50_000;
+
+type Waits = Pick<QueueJob, "error" | "failedTries" | "waitingFor">;
+
+function waitReader(cluster: ClusterClient, runs: QueueRuns): Runs["withWaits"] {
+  const context = { client: cluster, timeoutMs: LOOK_UP_TIMEOUT_MS };
+  // A job keeps its waits for as long as it keeps its due time.
+  const known = new Map<string, Waits>();
+  const read = async ({ offset, partition, timestamp, topic }: QueueJob): Promise<Waits> => {
+    const query = { context, groupId: runs.queue, options: {} };
+    const runId = runOfJob((await findJob(query, { topic, partition, offset })).status);
+    if (runId === undefined) {
+      return {};
+    }
+    const { history } = await runs.read(runId);
+    const { error, failedTries } = stepsNoteOf(
+      history,
+      jobIdAt({ offset, partition, timestamp, topic }),
+    );
+    return {
+      ...(history.waits.length > 0 && { waitingFor: history.waits }),
+      ...(failedTries > 0 && { failedTries }),
+      ...(error !== null && { error }),
+    };
+  };
+  return async (job) => {
+    if (job.state !== "retrying" || (job.waitingFor?.length ?? NOTED_WAITS_MAX) < NOTED_WAITS_MAX) {
+      return job;
+    }
+    const key = `${jobIdAt(job)} ${Math.round((job.retryAt ?? 0) / 1_000)}`;
+    const waits = known.get(key) ?? (await read(job));
+    if (known.size >= KNOWN_JOBS_MAX) {
+      known.clear();
+    }
+    known.set(key, waits);
+    return { ...job, ...waits, ...(job.error !== undefined && { error: job.error }) };
+  };
+}
+
 /** Resolves to undefined for a queue without steps, and if the caller may not know of them. */
 export async function runsOn(cluster: ClusterClient, queue: string): Promise<Runs | undefined> {
   const runs = await queueRunsOn(cluster, queue);
@@ -68,6 +117,7 @@ export async function runsOn(cluster: ClusterClient, queue: string): Promise<Run
     runs && {
       stepsOf: (job) => stepsOfJob(runs, job, true),
       forgottenFrom: (job, step) => forgottenFrom(runs, job, step),
+      withWaits: waitReader(cluster, runs),
       notify: (job, name, value) => notify(runs, job, noteOf(name, value)),
     }
   );

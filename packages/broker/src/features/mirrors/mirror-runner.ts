@@ -19,7 +19,7 @@ import { KafkaCluster } from "./sources/kafka-cluster.js";
 import { openSource } from "./sources/open-source.js";
 import { missingKey } from "./sources/settings.js";
 import { matchingTopics, partitionName, schemaScope, topicsOf } from "./topics.js";
-import { unknownLag } from "./workers/lag.js";
+import { staleLag, unknownLag } from "./workers/lag.js";
 import type { MirrorServices, Worker, WorkerContext } from "./workers/worker.js";
 
 const STEP_INTERVAL_MS = 200;
@@ -146,7 +146,8 @@ export class MirrorRunner {
         producerId,
         firstOffset,
       })),
-      ...lag,
+      // An export measures its own log, also while it is paused.
+      ...(mirror.state === "paused" && !mirror.isOutbound ? staleLag(lag) : lag),
       comparedEpoch,
     };
   }

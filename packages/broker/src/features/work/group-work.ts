@@ -39,6 +39,8 @@ export async function workOf(broker: WorkBroker, group: SurveyedGroup): Promise<
     memberCount: members.length,
     topics: [...new Set(rows.sort(byName).map(({ topic }) => topic))],
     lag: rows.reduce((sum, { lag }) => sum + lag, 0),
+    deleted: rows.reduce((sum, { deleted = 0 }) => sum + deleted, 0) || undefined,
+    hasHiddenTopics: group.hasHiddenTopics || undefined,
     progress: rows.reduce(
       (sum, it) => Math.min(sum + (it.committedOffset ?? 0), Number.MAX_SAFE_INTEGER),
       0,

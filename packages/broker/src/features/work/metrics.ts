@@ -6,7 +6,13 @@ import { finishedIn } from "../../coordinators/group-lags.js";
 import type { MetricsText } from "../../monitoring/metrics-text.js";
 import { addVerdict } from "../../monitoring/verdict-metric.js";
 import { standingsOf } from "./partition-waits.js";
-import { coordinatedGroups, type Place, type SurveyedGroup, surveyGroups } from "./places.js";
+import {
+  coordinatedGroups,
+  deletedIn,
+  type Place,
+  type SurveyedGroup,
+  surveyGroups,
+} from "./places.js";
 import type { WorkBroker } from "./services.js";
 
 const groupStates = ["empty", "assigning", "reconciling", "stable"] as const;
@@ -47,6 +53,10 @@ function addGroup(text: MetricsText, surveyed: SurveyedGroup, nowMs: number): vo
   )) {
     const records = places.reduce((sum, place) => sum + lagOf(place), 0);
     text.add("millrace_group_lag_records", records, { group, topic });
+    const deleted = places.reduce((sum, place) => sum + deletedIn(place), 0);
+    if (deleted > 0 && !isQueue && !group.startsWith(DEAD_LETTER_MARKS_PREFIX)) {
+      text.add("millrace_group_deleted_records", deleted, { group, topic });
+    }
     const dated = places.flatMap(({ measure: it }) =>
       !it || (it.hasRecord && it.ageMs === null) ? [] : it,
     );

@@ -13,6 +13,7 @@ import {
 } from "@millrace/protocol";
 import { partitionKey } from "../../util/partition-map.js";
 import type { Place, SurveyedGroup } from "./places.js";
+import { deletedIn } from "./places.js";
 
 type RecordWait = PartitionWork["waits"][number] & Wait;
 type Report = NonNullable<GroupFacts["offsets"]["reports"]>[number];
@@ -34,13 +35,15 @@ const waitOf = (reason: Wait["reason"], forMs: number): RecordWait => ({
 });
 
 /** Returns a row with the lag alone. */
-export function lagRow({ commit, measure, memberId, partition, topic }: Place): PartitionWork {
+export function lagRow(place: Place): PartitionWork {
+  const { commit, measure, memberId, partition, topic } = place;
   return {
     topic,
     partition,
     committedOffset: commit?.offset ?? null,
     endOffset: measure?.endOffset ?? commit?.offset ?? 0,
     lag: measure?.lag ?? 0,
+    deleted: deletedIn(place) || undefined,
     memberId,
     metadata: commit?.metadata ?? null,
     isOffline: measure === undefined,

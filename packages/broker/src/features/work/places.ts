@@ -23,12 +23,17 @@ export interface Place extends PartitionName {
 export interface SurveyedGroup {
   readonly facts: GroupFacts;
   readonly places: Place[];
+  readonly hasHiddenTopics?: boolean;
 }
 
 export interface GroupReader {
   readonly coordinator: GroupCoordinator;
   readonly groupId: string;
 }
+
+/** Returns the offsets between a group's commit and the start of the log. */
+export const deletedIn = ({ commit, measure }: Place): number =>
+  commit && measure ? Math.max(0, measure.endOffset - measure.lag - commit.offset) : 0;
 
 export const coordinatedGroups = ({ groups }: WorkBroker): GroupReader[] =>
   groups
@@ -82,8 +87,9 @@ export async function surveyGroups(
       monotonicMs: clock.monotonicMs(),
     });
     if (facts !== undefined) {
-      const places = placesOf(broker, facts).filter(({ topicId }) => shows(topicId));
-      surveyed.push({ facts, places });
+      const own = placesOf(broker, facts);
+      const places = own.filter(({ topicId }) => shows(topicId));
+      surveyed.push({ facts, places, hasHiddenTopics: places.length < own.length });
     }
     await steps.next();
   }

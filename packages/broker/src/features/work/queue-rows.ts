@@ -16,8 +16,8 @@ export async function queueRowsOf(
   const nowMs = runtime.clock.nowMs();
   const since = (timeMs: number): number => Math.max(0, Math.round(nowMs - timeMs));
   const rows = places.map((place): PartitionWork => {
-    // A queue stores its leader's claim in place of metadata.
-    const row = { ...lagRow(place), metadata: null, lagMs: null };
+    // A queue stores its leader's claim in place of metadata, and has finished jobs behind its offset.
+    const row = { ...lagRow(place), metadata: null, lagMs: null, deleted: undefined };
     const figures = byName.get(partitionKey(place));
     if (figures?.errorCode !== 0) {
       return { ...row, isOffline: true };

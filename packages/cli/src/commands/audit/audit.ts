@@ -78,6 +78,11 @@ function eventOf(record: ConsumerRecord): AuditEvent {
 async function showAudit(context: CommandContext, options: AuditOptions): Promise<void> {
   const { terminal } = context;
   const { follow = false, from, json = false, user } = options;
+  // The last events of one user may lie anywhere in the log.
+  const last =
+    user !== undefined && !follow && typeof from === "object" && "last" in from
+      ? from.last
+      : undefined;
   const table = new GrowingTable(context);
   const found: AuditEvent[] = [];
   const sink = {
@@ -88,7 +93,9 @@ async function showAudit(context: CommandContext, options: AuditOptions): Promis
           found.push(event);
         }
       }
-      if (json) {
+      if (last !== undefined) {
+        found.splice(0, found.length - last);
+      } else if (json) {
         for (const event of found.splice(0)) {
           terminal.out(jsonLine(event));
         }
@@ -102,7 +109,7 @@ async function showAudit(context: CommandContext, options: AuditOptions): Promis
     try {
       await readRecords(context, client, {
         topics: [AUDIT_TOPIC],
-        options: { from, untilEnd: !follow },
+        options: { from: last === undefined ? from : "earliest", untilEnd: !follow },
         sink,
         waiting,
         onBatch: () => {},
@@ -114,14 +121,17 @@ async function showAudit(context: CommandContext, options: AuditOptions): Promis
       }
     }
   });
-  if (found.length > 0) {
+  if (json) {
+    for (const event of found) {
+      terminal.out(jsonLine(event));
+    }
+  } else if (found.length > 0) {
     table.print(found);
-  } else if (!json) {
-    terminal.note(
-      user === undefined
-        ? "There is nothing yet, or no broker asks for a login."
-        : `There is nothing of ${user} in this time; --from earliest shows all there is.`,
-    );
+  } else if (user === undefined) {
+    terminal.note("There is nothing yet, or no broker asks for a login.");
+  } else {
+    const scope = last === undefined ? " in this time; --from earliest shows all there is" : "";
+    terminal.note(`There is nothing of ${user}${scope}.`);
   }
 }
 

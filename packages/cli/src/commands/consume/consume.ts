@@ -172,7 +172,7 @@ const examples = [
 const untilOption = (): Option =>
   new Option(
     "--until <time>",
-    "as --until-end, but stop each partition before its first record from this time on",
+    "as --until-end, but only the records before this time; with --group, stop each partition at its first later one",
   )
     .argParser(parseUntil)
     .implies({ untilEnd: true })

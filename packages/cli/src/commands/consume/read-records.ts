@@ -42,11 +42,14 @@ export interface ReadRequest {
   readonly onBatch: () => void;
 }
 
-/** At most `max` records; without it all of them. */
+/** At most `max` of the included records; without it all of them. */
 class RecordQuota {
   #left: number;
 
-  constructor(max = Number.POSITIVE_INFINITY) {
+  readonly #includes: (record: ConsumerRecord) => boolean;
+
+  constructor(includes: (record: ConsumerRecord) => boolean, max = Number.POSITIVE_INFINITY) {
+    this.#includes = includes;
     this.#left = max;
   }
 
@@ -59,8 +62,10 @@ class RecordQuota {
       if (this.isUsedUp) {
         return;
       }
-      this.#left -= 1;
-      yield record;
+      if (this.#includes(record)) {
+        this.#left -= 1;
+        yield record;
+      }
     }
   }
 }
@@ -80,9 +85,16 @@ async function readInto(
   { onBatch, options, sink }: ReadRequest,
 ): Promise<void> {
   const { signal } = context;
-  const quota = new RecordQuota(options.max);
+  const { from, group, until: untilMs } = options;
+  // Any later offset may have a record of the range. A group stops early, because its commit would skip the others.
+  const isRange = untilMs !== undefined && group === undefined;
+  const fromMs = typeof from === "object" && "timestamp" in from ? Number(from.timestamp) : -1;
+  const quota = new RecordQuota(
+    ({ timestamp }) => !isRange || (timestamp >= fromMs && timestamp < untilMs),
+    options.max,
+  );
   const end = options.untilEnd ? "end" : undefined;
-  const until = options.until === undefined ? end : { timestamp: options.until };
+  const until = untilMs === undefined || isRange ? end : { timestamp: untilMs };
   let tellsOfReplays = options.group === undefined && options.replays !== true;
   for await (const batch of consumer.batches({ signal, until })) {
     const records = [...quota.take(batch)];

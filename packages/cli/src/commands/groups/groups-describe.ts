@@ -2,6 +2,7 @@
 
 import type { DescribedWork, GroupDescription, GroupMember } from "@millrace/client-admin";
 import {
+  deletedText,
   missingTopicsText,
   type PartitionLag,
   verdictsOn,
@@ -105,14 +106,14 @@ const memberColumns = (colors: Colors): readonly Column<GroupMember>[] => [
 function print(
   { terminal }: CommandContext,
   group: GroupDescription,
-  { missingTopics, partitions: rows }: DescribedWork,
+  { deleted = 0, hasHiddenTopics, missingTopics, partitions: rows }: DescribedWork,
 ): void {
   const { colors } = terminal;
   const cell = (name: string, value: string): string => `${colors.bold(`${name}:`)} ${value}`;
   const total = rows.reduce((sum, { lag }) => sum + lag, 0);
   const ages = rows.flatMap(({ lagMs }) => lagMs ?? []);
   const behind = ages.length === 0 ? "" : `, up to ${formatMs(Math.max(...ages))} behind`;
-  const bound = rows.some(({ isOffline }) => isOffline) ? "at least " : "";
+  const bound = hasHiddenTopics || rows.some(({ isOffline }) => isOffline) ? "at least " : "";
   const isQueue = group.type === "share";
   const head = [
     cell(isQueue ? "Queue" : "Group", escapeControls(group.groupId)),
@@ -124,6 +125,12 @@ function print(
   if (rows.length > 0) {
     const columns = isQueue ? queueColumns : lagColumns(rows, colors);
     printTable(terminal, rows, columns, { indent: 2 });
+  }
+  if (deleted > 0) {
+    terminal.note(escapeControls(deletedText(group.groupId, deleted)));
+  }
+  if (hasHiddenTopics) {
+    terminal.note("The group also reads topics that this user may not describe.");
   }
   if (rows.some(({ queue }) => queue?.isFull)) {
     terminal.note(FULL);
@@ -161,7 +168,8 @@ async function describeGroup(
     if (options.json) {
       const isKnown = !partitions.some(({ isOffline }) => isOffline);
       const lag = isKnown ? partitions.reduce((sum, row) => sum + row.lag, 0) : null;
-      terminal.out(jsonText({ ...group, lag, partitions }));
+      const hidden = work.hasHiddenTopics && { hasHiddenTopics: true };
+      terminal.out(jsonText({ ...group, lag, ...hidden, partitions }));
     } else {
       print(context, group, work);
     }

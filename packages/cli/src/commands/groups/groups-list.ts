@@ -2,7 +2,9 @@
 
 import type { GroupListing } from "@millrace/client-admin";
 import {
+  deletedText,
   type GroupHealth,
+  lagText,
   reasonForWaiting,
   userGroups,
   verdictsOn,
@@ -23,11 +25,11 @@ const LAG_TIMEOUT_MS = 20_000;
 
 type Row = GroupListing & GroupHealth;
 
-function healthOf({ failure, isUncertain, stall, verdict }: Row): string {
+function healthOf({ deleted, failure, isUncertain, stall, verdict }: Row): string {
   if (stall !== null || verdict?.level === "failing") {
     return stall === null ? "failing" : "stalled";
   }
-  return failure !== null || isUncertain ? "?" : "ok";
+  return failure !== null || isUncertain ? "?" : deleted ? "lost-records" : "ok";
 }
 
 function reasonOf({ stall, verdict }: Row): string {
@@ -49,7 +51,11 @@ const columnsOf = (colors: Colors): readonly Column<Row>[] => [
     value: healthOf,
     paint: (text, { stall, verdict }) => (stall || verdict?.level ? colors.yellow(text) : text),
   },
-  { title: "Lag", value: ({ lag }) => (lag === null ? "?" : formatCount(lag)), align: "right" },
+  {
+    title: "Lag",
+    value: (group) => (group.lag === null ? "?" : lagText(group, formatCount)),
+    align: "right",
+  },
   {
     title: "Behind",
     value: ({ lagMs }) => (lagMs === null ? "-" : formatMs(lagMs)),
@@ -77,6 +83,9 @@ async function listGroups(context: CommandContext, options: ClientOptions): Prom
   const groups = userGroups(all);
   for (const { failure, groupId } of groups.filter((group) => group.failure !== null)) {
     terminal.note(escapeControls(`The lag of ${groupId} could not be read: ${failure}`));
+  }
+  for (const { deleted = 0, groupId } of groups.filter((group) => group.deleted)) {
+    terminal.note(escapeControls(deletedText(groupId, deleted)));
   }
   for (const { message } of hidden) {
     terminal.note(escapeControls(message));

@@ -1,6 +1,6 @@
 // `millrace mirrors list`: each mirror's topics with their lag, and its problems.
 
-import { isFailing, type MirrorDescription } from "@millrace/client-admin";
+import { isFailing, type MirrorDescription, mirrorLagText } from "@millrace/client-admin";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { jsonText } from "../../terminal/json.js";
@@ -18,8 +18,8 @@ interface Row {
 const peerText = ({ address, isOutbound }: MirrorDescription): string =>
   address === "" ? "-" : `${isOutbound ? "to" : "from"} ${escapeControls(address)}`;
 
-const lagText = (value: number | null | undefined, unit = 1): string =>
-  typeof value === "number" ? formatCount(Math.round(value / unit)) : "-";
+const secondsText = (ms: number | null | undefined): string =>
+  typeof ms === "number" ? formatCount(Math.round(ms / 1000)) : "-";
 
 const columns: readonly Column<Row>[] = [
   { title: "Mirror", value: ({ mirror }) => mirror.name },
@@ -29,8 +29,13 @@ const columns: readonly Column<Row>[] = [
     value: ({ mirror, topic }) =>
       mirror.state + (isFailing(mirror, topic?.name) ? ", failing" : ""),
   },
-  { title: "Lag", value: ({ topic }) => lagText(topic?.lagRecords), align: "right" },
-  { title: "Seconds", value: ({ topic }) => lagText(topic?.lagMs, 1000), align: "right" },
+  {
+    title: "Lag",
+    value: ({ mirror, topic }) =>
+      topic && mirror.state !== "promoted" ? mirrorLagText(topic, formatCount) : "-",
+    align: "right",
+  },
+  { title: "Seconds", value: ({ topic }) => secondsText(topic?.lagMs), align: "right" },
   { title: "Cluster", value: ({ mirror }) => peerText(mirror), isFlexible: true },
 ];
 

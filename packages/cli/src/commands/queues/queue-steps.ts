@@ -1,6 +1,19 @@
 // The steps of a job in `millrace queues job`, and `millrace queues notify`.
 
 import type { JobStatus } from "@millrace/client-admin";
+import {
+  type Admin,
+  deadlineOf,
+  type JobList,
+  type JobQuery,
+  jobWaitText,
+  type ListedJob,
+  listJobs,
+  mapBounded,
+  type QueueJob,
+  shownStateOf,
+  shownStepState,
+} from "@millrace/client-admin";
 import { type ClusterClient, parseJson, stringifyJson } from "@millrace/client-core";
 import { isMillraceError, reasonOf, stepsTopicOf } from "@millrace/protocol";
 import type { JobStep, JobWait } from "millrace";
@@ -55,10 +68,10 @@ function detailOf({ children, error, value }: JobStep): string {
 const timeOf = (atMs: number | undefined): string =>
   atMs === undefined ? "-" : formatTimestamp(atMs);
 
-const columns: readonly Column<JobStep>[] = [
+const columnsOf = (job: JobStatus): readonly Column<JobStep>[] => [
   { title: "Step", value: ({ name }) => escapeControls(name) },
   { title: "Kind", value: ({ kind }) => kind },
-  { title: "State", value: ({ state }) => state },
+  { title: "State", value: ({ state }) => shownStepState(state, job) },
   { title: "Tries", value: ({ tries }) => String(tries ?? "-"), align: "right" },
   { title: "Started", value: ({ startedAt }) => timeOf(startedAt), isOptional: true },
   { title: "Finished", value: ({ finishedAt }) => timeOf(finishedAt), isOptional: true },
@@ -69,20 +82,14 @@ const columns: readonly Column<JobStep>[] = [
   },
 ];
 
-function waitText({ kind, name, untilMs }: JobWait): string {
-  const subjects = {
-    step: "the next try of",
-    sleep: "the end of the sleep",
-    waitFor: "the notification",
-    children: "the children",
-  };
-  const limit =
-    untilMs === null || kind === "children" ? "" : `, until ${formatTimestamp(untilMs)}`;
-  return `The job waits for ${subjects[kind]} ${JSON.stringify(name)}${limit}.`;
+function waitText(wait: JobWait): string {
+  const untilMs = deadlineOf([wait]);
+  return `The job waits for ${jobWaitText(wait)}${untilMs === undefined ? "" : `, until ${formatTimestamp(untilMs)}`}.`;
 }
 
 export function printSteps(
   { terminal }: CommandContext,
+  job: JobStatus,
   { steps = [], waitingFor = [] }: Steps,
 ): void {
   for (const wait of waitingFor) {
@@ -90,9 +97,65 @@ export function printSteps(
   }
   if (steps.length > 0) {
     terminal.out("");
-    printTable(terminal, steps, columns, { indent: 2 });
+    printTable(terminal, steps, columnsOf(job), { indent: 2 });
   }
 }
+
+const SCAN_JOBS = 500;
+
+/** Lists the jobs that the SDK calls `retrying` and that pass the test, each with its waits. */
+export async function listWithWaits(
+  query: JobQuery & { readonly context: { readonly client: ClusterClient } },
+  list: Omit<JobList, "state">,
+  passes: (job: QueueJob) => boolean,
+): Promise<ListedJob[]> {
+  const runs = await runsOf(query.context.client, query.groupId);
+  const jobs: ListedJob[] = [];
+  let page: ListedJob[] = [];
+  do {
+    const after = page.at(-1)?.position;
+    page = await listJobs(query, { ...list, state: "retrying", limit: SCAN_JOBS, after });
+    const whole = await mapBounded(page, async (job) => ({
+      ...job,
+      status: (await runs?.withWaits(job.status as QueueJob)) ?? (job.status as QueueJob),
+    }));
+    jobs.push(...whole.filter(({ status }) => passes(status)));
+  } while (page.length === SCAN_JOBS && jobs.length < list.limit);
+  return jobs.slice(0, list.limit);
+}
+
+export type Child = JobStatus & { readonly jobId: string; readonly step: string };
+
+export function childrenOf(
+  { signal }: CommandContext,
+  { queues }: Admin,
+  { steps = [] }: Steps,
+): Promise<Child[]> {
+  const names = steps.flatMap(({ children, name: step }) =>
+    Array.from({ length: children?.count ?? 0 }, (_, index) => ({
+      step,
+      topic: children?.queue ?? "",
+      jobId: `${children?.idPrefix}${index}`,
+    })),
+  );
+  return mapBounded(names, async ({ jobId, step, topic }) => ({
+    ...(await queues.job(topic, { topic, jobId }, { signal })),
+    jobId,
+    step,
+  }));
+}
+
+export const childColumns: readonly Column<Child>[] = [
+  { title: "Step", value: ({ step }) => escapeControls(step) },
+  { title: "Queue", value: ({ topic }) => topic },
+  { title: "JobId", value: ({ jobId }) => escapeControls(jobId) },
+  { title: "State", value: shownStateOf },
+  {
+    title: "Error",
+    value: (job) => escapeControls(("error" in job && job.error) || "-"),
+    isFlexible: true,
+  },
+];
 
 function parseValue(text: string): unknown {
   try {

@@ -11,12 +11,15 @@ import type {
 } from "@millrace/client-admin";
 import {
   chosenKey,
+  deadlineOf,
   type JobList,
+  jobWaitText,
   type ListedJob,
   listedStates,
   listJobs,
   type PartitionVerdict,
   reasonForWaiting,
+  shownStateOf,
   verdictsOn,
   WorkWatch,
   waitText,
@@ -31,14 +34,16 @@ import type { CommandContext } from "../../context.js";
 import { parseCount, parseNotEmpty, parsePartition, parsePositiveCount } from "../../parse.js";
 import { jsonText } from "../../terminal/json.js";
 import { formatTimestamp } from "../../terminal/numbers.js";
-import { printTable } from "../../terminal/results.js";
+import { printList, printTable } from "../../terminal/results.js";
 import type { Column } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";
 import { onlyTopicOf } from "./only-topic.js";
-import { printSteps, stepsOf } from "./queue-steps.js";
+import { childColumns, childrenOf, listWithWaits, printSteps, stepsOf } from "./queue-steps.js";
 
-interface ListOptions extends ClientOptions, Pick<JobList, "state" | "topic"> {
+interface ListOptions extends ClientOptions, Pick<JobList, "topic"> {
+  readonly state: JobList["state"] | "suspended";
+  readonly waitingFor?: string;
   readonly max: number;
   readonly key?: string;
 }
@@ -46,6 +51,7 @@ interface ListOptions extends ClientOptions, Pick<JobList, "state" | "topic"> {
 interface JobOptions extends ClientOptions {
   readonly partition?: number;
   readonly offset?: number;
+  readonly children?: boolean;
 }
 
 const IDLE_TIMEOUT_MS = 30_000;
@@ -108,28 +114,31 @@ const delayedColumns = (jobs: readonly ListedJob[]): Column<ListedJob>[] => [
   },
 ];
 
-const stateColumns: Partial<Record<QueueJob["state"], readonly Column<QueueJob>[]>> = {
+const stateColumns: Partial<Record<string, readonly Column<QueueJob>[]>> = {
   running: [
     timeColumn("StartedAt", (job) => job.startedAt),
     textColumn("Worker", (job) => job.worker ?? job.memberId),
     textColumn("Progress", (job) => stringifyJson(job.progress)),
   ],
   retrying: [timeColumn("RetryAt", (job) => job.retryAt), errorColumn],
+  suspended: [
+    textColumn("WaitsFor", (job) => job.waitingFor?.map(jobWaitText).join(", ")),
+    timeColumn("Until", (job) => deadlineOf(job.waitingFor)),
+  ],
   failed: [timestampColumn, errorColumn],
 };
 
-function printJobs(
-  { terminal }: CommandContext,
-  state: QueueJob["state"],
-  jobs: readonly QueueJob[],
-): void {
+function printJobs({ terminal }: CommandContext, state: string, jobs: readonly QueueJob[]): void {
   const ends = jobs.some((job) => job.finishedAt !== undefined) ? runColumns : [timestampColumn];
   const columns: readonly Column<QueueJob>[] = [
     { title: "Job", value: (job) => `${job.topic}-${job.partition}@${job.offset}` },
     { title: "JobId", value: (job) => escapeControls(job.jobId) },
-    { title: "State", value: (job) => job.state },
+    { title: "State", value: shownStateOf },
     ...priorityColumns(jobs, (job) => job.priority),
     { title: "Attempts", value: (job) => String(job.attempts ?? "-"), align: "right" },
+    ...(jobs.some((job) => job.failedTries)
+      ? [textColumn("FailedTries", (job) => String(job.failedTries ?? 0))]
+      : []),
     ...(stateColumns[state] ?? ends),
     textColumn("Value", (job) => textOf(job.value)),
   ];
@@ -143,7 +152,7 @@ async function listedTopic(
   queue: string,
   { state, topic: given }: ListOptions,
 ): Promise<string | undefined> {
-  if (state === "waiting" || state === "running" || state === "retrying") {
+  if (state === "waiting" || state === "running" || state === "retrying" || state === "suspended") {
     return given;
   }
   const topic = given ?? (await onlyTopicOf(context, admin, queue, "Choose one with --topic."));
@@ -162,7 +171,14 @@ async function showJobs(
   options: ListOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
-  const { max, state } = options;
+  const { json, max, state, waitingFor } = options;
+  // JSON has the SDK's states, in which a suspended job is retrying.
+  const passes = (job: QueueJob): boolean =>
+    (shownStateOf(job) === state || (json === true && state === "retrying")) &&
+    (waitingFor === undefined || job.waitingFor?.some(({ name }) => name === waitingFor) === true);
+  if (waitingFor !== undefined && state !== "retrying" && state !== "suspended") {
+    throw usageError("--waiting-for selects only suspended or retrying jobs.");
+  }
   const jobs = await withAdmin(context, options, async (admin, client) => {
     const topic = await listedTopic(context, admin, queue, options);
     const query = {
@@ -171,7 +187,10 @@ async function showJobs(
       options: { signal },
     };
     // One job more than `max` shows that the list is cut.
-    return await listJobs(query, { state, topic, key: chosenKey(options), limit: max + 1 });
+    const list = { topic, key: chosenKey(options), limit: max + 1 };
+    return await (state === "retrying" || state === "suspended"
+      ? listWithWaits(query, list, passes)
+      : listJobs(query, { ...list, state }));
   });
   const shown = jobs.slice(0, max);
   if (options.json) {
@@ -284,25 +303,41 @@ async function showJob(
   options: JobOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
-  const { job, result, steps, wait } = await withAdmin(context, options, async (admin, client) => {
-    const { queues } = admin;
-    const found = await queues.job(queue, await withTopic(context, admin, queue, name), { signal });
-    return {
-      job: found,
-      steps: await stepsOf(context, client, queue, found),
-      result: found.state === "done" ? await resultOf(context, queues, queue, found) : undefined,
-      wait: found.state === "waiting" ? await waitOf(context, client, queue, found) : undefined,
-    };
-  });
+  const { children, job, result, steps, wait } = await withAdmin(
+    context,
+    options,
+    async (admin, client) => {
+      const { queues } = admin;
+      const found = await queues.job(queue, await withTopic(context, admin, queue, name), {
+        signal,
+      });
+      const steps = await stepsOf(context, client, queue, found);
+      return {
+        job: steps.waitingFor ? { ...found, waitingFor: steps.waitingFor } : found,
+        steps,
+        children: options.children ? await childrenOf(context, admin, steps) : undefined,
+        result: found.state === "done" ? await resultOf(context, queues, queue, found) : undefined,
+        wait: found.state === "waiting" ? await waitOf(context, client, queue, found) : undefined,
+      };
+    },
+  );
   if (options.json) {
-    terminal.out(jsonText({ ...jsonOf(job), result, waitReason: wait?.reason, ...steps }));
+    terminal.out(
+      jsonText({
+        ...jsonOf(job),
+        result,
+        waitReason: wait?.reason,
+        ...steps,
+        children: children?.map(jsonOf),
+      }),
+    );
   } else if (job.state === "delayed") {
     const priority = job.priority === undefined ? "" : ` Its priority is ${job.priority}.`;
     terminal.out(`The job is delayed until ${formatTimestamp(job.deliverAt)}.${priority}`);
   } else if (job.state === "removed" && job.offset < 0) {
     terminal.out("The job was removed while it was delayed.");
   } else if (job.state !== "unknown") {
-    printJobs(context, job.state, [job]);
+    printJobs(context, shownStateOf(job), [job]);
     if (wait !== undefined) {
       terminal.note(escapeControls(waitText(queue, wait)));
     }
@@ -315,7 +350,11 @@ async function showJob(
     }
   }
   if (!options.json) {
-    printSteps(context, steps);
+    printSteps(context, job, steps);
+    if (children !== undefined) {
+      terminal.out("");
+      printList(terminal, {}, children, childColumns, "The job has no children.");
+    }
   }
   if (job.state === "unknown") {
     throw new CliError("The job's state is unknown.", {
@@ -331,7 +370,15 @@ export const queuesJobsCommand: Definition = (command) =>
   command
     .argument("<queue>", "the queue's group")
     .addOption(
-      new Option("--state <state>", "the jobs to list").choices(listedStates).default("waiting"),
+      new Option("--state <state>", "the jobs to list")
+        .choices([...listedStates, "suspended"])
+        .default("waiting"),
+    )
+    .addOption(
+      new Option(
+        "--waiting-for <name>",
+        "only the jobs that wait at the call with this name",
+      ).implies({ state: "suspended" }),
     )
     .option("--topic <topic>", "only the jobs of this topic")
     .option("--key <key>", "only the jobs with this key", parseNotEmpty)
@@ -345,6 +392,7 @@ export const queuesJobsCommand: Definition = (command) =>
     .examples([
       "millrace queues jobs mailers --state retrying",
       "millrace queues jobs emails --state failed",
+      "millrace queues jobs orders --waiting-for approval",
     ])
     .runs(showJobs);
 
@@ -355,6 +403,7 @@ export const queuesJobCommand: Definition = (command) =>
     .argument("[job-id]", "the job's id, or its record id")
     .option("--partition <n>", "the job's partition, in place of an id", parsePartition)
     .option("--offset <n>", "the job's offset in that partition", parseCount)
+    .option("--children", "also list the job's children")
     .clientOptions()
     .examples([
       "millrace queues job mailers receipt-17",

@@ -1,5 +1,6 @@
 // `millrace queues keys`: the keys that are paused or at a limit.
 
+import { shownName } from "@millrace/protocol";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { formatCount } from "../../terminal/numbers.js";
@@ -16,7 +17,7 @@ interface Row {
 }
 
 const columns: readonly Column<Row>[] = [
-  { title: "Key", value: ({ key }) => escapeControls(key), isFlexible: true },
+  { title: "Key", value: ({ key }) => escapeControls(shownName(key)), isFlexible: true },
   { title: "Running", value: ({ running }) => formatCount(running), align: "right" },
   { title: "Waiting", value: ({ waiting }) => formatCount(waiting), align: "right" },
   { title: "Reason", value: ({ reason }) => reason },

@@ -1,9 +1,9 @@
 // `millrace queues list`: each queue with its jobs and settings.
 
 import type { Admin, GroupListing, QueueSettings } from "@millrace/client-admin";
-import { countJobs, mapBounded } from "@millrace/client-admin";
+import { countJobs, type Delays, delaysOf, delayTexts, mapBounded } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
-import { reasonOf } from "@millrace/protocol";
+import { isMillraceError, reasonOf } from "@millrace/protocol";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { jsonText } from "../../terminal/json.js";
@@ -15,12 +15,12 @@ import { withAdmin } from "../../with-admin.js";
 import { formatRateLimit } from "./rate-limit.js";
 import { furtherLimitTexts, runningLimitTexts, settingsJson } from "./running-limits.js";
 
-interface Row extends QueueSettings {
+interface Row extends QueueSettings, Delays {
   readonly queue: string;
   readonly workers: number;
   readonly waiting: number;
   readonly running: number;
-  readonly retrying: number;
+
   readonly topics: readonly string[];
   /** The delayed records of those topics; null if they could not be counted. */
   readonly delayed: number | null;
@@ -62,7 +62,7 @@ const columns: readonly Column<Row>[] = [
   { title: "Workers", value: (row) => formatCount(row.workers), align: "right" },
   { title: "Waiting", value: (row) => countText(row, "waiting"), align: "right" },
   { title: "Running", value: (row) => formatCount(row.running), align: "right" },
-  { title: "Retrying", value: (row) => formatCount(row.retrying), align: "right" },
+  { title: "Retrying", value: (row) => delayTexts(row, formatCount).retrying, align: "right" },
   { title: "Topics", value: (row) => row.topics.join(", "), isFlexible: true },
   {
     title: "Delayed",
@@ -70,6 +70,7 @@ const columns: readonly Column<Row>[] = [
     align: "right",
   },
   { title: "Failed", value: (row) => countText(row, "failed"), align: "right" },
+  { title: "Suspended", value: (row) => delayTexts(row, formatCount).suspended, align: "right" },
 ];
 
 /** Resolves to the count of each topic. The other figures are still of use without them. */
@@ -91,7 +92,7 @@ async function countFailed(
   { signal, terminal }: CommandContext,
   client: ClusterClient,
   { queue, topics, upperBounds = [] }: Omit<Row, "failed">,
-): Promise<Pick<Row, "failed" | "upperBounds">> {
+): Promise<Pick<Row, "failed" | "upperBounds"> & { readonly delayed?: null }> {
   if (!topics.includes(queue)) {
     return { failed: null };
   }
@@ -107,7 +108,9 @@ async function countFailed(
     terminal.note(
       `The failed jobs of ${queue} could not be counted: ${escapeControls(reasonOf(error))}`,
     );
-    return { failed: null };
+    // The count of delayed records leaves out the topics that the user may not read.
+    const isRefused = isMillraceError(error) && error.code === "TOPIC_AUTHORIZATION_FAILED";
+    return { failed: null, ...(isRefused && { delayed: null }) };
   }
 }
 
@@ -122,7 +125,7 @@ async function rowOf(
     admin.queues.settings(queue, { signal }),
     admin.describeQueue(queue, { signal }),
   ]);
-  const total = (state: "waiting" | "running" | "delayed"): number =>
+  const total = (state: "waiting" | "running"): number =>
     partitions.reduce((sum, each) => sum + each[state], 0);
   const topics = [...new Set(partitions.map(({ topic }) => topic))];
   return {
@@ -132,7 +135,7 @@ async function rowOf(
     waiting: total("waiting"),
     ...(partitions.some(({ unreadWaiting }) => unreadWaiting) && { upperBounds: ["waiting"] }),
     running: total("running"),
-    retrying: total("delayed"),
+    ...delaysOf(partitions),
     topics,
     delayed: delayed && topics.reduce((sum, topic) => sum + (delayed.get(topic) ?? 0), 0),
   };

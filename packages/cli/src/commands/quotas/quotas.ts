@@ -1,7 +1,7 @@
 // `millrace quotas ...`: how much a user or client may ask of each broker.
 
 import type { QuotaDescription, QuotaTarget } from "@millrace/client-admin";
-import { type QuotaKey, quotaKeys } from "@millrace/protocol";
+import { type QuotaKey, quotaKeys, shownName } from "@millrace/protocol";
 import { type Command, InvalidArgumentError } from "commander";
 import { assuming } from "../../assumptions.js";
 import { usageError } from "../../cli-error.js";
@@ -60,8 +60,8 @@ const limit = (title: string, key: QuotaKey): Column<QuotaDescription> => ({
 });
 
 const columns: readonly Column<QuotaDescription>[] = [
-  { title: "User", value: ({ user }) => escapeControls(user ?? "any") },
-  { title: "Client id", value: ({ clientId }) => escapeControls(clientId ?? "any") },
+  { title: "User", value: ({ user }) => escapeControls(shownName(user ?? "any")) },
+  { title: "Client id", value: ({ clientId }) => escapeControls(shownName(clientId ?? "any")) },
   limit("Writes", "producer_byte_rate"),
   limit("Reads", "consumer_byte_rate"),
   limit("Time", "request_percentage"),

@@ -2,6 +2,7 @@
 
 import type { ScheduledRecord } from "@millrace/client-admin";
 import { LISTED_SCHEDULED_MAX } from "@millrace/protocol";
+import { counted } from "@millrace/runtime";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { parsePositiveCount } from "../../parse.js";
@@ -49,17 +50,22 @@ async function listScheduled(
       const page = await scheduled.list({ topic, limit, after: records.at(-1), signal });
       records.push(...page.records);
       if (page.records.length < limit || records.length === options.max) {
+        if (page.unlisted) {
+          terminal.note(
+            `The list lacks ${counted(page.unlisted, "record")} behind an open transaction; millrace transactions list shows it.`,
+          );
+        }
         return [...page.counts.values()].reduce((sum, count) => sum + count, 0);
       }
     }
   });
   if (options.json) {
     terminal.out(jsonText({ total, records: records.map(rowOf) }));
-  } else if (records.length === 0) {
+  } else if (total === 0) {
     terminal.note("No delayed record is waiting.");
   } else {
     terminal.out(tableOf(context, records));
-    if (total > records.length) {
+    if (total > records.length && records.length === options.max) {
       terminal.note(
         `The next ${formatCount(records.length)} of ${formatCount(total)}; --max shows more.`,
       );

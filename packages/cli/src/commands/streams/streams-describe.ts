@@ -13,10 +13,10 @@ import { escapeControls } from "../../terminal/text.js";
 type Topic = ApplicationDescription["topics"][number];
 type Store = ApplicationDescription["stores"][number];
 
-function topicColumns({ offsets }: ApplicationDescription): readonly Column<Topic>[] {
-  const lagOf = ({ name }: Topic): string => {
-    const own = offsets.filter(({ topic }) => topic === name);
-    return own.length === 0 ? "-" : formatCount(own.reduce((sum, { lag }) => sum + lag, 0));
+function topicColumns({ lags }: ApplicationDescription): readonly Column<Topic>[] {
+  const lagOf = ({ name, role }: Topic): string => {
+    const lag = lags[name] ?? null;
+    return role === "changelog" ? "-" : lag === null ? "unknown" : formatCount(lag);
   };
   return [
     { title: "Topic", value: ({ name }) => escapeControls(name), isFlexible: true },
@@ -45,12 +45,13 @@ async function describe(
     terminal.out(jsonText(application));
     return;
   }
-  const { late, members, stores, tasks, topics } = application;
+  const { late, members, problems, state, stores, tasks, topics } = application;
   const style = { colors: terminal.colors, width: terminal.columns };
   const sections = [
-    `Application ${name}, tasks: ${tasks}, processes: ${members}`,
+    `Application ${name}, tasks: ${tasks}, processes: ${members}, state: ${state}`,
     renderTable(topics, topicColumns(application), style),
     ...(stores.length === 0 ? [] : [renderTable(stores, storeColumns, style)]),
+    ...problems.map(escapeControls),
     ...late.map((each) => escapeControls(lateRecordsText(each, Date.now()))),
   ];
   terminal.out(sections.join("\n\n"));

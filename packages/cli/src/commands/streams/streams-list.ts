@@ -16,15 +16,19 @@ const columns: readonly Column<ApplicationDescription>[] = [
   { title: "Stores", value: ({ stores }) => String(stores.length), align: "right" },
   {
     title: "Lag",
-    value: ({ offsets }) => formatCount(offsets.reduce((sum, { lag }) => sum + lag, 0)),
+    value: ({ lag }) => (lag === null ? "unknown" : formatCount(lag)),
     align: "right",
   },
+  { title: "State", value: ({ state }) => state },
 ];
 
 async function list(context: CommandContext, options: ClientOptions): Promise<void> {
   const { signal, terminal } = context;
   const applications = await withClient(context, options, (client) =>
-    listApplications(client, { signal }),
+    listApplications(client, {
+      signal,
+      onRefused: (name, reason) => terminal.note(escapeControls(`${name} is left out: ${reason}`)),
+    }),
   );
   printList(terminal, options, applications, columns, "There are no stream applications yet.");
 }

@@ -5,6 +5,7 @@ import {
   type ConnectedClient,
   connectedClients,
   type GroupHealth,
+  lagText,
   topicState,
   type WorkReading,
 } from "@millrace/client-admin";
@@ -91,7 +92,7 @@ const groupColumns: readonly Column<GroupHealth>[] = [
   {
     title: "LAG",
     width: 12,
-    text: ({ lag }) => (lag === null ? "?" : formatCount(lag)),
+    text: (group) => (group.lag === null ? "?" : lagText(group, formatCount)),
     sort: ({ lag }) => lag ?? -1,
   },
   {

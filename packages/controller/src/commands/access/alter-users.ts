@@ -11,6 +11,7 @@ import {
   enforcementRecords,
   forgottenAcls,
 } from "../../security/acls.js";
+import { forgottenQuotas } from "../../security/quotas.js";
 import { tokenRecord, tokens } from "../../security/tokens.js";
 import {
   isUserName,
@@ -91,7 +92,7 @@ export function alterUsers(
       );
       records.push(...ended.map(({ tokenId }) => tokenRecord(tokenId, null)));
       if (change === "delete") {
-        records.push(...forgottenAcls(image, name));
+        records.push(...forgottenAcls(image, name), ...forgottenQuotas(image, name));
       } else if (areFirst === true) {
         records.push(
           aclRecord(name, randomUuid(), everythingText),

@@ -24,6 +24,7 @@ import { failure, type ItemResult, type TopicPolicy } from "../command.js";
 import { configProblem } from "../topics/create-topics.js";
 import { flagChangedDefaults } from "../topics/retention-segments.js";
 import {
+  batchLimitProblem,
   type ConfigOperation,
   changedConfig,
   changeProblem,
@@ -111,7 +112,7 @@ function newValue(
   }
   const parsed = parseValue(clusterSettingKeys[key], value);
   return "value" in parsed
-    ? parsed.value
+    ? (batchLimitProblem(key, parsed.value) ?? parsed.value)
     : invalid(`${key} must be ${parsed.expected}, not "${value}"`);
 }
 

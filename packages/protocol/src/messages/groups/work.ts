@@ -8,6 +8,7 @@ import {
   map,
   nullable,
   optional,
+  sparse,
   text,
   tuple,
 } from "../../schema.js";
@@ -91,6 +92,8 @@ const partitionWork = map({
   busyOffset: optional(safeInteger, -1),
   isPaused: optional(boolean, false),
   queue: optional(nullable(queueWork), null),
+  /** The offsets that were deleted before the group had read them. */
+  deleted: sparse<number | undefined>(integer(0), undefined),
   waits: array(recordWait),
 });
 
@@ -104,6 +107,10 @@ const groupWork = map({
   /** The topics that the group reads or has offsets for. */
   topics: array(topicName),
   lag: integer(0),
+  /** The offsets that were deleted before the group had read them. They are no part of `lag`. */
+  deleted: sparse<number | undefined>(integer(0), undefined),
+  /** The group also reads topics that the caller may not describe, which no figure includes. */
+  hasHiddenTopics: sparse<boolean | undefined>(boolean, undefined),
   /** The sum of the committed offsets, which tells whether the group has advanced. */
   progress: integer(0),
   /** The highest `lagMs` of all partitions. */

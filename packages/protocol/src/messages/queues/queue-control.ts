@@ -17,7 +17,7 @@ import {
 } from "../../schema.js";
 import { count, int32, milliseconds, safeInteger, topicId, topicName } from "../fields.js";
 import { groupId } from "../groups/groups.js";
-import { JOB_NOTE_BYTES_MAX } from "./queues.js";
+import { JOB_NOTE_BYTES_MAX, NOTED_WAITS_MAX, notedWait } from "./queues.js";
 
 export const RATE_PERIOD_MS_MIN = 100;
 export const LISTED_JOBS_MAX = 1_000;
@@ -143,6 +143,8 @@ export const listedJob = /* @__PURE__ */ withOptional<
   | "progress"
   | "error"
   | "failedAt"
+  | "waitingFor"
+  | "failedTries"
 >()(
   map({
     offset: integer(0),
@@ -177,6 +179,10 @@ export const listedJob = /* @__PURE__ */ withOptional<
     error: ifAny(text(JOB_NOTE_BYTES_MAX)),
     /** When that attempt failed. */
     failedAt: ifAny(safeInteger),
+    /** The calls at which a retrying job with steps waits, if its worker has told this leader. */
+    waitingFor: ifAny(array(notedWait, NOTED_WAITS_MAX)),
+    /** The failed tries of its steps. */
+    failedTries: ifAny(count),
     /** The header `__job.token` of a job that was delayed. */
     token: ifAny(text(RECORD_ID_BYTES_MAX)),
     /** The header `__dlq.replay.first` of a retry. */

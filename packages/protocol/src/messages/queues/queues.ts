@@ -8,6 +8,7 @@ import {
   integer,
   map,
   nullable,
+  oneOf,
   optional,
   sparse,
   text,
@@ -59,6 +60,21 @@ export const SUSPECT_INTERRUPTIONS = 2;
 export const JOB_NOTE_BYTES_MAX = 1_024;
 
 const noteText = nullable(text(JOB_NOTE_BYTES_MAX));
+
+/** A worker reports this many waits of a job, so a list of that length may be cut. */
+export const NOTED_WAITS_MAX = 8;
+
+/** A call at which a job with steps waits. Steps that are tried again come first in a list. */
+export const notedWait = tuple({
+  name: text(256),
+  kind: oneOf("step", "sleep", "waitFor", "children"),
+  untilMs: nullable(safeInteger),
+});
+
+/** `[waits, failedTries]`: where a job with steps has left, and how many tries of its steps have failed. */
+const stepsNote = tuple({ waits: array(notedWait, NOTED_WAITS_MAX), failedTries: count });
+
+export type StepsNote = Infer<typeof stepsNote>;
 
 export const queueHeartbeatRequest = /* @__PURE__ */ withOptional<"isPaused" | "keepsExpired">()(
   map({
@@ -192,10 +208,22 @@ export const queueAcknowledgeRequest = /* @__PURE__ */ withOptional<"maxWaitMs" 
           /** The member holds no other record of the partition, so a new leader stops waiting for it. */
           isAll: optional(boolean, false),
           /**
-           * `[offset, progress, error]`, for offsets of `records`: the job's progress as JSON, and the
-           * error of its failed attempt. null changes nothing. The leader keeps both in memory.
+           * `[offset, progress, error, steps]`, for offsets of `records`: the job's progress as JSON, the error
+           * of its failed attempt or try, and its steps. null changes nothing. The leader keeps all in memory.
            */
-          notes: optional(array(tuple({ offset, progress: noteText, error: noteText })), []),
+          notes: optional(
+            array(
+              withOptional<"steps">()(
+                tuple({
+                  offset,
+                  progress: noteText,
+                  error: noteText,
+                  steps: sparse<StepsNote | undefined>(stepsNote, undefined),
+                }),
+              ),
+            ),
+            [],
+          ),
         }),
       ),
       PARTITIONS_MAX,
@@ -273,7 +301,7 @@ const queueWait = tuple({ reason: text(32), forMs: integer(0) });
 
 export const describeQueueResponse = map({
   partitions: array(
-    withOptional<"unreadWaiting" | "activity" | "waits">()(
+    withOptional<"unreadWaiting" | "suspended" | "unreported" | "activity" | "waits">()(
       map({
         topic: topicName,
         topicId,
@@ -294,6 +322,10 @@ export const describeQueueResponse = map({
         isFull: boolean,
         /** The offsets in `waiting` that were not read, and may have no job. */
         unreadWaiting: sparse<number | undefined>(integer(0), undefined),
+        /** In a queue with steps: the jobs in `delayed` that wait for a notification, a time or their children. */
+        suspended: sparse<number | undefined>(count, undefined),
+        /** The other jobs in `delayed` that may be suspended, because no worker has reported them to this leader. */
+        unreported: sparse<number | undefined>(count, undefined),
         /** With `withActivity`, if a worker has used the partition lately. */
         activity: sparse<Infer<typeof queueActivity> | undefined>(queueActivity, undefined),
         /** With `withActivity`. A leader states those of its jobs, and the coordinator adds those of the workers. */

@@ -16,6 +16,7 @@ import {
 } from "../../schema.js";
 import { envelopeName } from "../../stored/envelope-label.js";
 import { count, safeInteger, topicId, topicName } from "../fields.js";
+import { ifAny } from "./queue-control.js";
 
 /** The most records in one response of `listScheduled`. */
 export const LISTED_SCHEDULED_MAX = 1_000;
@@ -64,7 +65,7 @@ const scheduledRecord = /* @__PURE__ */ withOptional<"priority">()(
   }),
 );
 
-export const listScheduledResponse = /* @__PURE__ */ withOptional<"stranded">()(
+export const listScheduledResponse = /* @__PURE__ */ withOptional<"stranded" | "unlisted">()(
   map({
     /** The number of waiting records, by topic. */
     topics: array(tuple({ topic: topicName, records: count })),
@@ -72,6 +73,8 @@ export const listScheduledResponse = /* @__PURE__ */ withOptional<"stranded">()(
     records: array(scheduledRecord),
     /** The waiting records that a promoted mirror never saw, by topic. They wait for a failback. */
     stranded: sparse(array(tuple({ topic: topicName, records: count })), []),
+    /** The part of `topics` that no list has yet, because it lies behind an open transaction. */
+    unlisted: ifAny(array(tuple({ topic: topicName, records: count }))),
   }),
 );
 

@@ -122,16 +122,20 @@ export const describeMirrorsResponse = map({
       /** The delayed records that a planned promotion has left at the source. */
       delayedRecords: optional(integer(0), 0),
       topics: array(
-        map({
-          name: topicName,
-          /** The offsets that are missing, as of the last contact; null: unknown. */
-          lagRecords: nullable(integer(0)),
-          /** The time since the topic was last known to be complete; null: unknown. */
-          lagMs: nullable(integer(0)),
-          /** The topic with the records that a reversal cut off. */
-          lostTopic: nullable(topicName),
-          lostRecords: integer(0),
-        }),
+        withOptional<"isStale">()(
+          map({
+            name: topicName,
+            /** The offsets that are missing; null: unknown. */
+            lagRecords: nullable(integer(0)),
+            /** `lagRecords` is a lower bound, because the source has not responded lately. */
+            isStale: sparse<boolean | undefined>(boolean, undefined),
+            /** The time since the topic was last known to be complete; null: unknown. */
+            lagMs: nullable(integer(0)),
+            /** The topic with the records that a reversal cut off. */
+            lostTopic: nullable(topicName),
+            lostRecords: integer(0),
+          }),
+        ),
       ),
       problems: array(problem),
       /** The subjects that follow: "used", "all" or "none". */
@@ -309,7 +313,7 @@ export const mirrorProgressResponse = map({
       problems: array(problem),
       /** The mirror's partitions that this broker leads. */
       partitions: array(
-        /* @__PURE__ */ withOptional<"comparedEpoch">()(
+        /* @__PURE__ */ withOptional<"comparedEpoch" | "isStale">()(
           tuple({
             topicId,
             partition: int32,
@@ -322,6 +326,8 @@ export const mirrorProgressResponse = map({
             lagMs: nullable(integer(0)),
             /** The source's last leader epoch in which this log was found to be the beginning of the source's; -1 for none. */
             comparedEpoch: sparse<number | undefined>(int32, undefined),
+            /** `lagRecords` is a lower bound, because the source has not responded lately. */
+            isStale: sparse<boolean | undefined>(boolean, undefined),
           }),
         ),
       ),

@@ -19,6 +19,9 @@ const totalRecords = (partitions: readonly PartitionProgress[]): number =>
 const longestMs = (partitions: readonly PartitionProgress[]): number =>
   partitions.reduce((longest, { lagMs }) => Math.max(longest, lagMs ?? 0), 0);
 
+const isUnsure = ({ isStale, lagRecords }: PartitionProgress): boolean =>
+  isStale === true || lagRecords === null;
+
 export function describeMirror(
   image: MetadataImage,
   mirror: Mirror,
@@ -39,11 +42,14 @@ export function describeMirror(
       );
   const topics = own.map(({ entry: { lostRecords, lostTopic }, topic }) => {
     const partitions = byTopic.get(topic.topicId) ?? [];
-    const isKnown = (field: "lagRecords" | "lagMs"): boolean =>
-      partitions.length === topic.partitions.length && partitions.every((it) => it[field] !== null);
-    const lagRecords = isKnown("lagRecords") ? totalRecords(partitions) : null;
-    const lagMs = isKnown("lagMs") ? longestMs(partitions) : null;
-    return { name: topic.name, lagRecords, lagMs, lostTopic, lostRecords };
+    const isWhole = partitions.length === topic.partitions.length;
+    const isCurrent = isWhole && !partitions.some(isUnsure);
+    const records = totalRecords(partitions);
+    const lagRecords = isCurrent || records > 0 ? records : null;
+    const lagMs =
+      isWhole && partitions.every((it) => it.lagMs !== null) ? longestMs(partitions) : null;
+    const isStale = (lagRecords !== null && !isCurrent) || undefined;
+    return { name: topic.name, lagRecords, isStale, lagMs, lostTopic, lostRecords };
   });
   const problems = reports.flatMap((report) => report.problems);
   // Only the planner knows whether a source has matching topics.
@@ -76,7 +82,13 @@ export function addMirrorMetrics(text: MetricsText, reports: readonly MirrorProg
       const count = problems.filter((problem) => problem.cause === cause).length;
       text.add("millrace_mirror_problems", count, { mirror, cause });
     }
-    text.add("millrace_mirror_lag_records", totalRecords(partitions), { mirror });
-    text.add("millrace_mirror_lag_seconds", longestMs(partitions) / 1000, { mirror });
+    const unknown = partitions.filter(isUnsure).length;
+    text.add("millrace_mirror_lag_unknown_partitions", unknown, { mirror });
+    if (unknown === 0) {
+      text.add("millrace_mirror_lag_records", totalRecords(partitions), { mirror });
+    }
+    if (longestMs(partitions) > 0 || partitions.every(({ lagMs }) => lagMs !== null)) {
+      text.add("millrace_mirror_lag_seconds", longestMs(partitions) / 1000, { mirror });
+    }
   }
 }

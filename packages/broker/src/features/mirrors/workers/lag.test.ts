@@ -12,7 +12,7 @@ it("has no lag between two long polls, and a growing one when the source is sile
   const meter = new LagMeter();
   meter.observe(50, 50, 1_000);
   expect(meter.read(1_600, 0)).toEqual({ lagRecords: 0, lagMs: 0 });
-  expect(meter.read(9_000, 0)).toEqual({ lagRecords: 0, lagMs: 8_000 });
+  expect(meter.read(9_000, 0)).toEqual({ lagRecords: null, lagMs: 8_000 });
 });
 
 it("counts from the last end that it has reached, while the source stays ahead", () => {
@@ -23,4 +23,10 @@ it("counts from the last end that it has reached, while the source stays ahead",
   expect(meter.read(3_000, 0)).toEqual({ lagRecords: 150, lagMs: 2_000 });
   meter.observe(200, 400, 4_000);
   expect(meter.read(4_000, 0).lagMs).toBe(2_000);
+});
+
+it("gives a lag without recent contact as a lower bound", () => {
+  const meter = new LagMeter();
+  meter.observe(10, 50, 1_000);
+  expect(meter.read(9_000, 0)).toEqual({ lagRecords: 40, lagMs: 9_000, isStale: true });
 });

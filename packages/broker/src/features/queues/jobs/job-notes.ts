@@ -1,11 +1,11 @@
-// The workers' reports on unfinished jobs: the progress of a running or postponed one, and the error of the last
-// failed attempt. The notes are for people who watch, so they are only in the leader's memory. They
+// The workers' reports on unfinished jobs: the progress of a running or postponed one, its steps, and the error of
+// the last failed attempt. The notes are for people who watch, so they are only in the leader's memory. They
 // outlast the queue's workers, but not the leader's epoch.
 //
 // All queues of a broker share one bound. At the bound, the queue with the most notes loses its oldest
 // ones, so a failing queue takes nothing from the others.
 
-import type { Offset, TimestampMs } from "@millrace/protocol";
+import type { Offset, StepsNote, TimestampMs } from "@millrace/protocol";
 import type { Partition } from "../../../partitions/partition.js";
 import type { Span } from "./queue-window.js";
 
@@ -21,6 +21,7 @@ export interface JobFailure {
 export interface JobNote extends Partial<JobFailure> {
   /** JSON. */
   readonly progress?: string | undefined;
+  readonly steps?: StepsNote | undefined;
 }
 
 type Replica = Pick<Partition, "isLeading" | "isRemoved" | "leaderEpoch" | "partition" | "topicId">;
@@ -39,6 +40,9 @@ export interface QueueNotes {
   setProgress(offset: Offset, progress: string): void;
   /** Also drops the progress, because the attempt has ended. */
   setFailure(offset: Offset, failure: JobFailure): void;
+  /** Without a failure, the job's steps have recovered from the last one. */
+  setSteps(offset: Offset, steps: StepsNote, failure: Partial<JobFailure> | undefined): void;
+  entries(): Iterable<readonly [Offset, JobNote]>;
   /** Drops the progress of jobs whose attempt has ended, and all about them if they are finished. */
   endAttempt(span: Span, isFinished: boolean): void;
   clear(): void;
@@ -48,7 +52,10 @@ export interface QueueNotes {
 const sizeOf = (note: JobNote | undefined): number =>
   note === undefined
     ? 0
-    : NOTE_BYTES + 2 * ((note.error?.length ?? 0) + (note.progress?.length ?? 0));
+    : (note.steps?.waits ?? []).reduce(
+        (sum, { name }) => sum + NOTE_BYTES + 2 * name.length,
+        NOTE_BYTES + 2 * ((note.error?.length ?? 0) + (note.progress?.length ?? 0)),
+      );
 
 export class JobNotes {
   /** None is empty. */
@@ -86,6 +93,8 @@ export class JobNotes {
       get,
       setProgress: (offset, progress) => put(offset, { ...get(offset), progress }),
       setFailure: put,
+      setSteps: (offset, steps, failure) => put(offset, { ...failure, steps }),
+      entries: () => this.#byPartition.get(key)?.notes ?? [],
       endAttempt: ({ first, last }, isFinished) => {
         for (let offset = first; offset <= last && this.#byPartition.has(key); offset++) {
           const note = get(offset);

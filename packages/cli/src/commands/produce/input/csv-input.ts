@@ -57,8 +57,22 @@ function indexOfName(names: readonly string[], wanted: string): number {
   return names.indexOf(other === undefined ? (alike ?? wanted) : wanted);
 }
 
+/** The dashboard writes its CSV for spreadsheets: it encodes bytes, and puts a quote before a formula. */
+function refuseExport({ fields, line }: Row): void {
+  if (fields.join().includes("key,value,headers,key_format,value_format")) {
+    throw lineError(
+      line,
+      "This is the dashboard's CSV export, whose cells differ from the records' keys and values.",
+      "Export the records as JSON lines, and load those with --input-format records.",
+    );
+  }
+}
+
 function layoutOf(first: Row, options: CsvOptions): Layout {
   const { decimalMark, headerRow, keyColumn, shapes = {}, valueColumn } = options;
+  if ((keyColumn ?? valueColumn) !== undefined) {
+    refuseExport(first);
+  }
   const hasHeader = headerRow === true || isName(keyColumn) || isName(valueColumn);
   const names = hasHeader ? namesIn(first) : undefined;
   const indexOf = (column: string | undefined): number | undefined => {

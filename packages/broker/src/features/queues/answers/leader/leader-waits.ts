@@ -1,6 +1,7 @@
 // A partition's leader states why the jobs of a queue do not finish, and how their attempts have fared.
 
 import type { QueueActivity, Wait } from "@millrace/protocol";
+import { FAILURES_IN_A_ROW } from "@millrace/protocol";
 import { jobClock } from "@millrace/runtime";
 import { openEnd } from "../../../../coordinators/group-lags.js";
 import type { Partition } from "../../../../partitions/partition.js";
@@ -11,12 +12,14 @@ import type { QueueHolder } from "../../jobs/queue-holder.js";
 import type { QueueWindow } from "../../jobs/queue-window.js";
 import type { QueueBroker } from "../../services.js";
 import { QueueSettings } from "../../settings/queue-settings.js";
+import type { DelayedJobs } from "./delayed-jobs.js";
 
 export interface LedQueue {
   readonly groupId: string;
   readonly partition: Partition;
   readonly window: QueueWindow<QueueHolder>;
   readonly counts: { readonly waiting: number; readonly running: number; readonly delayed: number };
+  readonly delayed: DelayedJobs;
   /** Resolves to the timestamp of the first record at or behind the offset; -1 for none. */
   timestampFrom(offset: number): Promise<number>;
 }
@@ -29,7 +32,7 @@ export async function stateWaits(
   broker: QueueBroker,
   queue: LedQueue,
 ): Promise<{ activity: QueueActivity | undefined; waits: Wait[] }> {
-  const { counts, groupId, partition, window } = queue;
+  const { counts, delayed, groupId, partition, window } = queue;
   const clock = jobClock(broker.runtime.clock);
   const forMs = counts.waiting > 0 ? await longestWaitMs(broker, queue) : 0;
   const nowMs = Math.floor(clock.nowMs());
@@ -37,7 +40,8 @@ export async function stateWaits(
     holder ? Math.max(0, nowMs - startedAt) : [],
   );
   const history = broker.queues.attempts.find(groupId, partition);
-  const waits: Wait[] = counts.delayed > 0 ? [{ reason: "backing-off", forMs: 0 }] : [];
+  const delay = delayed.hasFailed ? "backing-off" : "postponed";
+  const waits: Wait[] = counts.delayed > 0 ? [{ reason: delay, forMs: 0 }] : [];
   if (new QueueSettings(groupId, broker).values.paused) {
     waits.push({ reason: "paused", forMs });
   } else if (counts.waiting > 0) {
@@ -51,21 +55,21 @@ export async function stateWaits(
   }
   const activity = history && {
     succeededAgoMs: history.succeededAgoMs,
-    retryingForMs: failingMsOf(history, queue, clock.monotonicMs()),
+    retryingForMs: failingMsOf(history, queue),
     longestRunMs: Math.max(0, ...runs),
     minutes: history.minutes,
-    failedAgoMs: history.failedAgoMs,
+    // A new leader has seen no attempt, but a job's own count shows its failures.
+    failedAgoMs:
+      history.succeededAgoMs === null && delayed.mostAttempts >= FAILURES_IN_A_ROW
+        ? Array.from({ length: FAILURES_IN_A_ROW }, () => history.unsuccessfulMs)
+        : history.failedAgoMs,
   };
   return { activity, waits };
 }
 
 /** A backoff counts as failing. A running attempt does not until it fails, because it may be sound. */
-function failingMsOf(history: AttemptHistory, { counts, window }: LedQueue, nowMs: number): number {
-  const { parked, ranges } = window;
-  // A postponed job gets its attempt back. Parked jobs are too many to look at each.
-  const isBackingOff =
-    ranges.some((it) => it.attempts > 0 && stateOf(it, nowMs) === "retrying") ||
-    (history.isFailing && parked.count > parked.countDue(nowMs));
+function failingMsOf(history: AttemptHistory, { counts, delayed }: LedQueue): number {
+  const isBackingOff = delayed.mostAttempts > 0 || (history.isFailing && delayed.hasFailed);
   const isEmpty = counts.waiting + counts.running === 0;
   if (isBackingOff || (isEmpty && history.hasBurst && history.isRecent)) {
     return history.unsuccessfulMs;

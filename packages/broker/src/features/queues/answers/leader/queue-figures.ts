@@ -10,6 +10,7 @@ import {
   queueWaits,
   type RequestOf,
   type ResponseOf,
+  stepsTopicOf,
 } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
 import { jobClock, SharedRun } from "@millrace/runtime";
@@ -33,6 +34,7 @@ import { countHeldBack, type JobCount } from "../../storage/held-back-jobs.js";
 import { loadWindow } from "../../storage/queue-progress.js";
 import { knownEnd, QueueStore } from "../../storage/queue-store.js";
 import { countGapsAmong, unreadOffsets } from "../../storage/unread-gaps.js";
+import { delayedJobsOf } from "./delayed-jobs.js";
 import { stateWaits } from "./leader-waits.js";
 
 export type QueueFigures = ResponseOf<"describeQueue">["partitions"][number];
@@ -153,6 +155,9 @@ async function describe(
   const isolation = new QueueSettings(groupId, broker).isolation(defaults);
   const nowMs = jobClock(broker.runtime.clock).monotonicMs();
   const { retrying, running, waiting } = countByState(window, nowMs);
+  const hasSteps = broker.controller.image.topicsByName.has(stepsTopicOf(groupId));
+  const notes = hasSteps ? broker.queues.notes.of(groupId, partition) : undefined;
+  const delayed = delayedJobsOf(window, notes, { count: retrying, nowMs });
   const oldest = firstNotRemoved(window);
   const unread = unreadOffsets(window, nowMs);
   const undelivered = await countUndelivered(broker, partition, next, isolation);
@@ -170,10 +175,19 @@ async function describe(
     waiting: Math.max(0, readable + heldBack.count),
     startOffset: Math.max(start, partition.logStartOffset),
     unreadWaiting: inWindow.unread + undelivered.unread + heldBack.unread || undefined,
+    suspended: delayed.suspended || undefined,
+    unreported: delayed.unreported || undefined,
     isFull: isFull || (arePagesFull && parked.subqueues.size > 0),
     oldestTimestamp: timestamp,
     ...(withActivity &&
-      (await stateWaits(broker, { groupId, partition, window, counts, timestampFrom: timeFrom }))),
+      (await stateWaits(broker, {
+        groupId,
+        partition,
+        window,
+        counts,
+        delayed,
+        timestampFrom: timeFrom,
+      }))),
   };
 }
 

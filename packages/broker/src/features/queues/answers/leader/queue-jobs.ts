@@ -17,7 +17,7 @@ import {
 } from "@millrace/protocol";
 import { Budget, type Clock, createTextDecoder, jobClock } from "@millrace/runtime";
 import { BatchCursor, type OpenBatch } from "../../../../partitions/batch-cursor.js";
-import { type Isolation, type Partition, UNCOMMITTED } from "../../../../partitions/partition.js";
+import type { Isolation, Partition } from "../../../../partitions/partition.js";
 import type { JobNote, QueueNotes } from "../../jobs/job-notes.js";
 import { endOf, firstIn, stateOf } from "../../jobs/job-states.js";
 import type { QueueHolder } from "../../jobs/queue-holder.js";
@@ -42,7 +42,9 @@ type Status = Pick<
   | "isHeldBack"
   | "startedAt"
   | "worker"
-  | keyof JobNote
+  | "waitingFor"
+  | "failedTries"
+  | Exclude<keyof JobNote, "steps">
 >;
 
 /** The leader's view of a queue's jobs. */
@@ -85,11 +87,14 @@ export function statusOf(
   const { attempts, holder, startedAt, untilMs } = job;
   const nowMs = clock.monotonicMs();
   const state = stateOf(job, nowMs);
+  const { steps, ...note } = notes.get(record.offset) ?? {};
   return {
     ...inState(state, attempts),
     ...(holder && { memberId: holder.memberId, worker: holder.worker, startedAt }),
     ...(state === "retrying" && { retryAt: Math.round(clock.nowMs() + (untilMs - nowMs)) }),
-    ...notes.get(record.offset),
+    ...note,
+    waitingFor: state === "retrying" && steps?.waits.length ? steps.waits : undefined,
+    failedTries: steps?.failedTries || undefined,
     isHeldBack: job.isHeldBack || undefined,
   };
 }
@@ -187,19 +192,17 @@ export async function listJobs(
   if (request.search) {
     return await searchJobs(broker, request, { partition, view, isolation, ...request.search });
   }
-  const readableEnd = partition.readableEnd(isolation);
-  // A job behind an open transaction is found by its offset, although no list has it yet.
-  const end = state === null ? Math.min(request.offset + 1, partition.highWatermark) : readableEnd;
+  const end = Math.min(state === null ? request.offset + 1 : NEVER, partition.highWatermark);
   const seek = (from: Offset): Offset =>
     state === null ? from : firstIn(window, jobStates[state] ?? "", from, clock.monotonicMs());
   const cursor = new BatchCursor(partition, compute, READ_BYTES.limit);
+  // A job of an open transaction is found by its offset, although no list has it yet.
+  const read = (at: Offset): Promise<OpenBatch> =>
+    (state === null && cursor.getIfStored(at, isolation)) || cursor.getAcknowledged(at, isolation);
   const page = new PageBuilder(request, partition.topic);
   let offset = seek(Math.max(request.offset, partition.logStartOffset));
   for (let count = 0; count < BATCHES_MAX.limit && offset < end && page.hasRoom; count++) {
-    const batch: OpenBatch = await cursor.get(
-      offset,
-      offset < readableEnd ? isolation : UNCOMMITTED,
-    );
+    const batch = await read(offset);
     const batchEnd = Math.min(batch.header.lastOffset + 1, end);
     // The window may have changed during the read.
     offset = seek(offset);

@@ -13,6 +13,7 @@ import {
 import { COMMITTED, type Partition } from "../../../../partitions/partition.js";
 import { headerText } from "../../../../util/header-text.js";
 import type { QueueBroker } from "../../services.js";
+import { countHeldBack } from "../../storage/held-back-jobs.js";
 import { caughtUp } from "../../storage/refusals.js";
 
 const READ_BYTES = 128 * 1024;
@@ -79,7 +80,10 @@ export const readFailures: NativeOperation<
     }
     countedPartitions.noteCount(letters);
     const failures = letters.failuresOf(request.queue);
-    const { unreadCount } = letters;
+    const heldBack = readable.to < highWatermark ? await countHeldBack(partition) : undefined;
+    // The letters behind an open transaction count as unread, and that transaction's own do not count.
+    const hidden = heldBack ? Math.max(0, highWatermark - readable.to - heldBack.count) : 0;
+    const unreadCount = Math.max(0, letters.unreadCount - hidden);
     return {
       body: request.wantsCount
         ? {

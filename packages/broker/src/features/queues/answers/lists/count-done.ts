@@ -72,13 +72,13 @@ function setOf({ partition, request, source }: Count): OffsetSet {
 }
 
 async function count(scan: Count): Promise<{ count: number; next: Offset | null }> {
-  const { broker, endMs, partition, request, source, steps } = scan;
+  const { broker, endMs, partition, request, steps } = scan;
   const isOfJobs = request.source === "jobs";
   const { window } = isOfJobs ? await currentState(broker, request.groupId, partition) : {};
   if (isOfJobs && window === undefined) {
     return { count: 0, next: null };
   }
-  const end = Math.min(partition.readableEnd(source.isolation), window?.next ?? Infinity);
+  const end = Math.min(partition.highWatermark, window?.next ?? Infinity);
   const set = setOf(scan);
   let total = 0;
   let offset = request.from;
@@ -104,12 +104,14 @@ async function read(
   range: { readonly from: Offset; readonly to: Offset },
   end: Offset,
 ): Promise<{ count: number; to: Offset }> {
-  const { broker, cursor, endMs, request, source, steps } = scan;
+  const { broker, cursor, endMs, partition, request, source, steps } = scan;
+  // An open transaction may still add jobs behind this offset.
+  const stableEnd = partition.readableEnd(source.isolation);
   const limit = Math.min(end, range.from + READ_OFFSETS.limit, set.nextKnown(range.from));
   const found: EndedJob[] = [];
   let offset = range.from;
   do {
-    const batch = await cursor.get(offset, source.isolation);
+    const batch = await cursor.getAcknowledged(offset, source.isolation);
     const batchEnd = Math.min(batch.header.lastOffset + 1, limit);
     for (const own of batch.offsets.slice(batch.indexOf(offset), batch.indexOf(batchEnd))) {
       const record = batch.record(own);
@@ -122,7 +124,7 @@ async function read(
   const { jobs, isFinal } =
     request.source === "results" ? await checkResults(scan, found) : { jobs: found, isFinal: true };
   const offsets = jobs.map((ended) => ended.source.offset);
-  if (isFinal) {
+  if (isFinal && offset <= stableEnd) {
     set.add(range.from, offset, offsets);
   }
   const to = Math.min(offset, range.to);

@@ -55,14 +55,14 @@ async function readBackwards(
   const endMs = clock.monotonicMs() + LIST_TIME_MS;
   const jobs: EndedJob[] = [];
   let bytes = 0;
-  let offset = Math.min(before, partition.readableEnd(source.isolation)) - 1;
+  let offset = Math.min(before, partition.highWatermark) - 1;
   for (let left = OFFSETS_MAX.limit; left > 0 && offset >= partition.logStartOffset; left--) {
     const wanted = source.seek(offset);
     if (wanted < offset) {
       offset = wanted;
       continue;
     }
-    const batch = await cursor.get(offset, source.isolation);
+    const batch = await cursor.getAcknowledged(offset, source.isolation);
     const record = batch.record(offset);
     const job = record && source.jobOf(record);
     if (job !== undefined) {
@@ -98,10 +98,10 @@ async function hasLaterLetter(
 ): Promise<boolean> {
   const placeOf = ({ job, partition }: EndedJob): string =>
     `${partition} ${job.offset} ${job.timestamp}`;
-  const end = partition.readableEnd(source.isolation);
+  const end = partition.highWatermark;
   for (const offset of offsets) {
     if (offset > ended.source.offset && offset < end && source.seek(offset) === offset) {
-      const record = (await cursor.get(offset, source.isolation)).record(offset);
+      const record = (await cursor.getAcknowledged(offset, source.isolation)).record(offset);
       const later = record && source.jobOf(record);
       if (later !== undefined && placeOf(later) === placeOf(ended)) {
         return true;
