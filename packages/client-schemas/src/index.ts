@@ -6,7 +6,12 @@
 export { DataError } from "./encoding/data-error.js";
 export { jsonProblem } from "./internal/json-problem.js";
 export { latestVersion, loadPartEncoder, type PartEncoder } from "./internal/part-encoder.js";
-export { type DecodedPart, RecordDecoder, subjectOf } from "./internal/record-decoder.js";
+export {
+  type DecodedPart,
+  messagePathOf,
+  RecordDecoder,
+  subjectOf,
+} from "./internal/record-decoder.js";
 export { schemaText } from "./internal/schema-text.js";
 export type {
   CompatibilityLevel,

@@ -21,7 +21,7 @@ export interface JsonCodec {
 /** `message` names the Protobuf message that `fromJson` writes. */
 export async function loadJsonCodec(
   source: SchemaSource,
-  message?: string,
+  message?: string | readonly number[],
   warn?: Warn,
 ): Promise<JsonCodec> {
   if (source.schemaType === "AVRO") {

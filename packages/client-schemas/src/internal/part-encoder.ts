@@ -38,8 +38,8 @@ export async function loadPartEncoder(
   options: {
     readonly part: RecordPart;
     readonly idIn?: IdPlace | undefined;
-    /** The Protobuf message. Default: the schema's first. */
-    readonly message?: string | undefined;
+    /** The Protobuf message, by its name or its path. Default: the schema's first. */
+    readonly message?: string | readonly number[] | undefined;
   },
 ): Promise<PartEncoder> {
   const { part, idIn, message } = options;

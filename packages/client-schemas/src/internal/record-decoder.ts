@@ -133,3 +133,9 @@ export class RecordDecoder {
     }
   }
 }
+
+/** Returns the path of a registered Protobuf message in its schema. @throws DataError */
+export const messagePathOf = (
+  record: StoredRecord,
+  part: RecordPart,
+): readonly number[] | undefined => idOf(record, part)?.read((_, indexes) => indexes, true);

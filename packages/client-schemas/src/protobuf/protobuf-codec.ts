@@ -16,11 +16,11 @@ const sameItems = (one: readonly number[], other: readonly number[]): boolean =>
 /** `name` defaults to the file's first message. */
 export function protobufCodec<In, Out>(
   source: SchemaSource,
-  name: string | undefined,
+  name: string | readonly number[] | undefined,
   json?: JsonMapping,
 ): SchemaCodec<In, Out> & { readonly message: ProtoMessage } {
   const types = new ProtoTypes(source);
-  const indexes = name === undefined ? [0] : types.indexesOf(name);
+  const indexes = typeof name === "string" ? types.indexesOf(name) : (name ?? [0]);
   const message = new ProtoMessages(types, json).at(indexes);
   return {
     source,

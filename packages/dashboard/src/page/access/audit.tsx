@@ -6,8 +6,9 @@ import { admin } from "../data/cluster.js";
 import { isGone } from "../data/errors.js";
 import { fullTime, time } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
-import { link } from "../data/router.js";
+import { link, route, setQuery } from "../data/router.js";
 import { failureTexts, isComplete } from "../records/coverage.js";
+import { LateInput } from "../records/toolbar.js";
 import { useRecords } from "../records/use-records.js";
 import { Button, Empty, Missing, Problem, State } from "../ui/bits.js";
 import { type Column, Table } from "../ui/table.js";
@@ -66,8 +67,23 @@ export function AuditTable(): JSX.Element {
   if (data === undefined) {
     return <Missing what="the audit" error={error} />;
   }
+  const filter = route.value.query.get("q") ?? "";
   return data ? (
-    <Events />
+    <>
+      <div class="head">
+        <LateInput
+          id="search"
+          label="Filter the audit"
+          placeholder="Words, or principal=ada"
+          value={filter}
+          onChange={(q) => setQuery({ q })}
+        />
+        <span class="fill">
+          Changes and logins, also refused ones. Reads and sends are not recorded.
+        </span>
+      </div>
+      <Events filter={filter} />
+    </>
   ) : (
     <Empty title="You may not see the audit">
       <p>
@@ -77,18 +93,27 @@ export function AuditTable(): JSX.Element {
   );
 }
 
-function Events(): JSX.Element {
-  const { error, more, search } = useRecords(TOPIC, 1, newest, { follows: true });
+function Events({ filter }: { readonly filter: string }): JSX.Element {
+  const { error, more, search } = useRecords(
+    TOPIC,
+    1,
+    { ...newest, search: filter },
+    { follows: true },
+  );
   const rows = (search?.found ?? []).map((record) => ({
     ...(record.json() as AuditEvent),
     record,
   }));
   if (isGone(error) || (rows.length === 0 && search && isComplete(search))) {
-    return (
+    return filter !== "" ? (
+      <Empty title="No event matches" />
+    ) : (
       <Empty title="Nothing is written down yet">
+        {" "}
         <p>
-          The audit says who changed what, and who was refused. It begins when clients have to log
-          in, or access rules are enforced.
+          {" "}
+          The audit says who changed what, and who logged in. It begins when clients have to log in,
+          or access rules are enforced.
         </p>
       </Empty>
     );

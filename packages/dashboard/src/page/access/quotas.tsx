@@ -6,9 +6,11 @@ import { useState } from "preact/hooks";
 import { admin } from "../data/cluster.js";
 import { bytes, count } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
-import { pasteable } from "../data/shared.js";
+import { pasteable, shownName } from "../data/shared.js";
+import { type NumberRule, typedNumber } from "../data/typed-number.js";
 import { Button, Empty, Missing } from "../ui/bits.js";
-import { Dialog, Form, TextField } from "../ui/dialog.js";
+import { Dialog, Form } from "../ui/dialog.js";
+import { NameField, NumberField } from "../ui/fields.js";
 import { type Column, Table } from "../ui/table.js";
 import { Command } from "../views/command.js";
 import { actionColumn } from "./parts.js";
@@ -26,8 +28,8 @@ const limit = (
 });
 
 const whom = ({ clientId, user }: QuotaDescription): string => {
-  const who = user === "*" ? "each other user" : user;
-  const client = clientId === "*" ? "each other client" : `client ${clientId}`;
+  const who = user === "*" ? "each other user" : user && shownName(user);
+  const client = clientId === "*" ? "each other client" : `client ${shownName(clientId ?? "")}`;
   return [who, clientId === null ? null : client].filter((part) => part !== null).join(", ");
 };
 
@@ -86,9 +88,7 @@ const fields = [
   ["max_connections", "Connections", 1],
 ] as const;
 
-const anyNumber = { type: "number", min: "0", step: "any" } as const;
-/** A field of the type `number` would read `1.000` as 1. */
-const wholeNumber = { inputMode: "numeric", pattern: "\\d*" } as const;
+const ruleOf = (unit: number): NumberRule => ({ least: 1 / unit, hasFraction: unit > 1 });
 
 function SetQuota({
   quota,
@@ -106,7 +106,8 @@ function SetQuota({
     fields.flatMap(([key, , unit]) => {
       const text = typed[key];
       const isEdit = text !== undefined && (text !== "" || key in quota.limits);
-      return isEdit ? [[key, text === "" ? null : Math.round(Number(text) * unit)]] : [];
+      const number = typedNumber(text ?? "", ruleOf(unit)) ?? Number.NaN;
+      return isEdit ? [[key, text === "" ? null : Math.round(number * unit)]] : [];
     }),
   );
   const set = async (): Promise<void> => {
@@ -124,14 +125,7 @@ function SetQuota({
     value === null || Number.isNaN(value) ? [] : `${key}=${value}`,
   );
   const name = (label: string, value: string, change: (value: string) => void): JSX.Element => (
-    <TextField
-      label={label}
-      autocomplete="off"
-      spellcheck={false}
-      disabled={!isNew}
-      value={value}
-      onChange={change}
-    />
+    <NameField label={label} disabled={!isNew} value={value} onChange={change} />
   );
   return (
     <Dialog title={isNew ? "Set a quota" : `The quota for ${whom(quota)}`} onClose={onClose}>
@@ -146,10 +140,10 @@ function SetQuota({
         </p>
         <div class="row">
           {fields.map(([key, label, unit]) => (
-            <TextField
+            <NumberField
               key={key}
               label={label}
-              {...(unit === 1 ? wholeNumber : anyNumber)}
+              rule={ruleOf(unit)}
               placeholder={isNew ? undefined : "no limit"}
               value={typed[key] ?? String((quota.limits[key] ?? 0) / unit || "")}
               onChange={(text) => setTyped({ ...typed, [key]: text })}

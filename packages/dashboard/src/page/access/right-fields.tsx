@@ -2,7 +2,8 @@
 
 import type { AclResourceType } from "millrace";
 import type { JSX } from "preact";
-import { Field, TextField } from "../ui/dialog.js";
+import { Field } from "../ui/dialog.js";
+import { NameField } from "../ui/fields.js";
 import { Select } from "../ui/select.js";
 import { isNamed, operationsOn, type TypedRight } from "./rights.js";
 
@@ -45,9 +46,8 @@ export function RightFields({
         />
       </Field>
       {isNamed(typed) ? (
-        <TextField
+        <NameField
           label="Called"
-          spellcheck={false}
           placeholder="orders, orders-*, *"
           value={typed.name}
           onChange={(text) => onChange({ ...typed, name: text })}

@@ -11,7 +11,8 @@ import { storedSession } from "../data/session.js";
 import { pasteable } from "../data/shared.js";
 import { confirmPassword } from "../login/password-prompt.js";
 import { Button, Empty, Missing, Problem, Snippet } from "../ui/bits.js";
-import { Dialog, Field, Form, TextField } from "../ui/dialog.js";
+import { Dialog, Field, Form } from "../ui/dialog.js";
+import { NameField } from "../ui/fields.js";
 import { Select } from "../ui/select.js";
 import { type Column, Table } from "../ui/table.js";
 import { Command } from "../views/command.js";
@@ -181,11 +182,9 @@ function CreateToken({
     <Dialog title="Create a token" onClose={onClose}>
       <Form action="Create" disabled={isNarrow && right === undefined} onSubmit={create}>
         <div class="row">
-          <TextField
+          <NameField
             label="Acts for"
             hint="A user. Without one: you."
-            autocomplete="off"
-            spellcheck={false}
             value={owner}
             onChange={setOwner}
           />

@@ -54,7 +54,7 @@ export function UserView({ name }: { readonly name: string }): JSX.Element {
       title: `Delete ${name}?`,
       action: "Delete",
       command: pasteable`millrace users delete ${name}`,
-      effect: "Its connections are closed. Its ACLs and tokens are deleted.",
+      effect: "Its connections are closed. Its ACLs, tokens and quotas are deleted.",
       run: async () => {
         await confirmPassword();
         await admin.users.delete(name);

@@ -10,7 +10,8 @@ import { go, link, route } from "../data/router.js";
 import { pasteable } from "../data/shared.js";
 import { confirmPassword } from "../login/password-prompt.js";
 import { Button, Empty, Missing, notify, State } from "../ui/bits.js";
-import { Dialog, Form, TextField } from "../ui/dialog.js";
+import { Dialog, Form } from "../ui/dialog.js";
+import { NameField } from "../ui/fields.js";
 import { NameFilter } from "../ui/navigation.js";
 import { type Column, type Sort, sorted, Table } from "../ui/table.js";
 import { Command } from "../views/command.js";
@@ -88,7 +89,7 @@ export function UsersView(): JSX.Element {
         <Empty title="No user has this in its name">
           <p>
             A user of an identity provider or with a certificate is listed once it has a rule.{" "}
-            <a href={linkTo(filter)}>What may {filter} do?</a>
+            <a href={linkTo(filter.trim())}>What may {filter.trim()} do?</a>
           </p>
         </Empty>
       )}
@@ -110,13 +111,7 @@ function CreateUser({ onClose }: { readonly onClose: () => void }): JSX.Element 
   return (
     <Dialog title="Create a user" onClose={onClose}>
       <Form action="Create" disabled={name === "" || password === ""} onSubmit={create}>
-        <TextField
-          label="Name"
-          autocomplete="off"
-          spellcheck={false}
-          value={name}
-          onChange={setName}
-        />
+        <NameField label="Name" value={name} onChange={setName} />
         <NewPassword value={password} onChange={setPassword} />
         <Command text={pasteable`millrace users create ${name || "NAME"}`} />
       </Form>

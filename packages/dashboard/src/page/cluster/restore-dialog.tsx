@@ -8,7 +8,8 @@ import { bytes, fullTime } from "../data/format.js";
 import { go, link } from "../data/router.js";
 import { pasteable } from "../data/shared.js";
 import { notify, Problem } from "../ui/bits.js";
-import { Dialog, Form, TextField } from "../ui/dialog.js";
+import { Dialog, Form } from "../ui/dialog.js";
+import { NameField } from "../ui/fields.js";
 import { Command } from "../views/command.js";
 
 export interface RestoreSource {
@@ -74,21 +75,19 @@ export function RestoreDialog({
     <Dialog title="Restore a topic" onClose={onClose}>
       {restored === undefined ? (
         <Form action="Restore" disabled={topic === "" || name === "" || isTaken} onSubmit={restore}>
-          <TextField
+          <NameField
             label="Topic"
             hint={`It returns with its settings and group offsets, from ${origin}.`}
-            spellcheck={false}
             value={topic}
             onChange={setTopic}
           />
-          <TextField
+          <NameField
             label="Restore as"
             hint={
               isTaken
                 ? `${name} exists. Choose another name.`
                 : "A restore never changes an existing topic."
             }
-            spellcheck={false}
             value={name}
             onChange={setName}
           />

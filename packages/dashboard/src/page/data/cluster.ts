@@ -36,8 +36,14 @@ const runtime = createBrowserRuntime({
   logger: silent,
   webSocket: ProxyAwareSocket as NonNullable<BrowserRuntimeOptions["webSocket"]>,
 });
+/** The brokers that the page's content policy allows. A new login needs them while its own is down. */
+export const knownUrls = new Set([brokerUrl]);
+
+/** The nodes that have joined since the page was loaded, and that its content policy blocks. */
+export const blockedNodes = signal<readonly number[]>([]);
+
 export const connect = (auth?: Auth): ClusterClient =>
-  new ClusterClient({ runtime, bootstrap: brokerUrl, clientId: "dashboard", auth });
+  new ClusterClient({ runtime, bootstrap: [...knownUrls], clientId: "dashboard", auth });
 export const adminOf = (client: ClusterClient): Admin => new Admin({ client, timeoutMs: 10_000 });
 
 /** Undefined without a login. */

@@ -3,34 +3,44 @@
 import {
   countDone,
   countJobs,
+  type Delays,
+  delaysOf,
   type JobQuery,
   type PartitionVerdict,
   type QueueActivity,
 } from "@millrace/client-admin";
 import type { QueueSettings, ScheduledRecords } from "millrace";
 import { admin, cluster, reason } from "./cluster.js";
+import { isRefusal } from "./errors.js";
 import { count } from "./format.js";
 import { reasonForWaiting, verdictsOn, workWatch } from "./work.js";
 
 export {
+  deadlineOf,
+  delayTexts,
   endOf,
   findScheduled,
   type JobList,
+  jobWaitText,
   type ListPosition,
   listJobs,
+  mapBounded,
+  shownStateOf,
+  shownStepState,
 } from "@millrace/client-admin";
 
-export interface QueueFigures extends QueueSettings {
+export interface QueueFigures extends QueueSettings, Delays {
   readonly topics: readonly string[];
   readonly waiting: number;
   /** Whether `waiting` may be too high. */
   readonly isUpperBound: boolean;
   readonly running: number;
-  readonly retrying: number;
-  /** The delayed records that are on their way to its topics. */
-  readonly delayed: number;
+  /** The delayed records that are on their way to its topics; undefined if the user may not count them. */
+  readonly delayed: number | undefined;
   /** Undefined if they could not be counted, or the queue has no known dead-letter topic. */
   readonly failed: number | undefined;
+  /** The delayed records of all topics that an open transaction keeps out of the lists. */
+  readonly unlisted: number | undefined;
   /** Whether `failed` may be too high. */
   readonly isFailedUpperBound: boolean;
   readonly oldestTimestamp: number | null;
@@ -94,30 +104,39 @@ export async function readQueue(groupId: string): Promise<QueueDetails> {
   return { ...figures, workers: memberCount, activity, verdict };
 }
 
-async function readFigures(groupId: string, { counts }: ScheduledRecords): Promise<QueueFigures> {
+async function readFigures(
+  groupId: string,
+  { counts, unlisted }: ScheduledRecords,
+): Promise<QueueFigures> {
   const options = { timeoutMs: TIMEOUT_MS };
   const [partitions, settings] = await Promise.all([
     admin.describeQueue(groupId, options),
     admin.queues.settings(groupId, options),
   ]);
-  const sumOf = (state: "waiting" | "running" | "delayed"): number =>
+  const sumOf = (state: "waiting" | "running"): number =>
     partitions.reduce((sum, each) => sum + each[state], 0);
   const topics = [...new Set(partitions.map(({ topic }) => topic))];
   const times = partitions.flatMap(({ oldestTimestamp }) => oldestTimestamp ?? []);
+  let mayRead = true;
   // As in `millrace queues list`, only a queue with its topic's name has a known dead-letter topic.
   const ended = topics.includes(groupId)
-    ? await countJobs(queryOf(groupId), groupId).catch(() => undefined)
+    ? await countJobs(queryOf(groupId), groupId).catch((error: unknown) => {
+        mayRead = !isRefusal(error);
+        return undefined;
+      })
     : undefined;
   return {
     ...settings,
+    unlisted,
     failed: ended?.failed,
     isFailedUpperBound: ended?.unreadFailed !== undefined,
     topics,
     waiting: sumOf("waiting"),
     isUpperBound: partitions.some(({ unreadWaiting }) => unreadWaiting),
     running: sumOf("running"),
-    retrying: sumOf("delayed"),
-    delayed: topics.reduce((sum, topic) => sum + (counts.get(topic) ?? 0), 0),
+    ...delaysOf(partitions),
+    // The counts leave out the topics that the user may not read.
+    delayed: mayRead ? topics.reduce((sum, topic) => sum + (counts.get(topic) ?? 0), 0) : undefined,
     oldestTimestamp: times.length === 0 ? null : Math.min(...times),
     isFull: partitions.some(({ isFull }) => isFull),
   };

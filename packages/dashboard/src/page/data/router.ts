@@ -2,6 +2,7 @@
 // a proxy's path, and stays out of access logs.
 
 import { signal } from "@preact/signals";
+import { useState } from "preact/hooks";
 
 export interface Route {
   readonly path: readonly string[];
@@ -55,4 +56,14 @@ export function setQuery(change: Query): void {
   const next = link(path, { ...Object.fromEntries(query), ...change });
   history.replaceState(null, "", next);
   route.value = parseHash(next);
+}
+
+/** A state that belongs to the entry in the browser's history, so that Back returns to it. */
+export function useEntryState<T>(name: string, initial: T): readonly [T, (value: T) => void] {
+  const [value, setValue] = useState<T>(history.state?.[name] ?? initial);
+  const change = (next: T): void => {
+    history.replaceState({ ...history.state, [name]: next }, "");
+    setValue(next);
+  };
+  return [value, change];
 }

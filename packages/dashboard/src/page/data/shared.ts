@@ -4,9 +4,12 @@ export {
   type ConnectedClient,
   clusterFigures,
   connectedClients,
+  deletedText,
   type GroupHealth,
   hasLogin,
   isFailing,
+  lagText,
+  mirrorLagText,
   type PartitionLag,
   type QueueActivity,
   type Removal,
@@ -34,4 +37,5 @@ export {
   keptBy,
   parseDelayedId,
   pasteable,
+  shownName,
 } from "@millrace/protocol";

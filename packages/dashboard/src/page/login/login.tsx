@@ -4,7 +4,14 @@ import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { Button } from "../ui/bits.js";
 import { Form, TextField } from "../ui/dialog.js";
-import { forgetRefusedSession, logIn, logInByToken, SESSION_HOURS } from "./logins.js";
+import { NameField } from "../ui/fields.js";
+import {
+  forgetRefusedSession,
+  hasLoginEnded,
+  logIn,
+  logInByToken,
+  SESSION_HOURS,
+} from "./logins.js";
 
 export function Login(): JSX.Element {
   const [hasToken, setHasToken] = useState(false);
@@ -12,6 +19,12 @@ export function Login(): JSX.Element {
   return (
     <section class="login">
       <h1>Log in</h1>
+      {hasLoginEnded.value && (
+        <p class="ended" role="status">
+          Your login has ended. It has expired or was revoked, or your user or its password has
+          changed.
+        </p>
+      )}
       {hasToken ? <TokenForm /> : <PasswordForm />}
       <Button look="link" onClick={() => setHasToken(!hasToken)}>
         Use a {hasToken ? "password" : "token"} instead
@@ -52,7 +65,7 @@ function PasswordForm(): JSX.Element {
       disabled={username === "" || password === ""}
       onSubmit={() => logIn(username, password, stays)}
     >
-      <TextField
+      <NameField
         label="User"
         name="username"
         autocomplete="username"

@@ -1,5 +1,6 @@
 // Begins and ends a login. All tabs of the browser share a stored one.
 
+import { signal } from "@preact/signals";
 import { isMillraceError } from "millrace";
 import {
   type Auth,
@@ -11,9 +12,12 @@ import {
   switchTo,
   userName,
 } from "../data/cluster.js";
+import { isUnauthenticated } from "../data/errors.js";
+import { queries } from "../data/polling.js";
+import { servedPolicy } from "../data/served-policy.js";
 import { SESSION_KEY, storedSession } from "../data/session.js";
-import { store } from "../data/stored.js";
-import { notify } from "../ui/bits.js";
+import { store, stored } from "../data/stored.js";
+import { notify, notifyFailure } from "../ui/bits.js";
 
 export const SESSION_HOURS = 12;
 /** Tokens need a controller, and the dashboard must also open without one. */
@@ -24,17 +28,42 @@ let isTyped = false;
 /** Returns whether the page acts with its stored token, which may not change users, tokens or ACLs. */
 export const isByToken = (): boolean => userName.value !== undefined && !isTyped;
 
+/** Drops the login and everything that the page has read, without a reload. */
+async function forgetLogin(): Promise<void> {
+  userName.value = undefined;
+  isLoginNeeded.value = true;
+  queries.clear();
+  await switchTo(connect());
+}
+
+/** A reload also drops the password from memory, but it needs the broker that served the page. */
+async function restart(): Promise<void> {
+  if ((await servedPolicy()) === undefined) {
+    await forgetLogin();
+  } else {
+    location.reload();
+  }
+}
+
 addEventListener("storage", ({ key }) => {
   if (key?.endsWith(SESSION_KEY) === true) {
-    location.reload();
+    void restart();
   }
 });
 
-/** Drops a token that has expired or was revoked, and starts anew: the broker may need no login. */
+const ENDED_KEY = "ended-login";
+
+/** Whether the broker has ended the last login. The note outlasts one reload. */
+export const hasLoginEnded = signal(stored(ENDED_KEY) === "yes");
+store(ENDED_KEY, "");
+
+/** Drops a token that has expired or was revoked, and starts again: the broker may need no login. */
 export function forgetRefusedSession(): void {
+  hasLoginEnded.value ||= userName.value !== undefined;
   if (isByToken()) {
     store(SESSION_KEY, "");
-    location.reload();
+    store(ENDED_KEY, "yes");
+    void restart();
   }
 }
 
@@ -48,6 +77,7 @@ export async function connectAs(auth: Auth): Promise<void> {
     throw error;
   }
   isTyped = true;
+  hasLoginEnded.value = false;
   await switchTo(next);
 }
 
@@ -73,7 +103,15 @@ export async function logIn(username: string, password: string, stays: boolean):
 
 /** Logs in with a token of the cluster or of an identity provider. The token is not stored. */
 export async function logInByToken(token: string): Promise<void> {
-  await connectAs({ token });
+  await connectAs({ token }).catch((cause: unknown) => {
+    const isMalformed = isMillraceError(cause) && cause.code === "INVALID_CONFIG_VALUE";
+    throw isMalformed || isUnauthenticated(cause)
+      ? new Error(
+          "This token was refused. It may be incomplete, expired, revoked, or for another cluster.",
+          { cause },
+        )
+      : cause;
+  });
   const question = {
     principal: null,
     operation: "describe",
@@ -100,13 +138,12 @@ export async function logOut(): Promise<void> {
       (error.code === "RESOURCE_NOT_FOUND" ||
         (isByToken() && error.code === "SASL_AUTHENTICATION_FAILED"));
     if (!isGone) {
-      notify(`You are logged out, but the token ${tokenId} was not revoked: ${reason(error)}`);
-      userName.value = undefined;
-      isLoginNeeded.value = true;
-      await switchTo(connect());
+      await forgetLogin();
+      notifyFailure(
+        `You are logged out, but the token ${tokenId} stays valid until it expires or is revoked: ${reason(error)}`,
+      );
       return;
     }
   }
-  // A reload drops the password and everything that the page has read.
-  location.reload();
+  await restart();
 }

@@ -27,7 +27,11 @@ export function AttemptsChart({
     for (const each of counts) {
       sums.set(each.minute, (sums.get(each.minute) ?? 0) + each[outcome]);
     }
-    return Array.from({ length: MINUTES }, (_, index) => sums.get(last - MINUTES + 1 + index) ?? 0);
+    // A new leader knows no earlier minutes. A line needs two points.
+    const first = Math.min(...sums.keys(), last - 1);
+    return Array.from({ length: MINUTES }, (_, index) => last - MINUTES + 1 + index).map(
+      (minute) => (minute < first ? Number.NaN : (sums.get(minute) ?? 0)),
+    );
   };
   return (
     <Chart

@@ -8,14 +8,13 @@ import { usePolling } from "../data/polling.js";
 import type { QueueDetails as Queue } from "../data/queues.js";
 import { link } from "../data/router.js";
 import { waitText } from "../data/work.js";
-import { BytesPreview } from "../records/bytes-preview.js";
+import { KeyPreview } from "../records/bytes-preview.js";
+import { keyQuery } from "../records/key-link.js";
 import { Problem } from "../ui/bits.js";
 
 const SHOWN_KEYS_MAX = 5;
 /** Jobs that wait for less are the normal course of a queue. */
 const NOTED_WAIT_MS = 5_000;
-
-const decoder = new TextDecoder();
 
 /** Names the limits that the leaders have said hold jobs back. */
 function limitText(queue: Queue, keys: readonly LimitedKey[]): string {
@@ -60,7 +59,7 @@ export function Bottleneck({
   );
   const { oldestTimestamp, verdict, waiting } = queue;
   const isOld = oldestTimestamp !== null && Date.now() - oldestTimestamp >= NOTED_WAIT_MS;
-  if (verdict?.reason === "failing" && queue.retrying > 0) {
+  if (verdict?.reason === "failing" && queue.retrying > queue.suspended) {
     const retrying = link(["queues", groupId], { state: "retrying" });
     return (
       <section class="bottleneck" aria-label="Why jobs are waiting">
@@ -96,10 +95,10 @@ export function Bottleneck({
               <a
                 href={link(["queues", groupId], {
                   state: running > 0 ? "running" : "waiting",
-                  q: decoder.decode(key),
+                  ...keyQuery(key),
                 })}
               >
-                <BytesPreview bytes={key} length={40} absent="none" />
+                <KeyPreview bytes={key} length={40} />
               </a>
               : {count(running)} running, {count(heldBack)} waiting
             </li>

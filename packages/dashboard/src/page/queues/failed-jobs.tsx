@@ -9,8 +9,9 @@ import { listLetters } from "../data/records.js";
 import { link } from "../data/router.js";
 import { deadLetterTopicOf } from "../data/shared.js";
 import { type Choice, LetterActions } from "../views/dead-letters/letter-actions.js";
-import { JobList, searchText } from "./job-list.js";
-import { readMatches } from "./job-pages.js";
+import { filterName, jobFilter } from "./job-filter.js";
+import { JobList } from "./job-list.js";
+import { isFiltering, readMatches } from "./job-pages.js";
 import { storedJobs } from "./job-sources.js";
 
 const placeOf = (job: JobPosition | undefined): string => `${job?.partition} ${job?.offset}`;
@@ -62,13 +63,17 @@ export function FailedJobs({
       </p>
     );
   }
-  const text = searchText();
+  const filter = jobFilter();
   const source = storedJobs(groupId, "failed");
   const choose = async (signal: AbortSignal): Promise<Choice> => {
-    if (text === "") {
+    if (!isFiltering(filter)) {
       return choiceOf(groupId, groupId);
     }
-    const { jobs } = await readMatches(source, { text, most: Number.POSITIVE_INFINITY, signal });
+    const { jobs } = await readMatches(source, {
+      ...filter,
+      most: Number.POSITIVE_INFINITY,
+      signal,
+    });
     return await lettersOfJobs(groupId, { topic: groupId, jobs, signal });
   };
   const { failed } = queue;
@@ -76,8 +81,8 @@ export function FailedJobs({
   return (
     <>
       <LetterActions
-        key={text}
-        subject={text === "" ? all : "all matches"}
+        key={filterName()}
+        subject={isFiltering(filter) ? "all matches" : all}
         disabled={failed === 0}
         choose={choose}
       />

@@ -3,6 +3,7 @@
 import type { QueueJob } from "millrace";
 import type { JSX } from "preact";
 import { admin } from "../data/cluster.js";
+import { shownStateOf } from "../data/queues.js";
 import { attempt, Button, notify } from "../ui/bits.js";
 import { Dialog, Form } from "../ui/dialog.js";
 import { shownId } from "./shown-id.js";
@@ -26,7 +27,7 @@ export function JobButtons(props: {
     });
   return (
     <span class="actions">
-      {job.state === "retrying" && (
+      {shownStateOf(job) === "retrying" && (
         <Button look={look} aria-label={`Run now ${name}`} onClick={retry}>
           Run now
         </Button>

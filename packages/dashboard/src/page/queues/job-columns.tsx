@@ -2,8 +2,9 @@
 
 import type { QueueJob } from "millrace";
 import type { ComponentChildren } from "preact";
+import { deadlineOf, jobWaitText, shownStateOf } from "../data/queues.js";
 import { link } from "../data/router.js";
-import { BytesPreview } from "../records/bytes-preview.js";
+import { BytesPreview, KeyPreview } from "../records/bytes-preview.js";
 import type { Column } from "../ui/table.js";
 import { shownCause } from "../views/dead-letters/shown-cause.js";
 import type { Job } from "./job-pages.js";
@@ -16,7 +17,10 @@ export function linkToJob(job: Job, groupId = ""): string {
     : link(["queues", groupId, job.topic, job.partition, job.offset]);
 }
 
-const timeTitles: Partial<Record<Job["state"], string>> = {
+type ShownState = ReturnType<typeof shownStateOf>;
+
+const timeTitles: Partial<Record<ShownState, string>> = {
+  suspended: "Deadline",
   failed: "Failed",
   delayed: "Due",
   retrying: "Due",
@@ -45,7 +49,17 @@ const stored = (
   cell: (job) => ("offset" in job ? cell(job) : undefined),
 });
 
-const stateColumns: Partial<Record<Job["state"], readonly Column<Job>[]>> = {
+const stateColumns: Partial<Record<ShownState, readonly Column<Job>[]>> = {
+  suspended: [
+    stored("Waits for", "labelled job-waits", ({ topic, waitingFor = [] }) =>
+      waitingFor.map((wait, index) => [
+        index > 0 && ", ",
+        <a key={wait.name} href={link(["queues", topic], { state: "suspended", wait: wait.name })}>
+          {jobWaitText(wait)}
+        </a>,
+      ]),
+    ),
+  ],
   waiting: [
     stored("Waits for", "labelled", (job) =>
       job.isHeldBack ? "its key's limit or turn" : "its turn",
@@ -78,7 +92,8 @@ export function columnsOf(
   groupId: string | undefined,
   actionsOf: (job: Job) => ComponentChildren,
 ): Column<Job>[] {
-  const { state } = jobs[0] as Job;
+  const first = jobs[0] as Job;
+  const state = first.state === "delayed" ? first.state : shownStateOf(first);
   const hasHeldBack = jobs.some((job) => "offset" in job && job.isHeldBack);
   const columns: (Column<Job> | false)[] = [
     {
@@ -100,14 +115,23 @@ export function columnsOf(
       title: timeTitles[state] ?? (jobs.some((job) => "finishedAt" in job) ? "Finished" : "Added"),
       class: "labelled",
       cell: (job) => {
-        const atMs = timeOf(job);
-        return atMs === undefined ? "before a failover" : <When atMs={atMs} />;
+        const isSuspended = state === "suspended" && job.state !== "delayed";
+        const atMs = isSuspended ? deadlineOf(job.waitingFor) : timeOf(job);
+        return atMs === undefined ? (
+          isSuspended ? (
+            "none"
+          ) : (
+            "before a failover"
+          )
+        ) : (
+          <When atMs={atMs} />
+        );
       },
     },
     jobs.some(({ key }) => key !== null) && {
       title: "Key",
       class: "data labelled short-text",
-      cell: ({ key }) => <BytesPreview bytes={key} length={40} absent="none" />,
+      cell: ({ key }) => <KeyPreview bytes={key} length={40} />,
     },
     ...(state === "waiting" && !hasHeldBack ? [] : (stateColumns[state] ?? [])),
     {
@@ -120,11 +144,16 @@ export function columnsOf(
       isNumber: true,
       cell: (job) => job.priority ?? 0,
     },
-    state !== "delayed" && {
-      title: "Attempts",
+    jobs.some((job) => "failedTries" in job) && {
+      ...stored("Failed tries", "", (job) => job.failedTries ?? 0),
       isNumber: true,
-      cell: (job) => job.state !== "delayed" && (job.attempts ?? "–"),
     },
+    state !== "delayed" &&
+      state !== "suspended" && {
+        title: "Attempts",
+        isNumber: true,
+        cell: (job) => job.state !== "delayed" && (job.attempts ?? "–"),
+      },
     state !== "done" &&
       state !== "failed" && { title: "Actions", class: "job-buttons", cell: actionsOf },
   ];

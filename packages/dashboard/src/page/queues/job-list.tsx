@@ -5,36 +5,23 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
-import { route, setQuery } from "../data/router.js";
-import { Button, Pending } from "../ui/bits.js";
+import { useEntryState } from "../data/router.js";
+import { Pending } from "../ui/bits.js";
 import { Pages } from "../ui/navigation.js";
 import { Table } from "../ui/table.js";
 import { DelayedButtons, type DelayedChange, DelayedDialog } from "./delayed-actions.js";
 import { JobButtons, RemoveDialog } from "./job-actions.js";
 import { columnsOf, linkToJob } from "./job-columns.js";
-import { type Job, type JobSource, type Matches, PAGE_JOBS, readMatches } from "./job-pages.js";
+import { filterName, jobFilter } from "./job-filter.js";
+import {
+  isFiltering,
+  type Job,
+  type JobSource,
+  type Matches,
+  PAGE_JOBS,
+  readMatches,
+} from "./job-pages.js";
 import { shownId } from "./shown-id.js";
-
-export const searchText = (): string => route.value.query.get("q") ?? "";
-
-export function JobSearch(): JSX.Element {
-  const submit = (event: SubmitEvent & { readonly currentTarget: HTMLFormElement }): void => {
-    event.preventDefault();
-    setQuery({ q: event.currentTarget.querySelector("input")?.value.trim() });
-  };
-  return (
-    <form class="job-search" onSubmit={submit}>
-      <input
-        id="search"
-        type="search"
-        aria-label="Search jobs"
-        placeholder="Id, key, error or value"
-        defaultValue={searchText()}
-      />
-      <Button type="submit">Search</Button>
-    </form>
-  );
-}
 
 export interface JobListProps<J> {
   /** The jobs in the plural, such as "waiting jobs". */
@@ -46,7 +33,7 @@ export interface JobListProps<J> {
 
 /** Each search begins at its first page. */
 export const JobList = <J extends Job>(props: JobListProps<J>): JSX.Element => (
-  <JobPages key={`${props.label} ${searchText()}`} {...props} />
+  <JobPages key={`${props.label} ${filterName()}`} {...props} />
 );
 
 const UNSURE_SHOWN = 10;
@@ -64,17 +51,17 @@ export const Unsure = ({ jobs }: { readonly jobs: readonly Job[] }): JSX.Element
   );
 
 function JobPages<J extends Job>({ groupId, label, source }: JobListProps<J>): JSX.Element {
-  const text = searchText();
+  const filter = jobFilter();
   // The last job of each page before this one.
-  const [ends, setEnds] = useState<readonly J[]>([]);
+  const [ends, setEnds] = useEntryState<readonly J[]>(`${label} ${filterName()}`, []);
   const [change, setChange] = useState<DelayedChange>();
   const [removed, setRemoved] = useState<QueueJob>();
   const [progress, setProgress] = useState<Matches<J>>();
   // One job more than a page shows that another page follows.
-  const search = { text, after: ends.at(-1), most: PAGE_JOBS + 1, onProgress: setProgress };
+  const search = { ...filter, after: ends.at(-1), most: PAGE_JOBS + 1, onProgress: setProgress };
   const { data, error } = usePolling(
     (signal) => readMatches(source, { ...search, signal }).finally(() => setProgress(undefined)),
-    text === "" ? 2_000 : 15_000,
+    isFiltering(filter) ? 15_000 : 2_000,
     ends.length,
   );
   const found = data ?? progress;
@@ -104,7 +91,7 @@ function JobPages<J extends Job>({ groupId, label, source }: JobListProps<J>): J
         <p class="quiet">
           No {ends.length > 0 && "further "}
           {label}
-          {text === "" ? "" : " match"}.
+          {isFiltering(filter) && " match"}.
         </p>
       )}
       <Unsure jobs={data?.unsure ?? []} />
@@ -121,3 +108,15 @@ function JobPages<J extends Job>({ groupId, label, source }: JobListProps<J>): J
     </>
   );
 }
+
+export const Unlisted = ({
+  count = 0,
+}: {
+  readonly count: number | undefined;
+}): JSX.Element | null =>
+  count === 0 ? null : (
+    <p role="status">
+      An open transaction hides {plural(count, "delayed record")}. The lists lack them until it
+      ends.
+    </p>
+  );

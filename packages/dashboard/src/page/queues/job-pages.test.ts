@@ -47,3 +47,23 @@ it("searches the JSON of values with a schema, and names those that it could not
   const { jobs, unsure } = await readMatches(source, search);
   expect([offsetsOf(jobs), offsetsOf(unsure)]).toEqual([[0], [2]]);
 });
+
+it.each(['say "hi"', "C:\\temp"])("finds %s inside a JSON string", async (text) => {
+  const source = sourceOf([JSON.stringify({ text }), "{}"]);
+  expect(offsetsOf((await readMatches(source, { ...search, text })).jobs)).toEqual([0]);
+});
+
+it("takes only the jobs with exactly the key", async () => {
+  const jobs = ["acme-eu", "acme", "acme "].map((key, offset) => ({
+    state: "waiting",
+    jobId: "acme",
+    offset,
+    key: bytes(key),
+    value: null,
+    valueBytes: 0,
+  }));
+  const source = { ...sourceOf([]), list: async () => jobs };
+  expect(
+    offsetsOf((await readMatches(source, { ...search, text: "", key: bytes("acme") })).jobs),
+  ).toEqual([1]);
+});

@@ -3,6 +3,7 @@
 import type { DecodedPart } from "@millrace/client-schemas";
 import type { QueueJob, ScheduledRecord } from "millrace";
 import type { ListPosition } from "../data/queues.js";
+import { folded, hasWord } from "../records/search.js";
 
 export type DelayedJob = ScheduledRecord & { readonly state: "delayed"; readonly jobId: string };
 export type StoredJob = QueueJob & { readonly position?: ListPosition };
@@ -22,6 +23,19 @@ export interface JobSource<J> {
   readonly includes?: (job: J) => boolean;
 }
 
+/** All its parts must fit a job. */
+export interface JobFilter {
+  /** It occurs in the job's id, key, error, waits or value. */
+  readonly text: string;
+  /** Exactly the job's key. */
+  readonly key?: Uint8Array | undefined;
+  /** Exactly the name of one of the job's waits. */
+  readonly wait?: string | undefined;
+}
+
+export const isFiltering = ({ key, text, wait }: JobFilter): boolean =>
+  text !== "" || (key ?? wait) !== undefined;
+
 export interface Matches<J> {
   readonly jobs: readonly J[];
   /** The jobs that could not be read whole, and may match in the rest. */
@@ -36,16 +50,24 @@ const LISTED_BYTES = 256;
 
 const decoder = new TextDecoder();
 
+const waitNames = (job: Job): string[] =>
+  job.state === "delayed" ? [] : (job.waitingFor?.map(({ name }) => name) ?? []);
+
+/** A listed key may be cut, so a chosen one is shorter than `LISTED_BYTES`. */
+const fits = (job: Job, { key, wait }: JobFilter): boolean =>
+  (key === undefined || (key.length < LISTED_BYTES && job.key?.join() === key.join())) &&
+  (wait === undefined || waitNames(job).includes(wait));
+
 function hasText(job: Job, text: string): boolean {
   const parts = [job.key, job.value].map((bytes) => (bytes === null ? "" : decoder.decode(bytes)));
-  const notes = job.state === "delayed" ? [] : [job.error, job.worker];
+  const notes = job.state === "delayed" ? [] : [job.error, job.worker, ...waitNames(job)];
   return [job.jobId, job.recordId, ...notes, ...parts].some((part = "") =>
-    part.toLowerCase().includes(text.toLowerCase()),
+    hasWord(part, folded(text)),
   );
 }
 
 const hasJson = (parts: readonly DecodedPart[], text: string): boolean =>
-  parts.some((part) => "json" in part && part.json.toLowerCase().includes(text.toLowerCase()));
+  parts.some((part) => "json" in part && hasWord(part.json, folded(text)));
 
 const isPartial = (job: Job): boolean =>
   (job.value?.length ?? 0) < job.valueBytes || job.key?.length === LISTED_BYTES;
@@ -73,8 +95,7 @@ async function judge<J extends Job>(
   return { job, list: isUnsure ? "unsure" : undefined };
 }
 
-interface Search<J> {
-  readonly text: string;
+interface Search<J> extends JobFilter {
   readonly after?: J | undefined;
   readonly most: number;
   readonly signal: AbortSignal;
@@ -84,15 +105,16 @@ interface Search<J> {
 /** Reads on until it has `most` matches, or the list ends. */
 export async function readMatches<J extends Job>(
   source: JobSource<J>,
-  { after, most, onProgress, signal, text }: Search<J>,
+  { after, most, onProgress, signal, ...filter }: Search<J>,
 ): Promise<Matches<J>> {
+  const { text } = filter;
   const found = { jobs: [] as J[], unsure: [] as J[], searched: 0 };
   let last = after;
   for (let limit = Math.min(most, STEP_JOBS); ; limit = STEP_JOBS) {
     const step = await source.list(last, { limit, withValue: text !== "", signal });
     for (const listed of step.filter(source.includes ?? (() => true))) {
       signal.throwIfAborted();
-      const { job, list } = await judge(source, listed, text);
+      const { job = listed, list } = fits(listed, filter) ? await judge(source, listed, text) : {};
       if (list !== undefined) {
         found[list].push(abridged(job));
       }

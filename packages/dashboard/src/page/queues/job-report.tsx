@@ -3,6 +3,7 @@
 import type { QueueJob } from "millrace";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { shownStateOf } from "../data/queues.js";
 import { Snippet } from "../ui/bits.js";
 import { JobButtons, RemoveDialog } from "./job-actions.js";
 import { When } from "./job-texts.js";
@@ -39,7 +40,7 @@ function Unfinished({ groupId, job }: Props): JSX.Element {
           </div>
         </>
       )}
-      {error === undefined && job.state === "retrying" && (
+      {error === undefined && shownStateOf(job) === "retrying" && (
         <p class="quiet">
           No error is known: the job was postponed, its worker reported none, or the broker has
           changed since.

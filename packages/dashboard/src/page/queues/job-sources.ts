@@ -1,8 +1,17 @@
 // The lists of jobs, by state.
 
 import type { QueueJob, ScheduledRecord } from "millrace";
+import type { Runs } from "millrace/internal";
 import { admin } from "../data/cluster.js";
-import { endOf, findScheduled, type JobList, listJobs, queryOf } from "../data/queues.js";
+import {
+  endOf,
+  findScheduled,
+  type JobList,
+  listJobs,
+  mapBounded,
+  queryOf,
+  shownStateOf,
+} from "../data/queues.js";
 import { delayedJobId, parseDelayedId } from "../data/shared.js";
 import { findRecord } from "../records/find-record.js";
 import { decodedParts } from "../schemas/decoded-records.js";
@@ -40,6 +49,21 @@ export const storedJobs = (
   },
   decode: decodedParts,
 });
+
+/** The brokers have one list for both states. */
+export function postponedJobs(
+  groupId: string,
+  state: "retrying" | "suspended",
+  runs: Runs | undefined,
+): JobSource<StoredJob> {
+  const source = storedJobs(groupId, "retrying");
+  return {
+    ...source,
+    list: async (...range) =>
+      mapBounded(await source.list(...range), async (job) => (await runs?.withWaits(job)) ?? job),
+    includes: (job) => shownStateOf(job) === state,
+  };
+}
 
 function delayedJobOf(record: ScheduledRecord): DelayedJob {
   const id = parseDelayedId(record.id);

@@ -7,11 +7,13 @@ import { useState } from "preact/hooks";
 import { admin, cluster } from "../data/cluster.js";
 import { count, fullTime } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
-import { link } from "../data/router.js";
+import { deadlineOf, jobWaitText, shownStepState } from "../data/queues.js";
+import { link, route } from "../data/router.js";
 import { parseJson, stringifyJson } from "../data/shared.js";
 import { Button, notify, Problem, State } from "../ui/bits.js";
 import { Dialog, Field, Form } from "../ui/dialog.js";
 import { type Column, Table } from "../ui/table.js";
+import { JobChildren } from "./job-children.js";
 import { RetryFrom } from "./retry-from.js";
 
 type JobName = Parameters<typeof admin.queues.job>[1];
@@ -23,13 +25,16 @@ const tones = {
   waiting: "plain",
   "timed out": "warn",
   notified: "plain",
+  abandoned: "plain",
 } as const;
 
-function detailOf({ children, error, value }: JobStep): ComponentChildren {
+function detailOf({ children, error, name, value }: JobStep): ComponentChildren {
   if (children !== undefined) {
     const { count: all, done, failed, queue } = children;
     return (
-      <a href={link(["queues", queue])}>
+      <a
+        href={link(route.value.path, { ...Object.fromEntries(route.value.query), children: name })}
+      >
         {count(done)} of {count(all)} done in {queue}, {count(failed)} failed
       </a>
     );
@@ -42,10 +47,16 @@ function detailOf({ children, error, value }: JobStep): ComponentChildren {
   return <span title={text.slice(0, 1_000)}>{text.slice(0, 200)}</span>;
 }
 
-const columns: readonly Column<JobStep>[] = [
+const columnsOf = (job: JobStatus): readonly Column<JobStep>[] => [
   { title: "Step", cell: ({ name }) => name },
   { title: "Kind", cell: ({ kind }) => kind },
-  { title: "State", cell: ({ state }) => <State tone={tones[state]}>{state}</State> },
+  {
+    title: "State",
+    cell(step) {
+      const state = shownStepState(step.state, job);
+      return <State tone={tones[state]}>{state}</State>;
+    },
+  },
   { title: "Tries", isNumber: true, cell: ({ tries }) => tries ?? "–" },
   {
     title: "Finished",
@@ -78,21 +89,30 @@ export function JobSteps({
     [groupId, name],
   );
   const { job, steps = [], waitingFor = [] } = data ?? {};
+  const parent = steps.find((step) => step.name === route.value.query.get("children"));
   return (
     <>
       <Problem error={error} />
       {steps.length > 0 && <h2>Steps</h2>}
-      {waitingFor.map(({ kind, name: wait, untilMs }) => (
-        <p key={wait}>
-          The job waits at {wait}
-          {untilMs !== null && kind !== "children" && `, until ${fullTime(untilMs)}`}.{" "}
-          {job && kind === "waitFor" && (
-            <Button onClick={() => setAwaited({ job, wait })}>Notify…</Button>
-          )}
-        </p>
-      ))}
-      {steps.length > 0 && (
-        <Table label="Steps" columns={columns} rows={steps} keyOf={(step) => step.name} />
+      {waitingFor.map((wait) => {
+        const untilMs = deadlineOf([wait]);
+        return (
+          <p key={wait.name}>
+            The job waits for {jobWaitText(wait)}
+            {untilMs !== undefined && `, until ${fullTime(untilMs)}`}.{" "}
+            {job && wait.kind === "waitFor" && (
+              <Button look="main" onClick={() => setAwaited({ job, wait: wait.name })}>
+                Notify…
+              </Button>
+            )}
+          </p>
+        );
+      })}
+      {job && steps.length > 0 && (
+        <Table label="Steps" columns={columnsOf(job)} rows={steps} keyOf={(step) => step.name} />
+      )}
+      {parent?.children && (
+        <JobChildren key={parent.name} name={parent.name} of={parent.children} />
       )}
       {awaited && (
         <NotifyDialog groupId={groupId} {...awaited} onClose={() => setAwaited(undefined)} />

@@ -1,12 +1,14 @@
 // One job: its state, its record, its failure, and what can be done with it.
 
 import type { FailedRecord, JobPosition, JobStatus, QueueJob } from "millrace";
+import { runsOn } from "millrace/internal";
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
-import { admin } from "../data/cluster.js";
+import { admin, cluster } from "../data/cluster.js";
 import { isGone } from "../data/errors.js";
 import { fullTime } from "../data/format.js";
 import { type Polled, usePolling } from "../data/polling.js";
+import { deadlineOf, shownStateOf } from "../data/queues.js";
 import { jobIdOfLetter } from "../data/records.js";
 import { link, route } from "../data/router.js";
 import { deadLetterTopicOf } from "../data/shared.js";
@@ -30,6 +32,8 @@ const tones = {
   delayed: "plain",
   unknown: "plain",
   removed: "plain",
+  suspended: "plain",
+  "failed, closed": "plain",
   running: "good",
   done: "good",
   retrying: "warn",
@@ -57,6 +61,9 @@ async function findJob(
   if (job.state === "delayed") {
     return (await findDelayed(topic, job.scheduledId)) ?? null;
   }
+  if (job.state === "retrying") {
+    return (await (await runsOn(cluster(), groupId))?.withWaits(job)) ?? job;
+  }
   return job.offset === null ? null : job;
 }
 
@@ -83,6 +90,18 @@ async function findLetter(
   return found?.letters?.length ? found : null;
 }
 
+const placeOf = (job: NonNullable<Found>): JobPosition | undefined =>
+  job.state !== "delayed" && job.partition !== null && job.offset !== null && job.offset >= 0
+    ? { topic: job.topic, partition: job.partition, offset: job.offset }
+    : undefined;
+
+function stateOf(job: NonNullable<Found>, letter: Choice | null | undefined): keyof typeof tones {
+  if (letter || job.state === "failed") {
+    return letter === null ? "failed, closed" : "failed";
+  }
+  return job.state === "delayed" ? job.state : shownStateOf(job);
+}
+
 export function JobView({
   groupId,
   rest,
@@ -106,7 +125,8 @@ export function JobView({
     job !== null && "jobId" in job
       ? job.jobId
       : ((letter && jobIdOfLetter(letter)) ?? query.get("id"));
-  const state = letter ? "failed" : job?.state;
+  const state = job && stateOf(job, failure.data);
+  const stored = job && placeOf(job);
   return (
     <>
       <div class="head job-head">
@@ -126,22 +146,20 @@ export function JobView({
           </p>
         </Empty>
       ) : (
-        <Details groupId={groupId} job={job} failure={failure} />
-      )}
-      {jobId && job && (
-        <JobSteps
-          groupId={groupId}
-          isDelayed={job.state === "delayed"}
-          name={
-            job.state !== "delayed" &&
-            job.partition !== null &&
-            job.offset !== null &&
-            job.offset >= 0
-              ? { topic: job.topic, partition: job.partition, offset: job.offset }
-              : { topic: job.topic, jobId }
-          }
-        />
-      )}
+        <>
+          <Details groupId={groupId} job={job} failure={failure} />
+          {jobId && (
+            <JobSteps
+              groupId={groupId}
+              isDelayed={job.state === "delayed"}
+              name={stored ?? { topic: job.topic, jobId }}
+            />
+          )}
+          {stored && (
+            <StoredRecord {...stored} letter={letter} hasFailed={job.state === "failed"} />
+          )}
+        </>
+      )}{" "}
     </>
   );
 }
@@ -159,7 +177,7 @@ function Details(props: {
   if (job.offset === -1) {
     return <p>The job was removed while it was delayed.</p>;
   }
-  const position = { topic: job.topic, partition: job.partition ?? 0, offset: job.offset ?? 0 };
+
   if (job.state === "done") {
     return <Done groupId={groupId} job={job} />;
   }
@@ -177,13 +195,12 @@ function Details(props: {
       />
       {job.state !== "unknown" && <JobReport groupId={groupId} job={job} />}
       {(job.state === "failed" || job.state === "unknown") && <Failure job={job} {...failure} />}
-      <StoredRecord {...position} letter={letter} hasFailed={job.state === "failed"} />
     </>
   );
 }
 
 function Done({ groupId, job }: { readonly groupId: string; readonly job: QueueJob }): JSX.Element {
-  const { offset, partition, topic } = job;
+  const { offset, partition } = job;
   const { data, error } = usePolling(() => readEnd(groupId, job), 0, `${partition} ${offset}`);
   return (
     <>
@@ -194,7 +211,6 @@ function Done({ groupId, job }: { readonly groupId: string; readonly job: QueueJ
           <ValueView bytes={data.result.value} label="Result" />
         </div>
       )}
-      <StoredRecord topic={topic} partition={partition} offset={offset} />
     </>
   );
 }
@@ -242,13 +258,16 @@ function factsOf(job: QueueJob): Fact[] {
     ["Topic", job.topic],
     ["Priority", job.priority?.toString()],
     ["Attempts", job.attempts],
+    ["Failed tries of steps", job.failedTries],
     ["Waits for", job.isHeldBack && "its key's limit or turn"],
     timeFact("Added", job.timestamp),
     timeFact("Started", job.startedAt),
     timeFact("Finished", job.finishedAt),
     ["Worker", worker && shownId(worker)],
     ["Progress", progress === undefined ? undefined : progressText(progress)],
-    timeFact("Next attempt", job.retryAt),
+    shownStateOf(job) === "suspended"
+      ? timeFact("Deadline", deadlineOf(job.waitingFor))
+      : timeFact("Next attempt", job.retryAt),
   ];
 }
 
@@ -301,7 +320,10 @@ function Failure({
     <>
       {"error" in job && job.error !== undefined && <Snippet label="the error" code={job.error} />}
       {data === null ? (
-        <p class="quiet">No open dead letter of this job is in {deadLetterTopicOf(job.topic)}.</p>
+        <p class="quiet">
+          No open dead letter of this job is in {deadLetterTopicOf(job.topic)}, so it is not among
+          the failed jobs. It was removed or retried, or its queue keeps no failed jobs.
+        </p>
       ) : (
         <Problem error={error} />
       )}

@@ -9,19 +9,22 @@ import { useSnapshot } from "../data/polling.js";
 import { Button, notify, Problem } from "../ui/bits.js";
 import { Dialog, Form } from "../ui/dialog.js";
 import { ABORT, REMOVAL } from "./job-actions.js";
+import { filterText } from "./job-filter.js";
 import { Unsure } from "./job-list.js";
-import { type Job, type JobSource, readMatches } from "./job-pages.js";
+import { isFiltering, type Job, type JobFilter, type JobSource, readMatches } from "./job-pages.js";
 
 type Action = "Run" | "Remove";
 
 interface Selection<J> {
   readonly groupId: string;
-  readonly state: "waiting" | "running" | "retrying" | "delayed";
+  readonly state: "waiting" | "running" | "retrying" | "suspended" | "delayed";
   readonly source: JobSource<J>;
-  /** The text of the search; empty for all jobs of the state. */
-  readonly text: string;
-  /** The number of all jobs of the state. */
+  readonly filter: JobFilter;
+  /** The number of all jobs of the state, or an upper bound. */
   readonly total: number;
+  readonly isTotalExact: boolean;
+  /** In a queue with steps, the brokers' change of all retrying jobs would include the suspended ones. */
+  readonly hasSteps: boolean;
 }
 
 /** A partition takes this many removals ahead of its workers. */
@@ -31,8 +34,8 @@ const LISTED_MAX = 1_000;
 
 export function ListActions<J extends Job>(selection: Selection<J>): JSX.Element {
   const [action, setAction] = useState<Action>();
-  const { state, text, total } = selection;
-  const jobs = text === "" ? `all ${count(total)}` : "all matches";
+  const { filter, isTotalExact, state, total } = selection;
+  const jobs = isFiltering(filter) ? "all matches" : isTotalExact ? `all ${count(total)}` : "all";
   const close = (): void => setAction(undefined);
   return (
     <div class="actions job-list-actions">
@@ -62,13 +65,14 @@ function ListDialog<J extends Job>({
   onClose,
   ...selection
 }: Selection<J> & { readonly action: Action; readonly onClose: () => void }): JSX.Element {
-  const { groupId, source, state, text, total } = selection;
+  const { filter, groupId, hasSteps, source, state, total } = selection;
   // The brokers change all waiting or retrying jobs without a list of them.
   const [isLong] = useState(total > LISTED_MAX);
-  const isSweep = text === "" && (state === "waiting" || state === "retrying") && isLong;
+  const swept = state === "waiting" || (state === "retrying" && !hasSteps) ? state : undefined;
+  const isSweep = !isFiltering(filter) && swept !== undefined && isLong;
   const [searched, setSearched] = useState(0);
   const search = {
-    text,
+    ...filter,
     most: MATCHES_MAX,
     onProgress: (found: { searched: number }) => setSearched(found.searched),
   };
@@ -82,7 +86,7 @@ function ListDialog<J extends Job>({
       return admin.queues[action === "Remove" ? "remove" : "retryNow"](groupId, jobs ?? []);
     }
     return action === "Remove"
-      ? admin.queues.clear(groupId, { states: [state] })
+      ? admin.queues.clear(groupId, { states: [swept] })
       : admin.queues.retryAll(groupId);
   };
   const submit = async (): Promise<void> => {
@@ -106,8 +110,8 @@ function ListDialog<J extends Job>({
           </p>
         )}
         {isSweep && <p>These are {count(total)} jobs, and any that arrive until you confirm.</p>}
-        {text !== "" && (
-          <p class="job-text">This applies to the jobs that match “{text}”, on all pages.</p>
+        {isFiltering(filter) && (
+          <p class="job-text">This applies to the jobs that {filterText(filter)}, on all pages.</p>
         )}
         {jobs?.length === MATCHES_MAX && (
           <p>These are only the first jobs. Repeat this for the others.</p>

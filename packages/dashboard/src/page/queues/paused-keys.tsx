@@ -3,7 +3,7 @@
 import type { JSX } from "preact";
 import { admin } from "../data/cluster.js";
 import { plural } from "../data/format.js";
-import { BytesPreview } from "../records/bytes-preview.js";
+import { KeyPreview } from "../records/bytes-preview.js";
 import { attempt, Button } from "../ui/bits.js";
 
 export function PausedKeys(props: {
@@ -33,7 +33,7 @@ export function PausedKeys(props: {
       </form>
       {keys.map((key) => (
         <p key={key.join()}>
-          <BytesPreview bytes={key} length={40} absent="none" />{" "}
+          <KeyPreview bytes={key} length={40} />{" "}
           <Button onClick={() => change("resume", key)}>Resume key</Button>
         </p>
       ))}

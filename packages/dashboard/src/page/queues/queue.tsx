@@ -1,21 +1,29 @@
 // One queue: its jobs by state, and its pause.
 
 import type { QueueSettings } from "millrace";
+import { runsOn } from "millrace/internal";
 import type { JSX } from "preact";
 import { useRef } from "preact/hooks";
-import { admin } from "../data/cluster.js";
+import { admin, cluster } from "../data/cluster.js";
 import { isGone } from "../data/errors.js";
 import { count, exactDuration, plural } from "../data/format.js";
-import { usePolling } from "../data/polling.js";
-import { type QueueFigures, readDoneCount, readQueue } from "../data/queues.js";
+import { usePolling, useSnapshot } from "../data/polling.js";
+import {
+  delayTexts,
+  type QueueFigures,
+  readDoneCount,
+  readQueue,
+  shownStateOf,
+} from "../data/queues.js";
 import { link, route } from "../data/router.js";
 import { attempt, Button, Empty, Pending, Problem, State } from "../ui/bits.js";
 import { AttemptsChart } from "./attempts-chart.js";
 import { Bottleneck } from "./bottleneck.js";
 import { FailedJobs } from "./failed-jobs.js";
-import { JobList, JobSearch, searchText } from "./job-list.js";
+import { filterName, filterQuery, JobSearch, jobFilter } from "./job-filter.js";
+import { JobList, Unlisted } from "./job-list.js";
 import type { Job, JobSource } from "./job-pages.js";
-import { delayedJobs, storedJobs } from "./job-sources.js";
+import { delayedJobs, postponedJobs, storedJobs } from "./job-sources.js";
 import { ListActions } from "./list-actions.js";
 import { PausedKeys } from "./paused-keys.js";
 import { Schedules } from "./schedules.js";
@@ -25,6 +33,7 @@ const tabs = {
   waiting: "Waiting",
   running: "Running",
   retrying: "Retrying",
+  suspended: "Suspended",
   delayed: "Delayed",
   failed: "Failed",
   done: "Done",
@@ -34,10 +43,25 @@ const states = Object.keys(tabs) as (keyof typeof tabs)[];
 export const failedCountOf = ({ failed, isFailedUpperBound }: Partial<QueueFigures>): string =>
   failed === undefined ? "–" : `${isFailedUpperBound ? "≤ " : ""}${count(failed)}`;
 
-export const jobCountOf = (
-  queue: Partial<QueueFigures>,
-  state: Exclude<keyof typeof tabs, "failed" | "done">,
-): string => `${state === "waiting" && queue.isUpperBound ? "≤ " : ""}${count(queue[state] ?? 0)}`;
+type Unfinished = Exclude<keyof typeof tabs, "failed" | "done">;
+
+export function jobCountOf(queue: Partial<QueueFigures>, state: Unfinished): string {
+  const { [state]: jobs, retrying = 0, suspended = 0, unreported = 0 } = queue;
+  if (jobs === undefined) {
+    return "unknown";
+  }
+  return state === "retrying" || state === "suspended"
+    ? delayTexts({ retrying, suspended, unreported }, count)[state]
+    : `${state === "waiting" && queue.isUpperBound ? "≤ " : ""}${count(jobs)}`;
+}
+
+/** Returns the number of jobs in a state, or an upper bound. */
+function mostOf(queue: QueueFigures, state: Exclude<keyof typeof tabs, "done">): number {
+  const { retrying, suspended, unreported } = queue;
+  return (
+    { ...queue, retrying: retrying - suspended, suspended: suspended + unreported }[state] ?? 0
+  );
+}
 
 export function QueueView({ groupId }: { readonly groupId: string }): JSX.Element {
   const { data: queue, error } = usePolling(() => readQueue(groupId), 2_000);
@@ -46,6 +70,8 @@ export function QueueView({ groupId }: { readonly groupId: string }): JSX.Elemen
     5_000,
     queue?.topics.join(),
   );
+  const isSplit = queue !== undefined && queue.suspended + queue.unreported > 0;
+  const steps = useSnapshot(async () => ({ runs: await runsOn(cluster(), groupId) }), isSplit);
   const firstTab = useRef<keyof typeof tabs>(undefined);
   if (queue === undefined) {
     return isGone(error) ? (
@@ -57,23 +83,23 @@ export function QueueView({ groupId }: { readonly groupId: string }): JSX.Elemen
     );
   }
   // The view stays on its first tab while the counts change.
-  firstTab.current ??= states.find((each) => each !== "done" && (queue[each] ?? 0) > 0);
+  firstTab.current ??= states.find((each) => each !== "done" && mostOf(queue, each) > 0);
   const linked = route.value.query.get("state");
   const state = states.find((each) => each === linked) ?? firstTab.current ?? "waiting";
   const { topics } = queue;
+  const hasSteps = isSplit || steps.data?.runs !== undefined;
   const ended = { failed: failedCountOf(queue), done: done.data ?? "–" };
-  const listOf = <J extends Job>(
-    listed: Exclude<typeof state, "failed" | "done">,
-    source: JobSource<J>,
-  ): JSX.Element => (
+  const listOf = <J extends Job>(listed: Unfinished, source: JobSource<J>): JSX.Element => (
     <>
       <ListActions
-        key={`${listed} ${searchText()}`}
+        key={`${listed} ${filterName()}`}
         groupId={groupId}
         source={source}
         state={listed}
-        text={searchText()}
-        total={queue[listed]}
+        filter={jobFilter()}
+        total={mostOf(queue, listed)}
+        isTotalExact={/^\d/.test(jobCountOf(queue, listed))}
+        hasSteps={hasSteps}
       />
       <JobList groupId={groupId} source={source} label={`${listed} jobs`} />
     </>
@@ -85,21 +111,24 @@ export function QueueView({ groupId }: { readonly groupId: string }): JSX.Elemen
       <PausedKeys groupId={groupId} keys={queue.pausedKeys} />
       <AttemptsChart activity={queue.activity} />
       <nav class="tabs job-states" aria-label="States">
-        {states.map((each) => (
-          <a
-            key={each}
-            href={link(["queues", groupId], { state: each, q: searchText() })}
-            aria-current={each === state ? "page" : undefined}
-          >
-            {tabs[each]}{" "}
-            <b>{each === "failed" || each === "done" ? ended[each] : jobCountOf(queue, each)}</b>
-          </a>
-        ))}
+        {states
+          .filter((each) => each !== "suspended" || hasSteps || each === state)
+          .map((each) => (
+            <a
+              key={each}
+              href={link(["queues", groupId], { state: each, ...filterQuery() })}
+              aria-current={each === state ? "page" : undefined}
+            >
+              {tabs[each]}{" "}
+              <b>{each === "failed" || each === "done" ? ended[each] : jobCountOf(queue, each)}</b>
+            </a>
+          ))}
       </nav>
       <JobSearch />
-      {searchText() !== "" &&
+      {jobFilter().text !== "" &&
         topics.map((topic) => <JobWithId key={topic} groupId={groupId} topic={topic} />)}
       {state === "failed" && <FailedJobs groupId={groupId} queue={queue} />}
+      {state === "delayed" && <Unlisted count={queue.unlisted} />}
       {state === "delayed" && listOf(state, delayedJobs(topics))}
       {state === "done" &&
         topics.map((topic) => (
@@ -110,10 +139,13 @@ export function QueueView({ groupId }: { readonly groupId: string }): JSX.Elemen
             source={storedJobs(groupId, state, topic)}
           />
         ))}
-      {state !== "failed" &&
-        state !== "done" &&
-        state !== "delayed" &&
-        listOf(state, storedJobs(groupId, state))}
+      {(state === "waiting" || state === "running") && listOf(state, storedJobs(groupId, state))}
+      {(state === "retrying" || state === "suspended") &&
+        (steps.data ? (
+          listOf(state, postponedJobs(groupId, state, steps.data.runs))
+        ) : (
+          <Pending error={steps.error} />
+        ))}
       {topics.map((topic) => (
         <Schedules key={topic} topic={topic} />
       ))}
@@ -176,7 +208,7 @@ function JobWithId({
   readonly groupId: string;
   readonly topic: string;
 }): JSX.Element {
-  const recordId = searchText();
+  const recordId = jobFilter().text;
   const { data, error } = usePolling(
     () => admin.queues.job(groupId, { topic, jobId: recordId }),
     2_000,
@@ -187,7 +219,7 @@ function JobWithId({
   ) : (
     <p>
       <a href={link(["queues", groupId, topic], { id: recordId })}>
-        The job {shownId(recordId)} of {topic}: {data.state}
+        The job {shownId(recordId)} of {topic}: {shownStateOf(data)}
       </a>
     </p>
   );

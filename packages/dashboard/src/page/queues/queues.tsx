@@ -1,16 +1,16 @@
 // All queues with their jobs by state, the schedules, and the delayed records.
 
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
 import { count, duration, plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { PAGE_QUEUES, type QueueRow, readQueues } from "../data/queues.js";
-import { link } from "../data/router.js";
+import { link, useEntryState } from "../data/router.js";
 import { Empty, Pending, Problem, Snippet, State } from "../ui/bits.js";
 import { Pages } from "../ui/navigation.js";
 import { type Column, Table } from "../ui/table.js";
 import { JobView } from "./job.js";
-import { JobList, JobSearch } from "./job-list.js";
+import { JobSearch } from "./job-filter.js";
+import { JobList, Unlisted } from "./job-list.js";
 import { delayedJobs } from "./job-sources.js";
 import { failedCountOf, jobCountOf, QueueView } from "./queue.js";
 import { Schedules } from "./schedules.js";
@@ -22,7 +22,7 @@ await queue.work(send, { concurrency: 20 });`;
 
 const figure = (
   title: string,
-  state: "waiting" | "running" | "retrying" | "delayed",
+  state: "waiting" | "running" | "retrying" | "suspended" | "delayed",
 ): Column<QueueRow> => ({
   title,
   isNumber: true,
@@ -35,10 +35,13 @@ const queueColumns: readonly Column<QueueRow>[] = [
   {
     title: "Name",
     class: "name wide",
-    cell: ({ groupId, paused }) => (
+    cell: ({ groupId, paused, pausedKeys }) => (
       <>
         <a href={link(["queues", groupId])}>{groupId}</a>{" "}
         {paused && <State tone="warn">paused</State>}
+        {!paused && pausedKeys && (
+          <State tone="warn">{plural(pausedKeys.length, "paused key")}</State>
+        )}
       </>
     ),
   },
@@ -47,6 +50,7 @@ const queueColumns: readonly Column<QueueRow>[] = [
   figure("Waiting", "waiting"),
   figure("Running", "running"),
   figure("Retrying", "retrying"),
+  figure("Suspended", "suspended"),
   figure("Delayed", "delayed"),
   { title: "Failed", isNumber: true, cell: failedCountOf },
   {
@@ -76,7 +80,7 @@ export function QueuesView({
 }
 
 function AllQueues(): JSX.Element {
-  const [page, setPage] = useState(0);
+  const [page, setPage] = useEntryState("queues", 0);
   const { data, error } = usePolling(() => readQueues(page), 2_000, page);
   if (data === undefined) {
     return <Pending error={error} />;
@@ -104,7 +108,10 @@ function AllQueues(): JSX.Element {
       ) : (
         <Table
           label="Queues"
-          columns={queueColumns}
+          columns={queueColumns.filter(
+            ({ title }) =>
+              title !== "Suspended" || queues.some((it) => it.suspended || it.unreported),
+          )}
           rows={queues}
           keyOf={({ groupId }) => groupId}
         />
@@ -116,6 +123,7 @@ function AllQueues(): JSX.Element {
       {total > 0 && (
         <>
           <JobSearch />
+          <Unlisted count={scheduled.unlisted} />
           <JobList label="delayed records" source={delayedJobs()} />
         </>
       )}

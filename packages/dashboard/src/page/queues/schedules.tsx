@@ -2,11 +2,10 @@
 
 import type { ScheduleListing } from "millrace";
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
 import { admin } from "../data/cluster.js";
 import { exactDuration, fullTime } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
-import { link } from "../data/router.js";
+import { link, useEntryState } from "../data/router.js";
 import { Problem } from "../ui/bits.js";
 import { Pages } from "../ui/navigation.js";
 import { type Column, Table } from "../ui/table.js";
@@ -41,7 +40,7 @@ const columns: readonly Column<ScheduleListing>[] = [
 
 export function Schedules({ topic }: { readonly topic?: string }): JSX.Element {
   // The last id of each page before this one.
-  const [ends, setEnds] = useState<readonly string[]>([]);
+  const [ends, setEnds] = useEntryState<readonly string[]>("schedules", []);
   const after = ends.at(-1);
   const { data, error } = usePolling(() => admin.schedules.page({ topic, after }), 5_000, after);
   const { next, schedules = [] } = data ?? {};

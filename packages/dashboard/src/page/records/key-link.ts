@@ -1,12 +1,15 @@
 // A key in the page's address: as text if it can be typed, and otherwise in hexadecimal.
 
-import { link } from "../data/router.js";
+import { link, type Query } from "../data/router.js";
 
-export function linkToKey(topic: string, key: Uint8Array): string {
+export function keyQuery(key: Uint8Array): Query {
   const text = new TextDecoder("utf-8", { ignoreBOM: true }).decode(key);
   const hex = `0x${Array.from(key, (byte) => byte.toString(16).padStart(2, "0")).join("")}`;
-  return link(["topics", topic, "key"], /^[^\p{Cc}\ufffd]+$/u.test(text) ? { key: text } : { hex });
+  return /^[^\p{Cc}\ufffd]+$/u.test(text) ? { key: text } : { hex };
 }
+
+export const linkToKey = (topic: string, key: Uint8Array): string =>
+  link(["topics", topic, "key"], keyQuery(key));
 
 /** Returns undefined unless the text has the form `0x00ff`. */
 export function bytesOfHex(text: string): Uint8Array | undefined {

@@ -7,6 +7,8 @@ import type { ReadFailure, RecordSource } from "./read-ranges.js";
 export interface LiveState {
   /** Newest first. */
   readonly found: readonly ConsumerRecord[];
+  /** The matches since the start, of which `found` has the newest of each partition. */
+  readonly matchCount: number;
   readonly perSecond: number;
   /** New records wait, because the user has scrolled down. */
   readonly isHeld?: boolean;
@@ -31,9 +33,27 @@ export interface LiveOptions {
 }
 
 export interface LiveWatch {
-  /** Adds partitions. The first call begins at their ends, and later ones at their starts. */
-  include(partitions: readonly number[]): void;
+  /** Adds partitions. The first call begins at their ends unless they are new, and later ones at their starts. */
+  include(partitions: readonly number[], areNew: boolean): void;
   stop(): void;
+}
+
+/** Keeps the first records of each partition, so that a burst in one pushes no other out of the list. */
+export function keepNewest<Found extends { readonly partition: number }>(
+  newestFirst: readonly Found[],
+  most: number,
+): Found[] {
+  const counts = new Map<number, number>();
+  const ranked = newestFirst.map((record, index) => {
+    const rank = counts.get(record.partition) ?? 0;
+    counts.set(record.partition, rank + 1);
+    return { record, index, rank };
+  });
+  return ranked
+    .sort((one, other) => one.rank - other.rank)
+    .slice(0, most)
+    .sort((one, other) => one.index - other.index)
+    .map(({ record }) => record);
 }
 
 export function watchLive(options: LiveOptions): LiveWatch {
@@ -41,6 +61,7 @@ export function watchLive(options: LiveOptions): LiveWatch {
   let found: ConsumerRecord[] = [];
   let shown = found;
   let seen = 0;
+  let matchCount = 0;
   let isDirty = true;
   let rate = 0;
   let status: Pick<LiveState, "failures" | "error"> = { failures: [] };
@@ -50,8 +71,8 @@ export function watchLive(options: LiveOptions): LiveWatch {
   };
   const stop = new AbortController();
   const followed = new Set<number>();
-  const include = (wanted: readonly number[]): void => {
-    const from = followed.size === 0 ? "latest" : "earliest";
+  const include = (wanted: readonly number[], areNew: boolean): void => {
+    const from = followed.size === 0 && !areNew ? "latest" : "earliest";
     const partitions = wanted.filter((partition) => !followed.has(partition));
     if (partitions.length === 0) {
       return;
@@ -64,9 +85,11 @@ export function watchLive(options: LiveOptions): LiveWatch {
         const others = status.failures.filter(({ partition }) => !partitions.includes(partition));
         update({ failures: [...others, ...own] });
       },
-      onRecords(fresh, count) {
+      onRecords(matches, count) {
         seen += count;
-        found = [...fresh, ...found].slice(0, KEPT);
+        matchCount += matches.length;
+        const fresh = matches.slice(-KEPT).map((record) => record.copy());
+        found = keepNewest([...fresh.reverse(), ...found], KEPT);
         isDirty = true;
       },
     }).catch((error: unknown) => update({ error }));
@@ -79,7 +102,7 @@ export function watchLive(options: LiveOptions): LiveWatch {
       const isStill = shown.length > 0 && isHeld();
       shown = isStill ? shown : found;
       isDirty = isStill;
-      onState({ ...status, found: shown, perSecond: rate, isHeld: isStill });
+      onState({ ...status, found: shown, matchCount, perSecond: rate, isHeld: isStill });
     }
   }, PAINT_INTERVAL_MS);
   return {
@@ -92,8 +115,8 @@ export function watchLive(options: LiveOptions): LiveWatch {
 }
 
 interface Listeners {
-  /** Gets the matches of a batch, newest first, and the number of its records. */
-  readonly onRecords: (fresh: readonly ConsumerRecord[], seen: number) => void;
+  /** Gets the matches of a batch, and the number of its records. */
+  readonly onRecords: (matches: readonly ConsumerRecord[], seen: number) => void;
   readonly onFailures: (failures: readonly ReadFailure[]) => void;
 }
 
@@ -118,8 +141,7 @@ async function follow(
     for await (const batch of consumer.batches({ signal })) {
       const records = [...batch];
       await prepare?.(records);
-      const fresh = records.filter(matches).slice(-KEPT);
-      onRecords(fresh.map((record) => record.copy()).reverse(), batch.recordCount);
+      onRecords(records.filter(matches), batch.recordCount);
     }
   } finally {
     clearInterval(timer);

@@ -3,7 +3,7 @@
 
 import { admin, cluster, reason } from "../data/cluster.js";
 import { isUtc } from "../data/format.js";
-import { parseOffset } from "../data/shared.js";
+import { typedInteger } from "../data/typed-number.js";
 import { typedMoment } from "../data/typed-time.js";
 import type { Range, ReadFailure } from "./read-ranges.js";
 
@@ -19,6 +19,10 @@ export type From =
 export function parseFrom(text: string): From {
   if (text === "" || text === "latest") {
     return { kind: "latest" };
+  }
+  // The field for a time or an offset has been emptied.
+  if (text === "time" || text === "offset:") {
+    return { kind: "earliest" };
   }
   if (text === "earliest" || text === "live") {
     return { kind: text };
@@ -43,16 +47,6 @@ export function parseTime(text: string): From & { readonly kind: "time" | "inval
 export const pinned = (text: string, position: From): string =>
   position.kind === "time" ? (new Date(position.atMs).toJSON() ?? text) : text;
 
-/** Reads a count with an optional sign. Returns undefined for any other text. */
-export function typedInteger(text: string): number | undefined {
-  const [, sign, count = ""] = /^([+-]?)(.*)$/s.exec(text.trim()) ?? [];
-  try {
-    return (sign === "-" ? -1 : 1) * parseOffset(count);
-  } catch {
-    return undefined;
-  }
-}
-
 export interface Ranges {
   readonly ranges: readonly Range[];
   /** The partitions whose offsets are unknown. */
@@ -63,7 +57,7 @@ const OFFSETS_TIMEOUT_MS = 6_000;
 
 export interface Stretch {
   readonly from: From;
-  readonly untilMs?: number | undefined;
+
   /** With "uncommitted", the ranges reach behind open transactions, for which their reader then waits. */
   readonly isolation?: "committed" | "uncommitted";
 }
@@ -97,21 +91,19 @@ export async function rangesOf(
 async function askLeader(
   topic: string,
   partitions: readonly number[],
-  { from, isolation, untilMs }: Stretch,
+  { from, isolation }: Stretch,
 ): Promise<readonly Range[]> {
   const ask = (at: Parameters<typeof admin.listOffsets>[1]) =>
     admin.listOffsets(topic, at, { isolation, partitions, timeoutMs: OFFSETS_TIMEOUT_MS });
   const askTime = (atMs: number) => ask({ timestamp: Math.max(0, Math.round(atMs)) });
-  const [starts, ends, times, bounds] = await Promise.all([
+  const [starts, ends, times] = await Promise.all([
     ask("earliest"),
     ask("latest"),
     from.kind === "time" ? askTime(from.atMs) : undefined,
-    untilMs === undefined ? undefined : askTime(untilMs),
   ]);
   return partitions.map((partition, index) => {
     const start = starts[index]?.offset ?? 0;
-    const end = ends[index]?.offset ?? start;
-    const to = Math.min(end, bounds?.[index]?.offset ?? end);
+    const to = ends[index]?.offset ?? start;
     const wanted = from.kind === "offset" ? from.offset : (times?.[index]?.offset ?? (times && to));
     return { partition, from: Math.min(to, Math.max(start, wanted ?? start)), to };
   });

@@ -152,3 +152,15 @@ test("a range that ends in offsets without records is complete", async () => {
   const { last } = await statesOf({ client, ranges, matches: () => true });
   expect(isComplete(last)).toBe(true);
 });
+
+test("leaves no gap among the newest for one record that is a day early", async () => {
+  const times = [0, 1].map((partition) =>
+    Array.from({ length: 2_000 }, (_, at) => 1e9 + 2 * at + partition),
+  );
+  times[0][1_990] -= 86_400_000;
+  const ranges = [0, 1].map((partition) => ({ partition, from: 0, to: 2_000 }));
+  const options = { topic: "t", ranges, newestFirst: true, matches: () => true, onState() {} };
+  const { found } = await new RecordSearch({ ...options, client: topicOf(times).client }).find(600);
+  const newest = times.flat().sort((one, other) => other - one);
+  expect(found.map(({ timestamp }) => timestamp)).toEqual(newest.slice(0, found.length));
+});

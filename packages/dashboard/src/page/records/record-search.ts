@@ -41,12 +41,12 @@ interface PartitionScan {
   /** The unread offsets: the first, and the offset behind the last. */
   from: number;
   to: number;
-  /** The furthest timestamp read, negated when the newest come first. */
+  /** The median timestamp of the last stretch, negated when the newest come first. Single odd ones do not move it. */
   reached: number;
   hasFailed: boolean;
 }
 
-const FIRST_STRETCH = 100;
+const FIRST_STRETCH = 200;
 const LONGEST_STRETCH = 20_000;
 /** The records that all partitions together get in the first round. */
 const FIRST_ROUND = 4_000;
@@ -165,14 +165,11 @@ export class RecordSearch {
     const { client, matches, newestFirst, prepare, topic } = this.#options;
     const ranges = this.#nextRanges();
     const found: ConsumerRecord[] = [];
-    const reached = new Map<number, number>();
-    const counts = new Map<number, number>();
+    const times = new Map<number, number[]>(ranges.map(({ partition }) => [partition, []]));
     const onRecord = (record: ConsumerRecord): void => {
       const { key, partition, timestamp, value } = record;
-      const time = this.#sign * timestamp;
       this.#readBytes += (value?.length ?? 0) + (key?.length ?? 0);
-      counts.set(partition, (counts.get(partition) ?? 0) + 1);
-      reached.set(partition, Math.max(time, reached.get(partition) ?? time));
+      times.get(partition)?.push(this.#sign * timestamp);
       if (matches(record)) {
         found.push(record.copy());
       }
@@ -194,8 +191,9 @@ export class RecordSearch {
       const range = read.get(place.partition);
       place.hasFailed ||= failed.has(place.partition);
       if (range !== undefined && !place.hasFailed) {
-        this.#readRecords += counts.get(place.partition) ?? 0;
-        place.reached = Math.max(place.reached, reached.get(place.partition) ?? place.reached);
+        const own = Float64Array.from(times.get(place.partition) ?? []).sort();
+        this.#readRecords += own.length;
+        place.reached = own[(own.length - 1) >> 1] ?? place.reached;
         if (newestFirst) {
           place.to = range.from;
         } else {

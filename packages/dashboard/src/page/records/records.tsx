@@ -10,7 +10,7 @@ import { route, setQuery } from "../data/router.js";
 import { shownBytes } from "../schemas/decoded-records.js";
 import { Button, Empty, Problem, Waiting } from "../ui/bits.js";
 import { type Column, Table } from "../ui/table.js";
-import { BytesPreview } from "./bytes-preview.js";
+import { BytesPreview, KeyPreview } from "./bytes-preview.js";
 import { coverageOf, failureTexts, isComplete, partitionList } from "./coverage.js";
 import { ExportButtons } from "./export-buttons.js";
 import { findRecord } from "./find-record.js";
@@ -35,7 +35,7 @@ export const columns: readonly Column<ConsumerRecord>[] = [
   {
     title: "Key",
     class: "data key",
-    cell: (record) => <BytesPreview bytes={shownBytes(record, "key")} length={80} absent="none" />,
+    cell: (record) => <KeyPreview bytes={shownBytes(record, "key")} length={80} />,
   },
   {
     title: "Value",
@@ -53,13 +53,15 @@ export function RecordsView({
   topic,
   partitionCount,
   canSend,
+  isNewTopic,
 }: {
+  readonly isNewTopic: boolean;
   readonly topic: string;
   readonly partitionCount: number;
   readonly canSend: boolean;
 }): JSX.Element {
   const query = readQuery(route.value.query);
-  const records = useRecords(topic, partitionCount, query);
+  const records = useRecords(topic, partitionCount, query, { isNewTopic });
   const [sending, setSending] = useState<{ record: ConsumerRecord | undefined }>();
   const send = canSend ? (record?: ConsumerRecord) => setSending({ record }) : undefined;
   const found = records.live?.found ?? records.search?.found ?? [];
@@ -115,7 +117,10 @@ export function RecordsView({
             onOpen={(record) => setQuery({ at: placeOf(record) })}
           />
         ) : (
-          <NothingFound records={records} isFiltered={query.search !== "" || query.key !== ""} />
+          <NothingFound
+            records={records}
+            isFiltered={query.search !== "" || query.key !== "" || query.to !== ""}
+          />
         )}
         {open === undefined ? null : (
           <RecordPanel record={open} onClose={() => setQuery({ at: "" })} onSendAgain={send} />
@@ -141,7 +146,7 @@ function NothingFound({
   readonly records: Records;
   readonly isFiltered: boolean;
 }): JSX.Element | null {
-  const { error, from, live, search, to } = records;
+  const { error, from, live, search } = records;
   if (error !== undefined) {
     return null;
   }
@@ -166,13 +171,13 @@ function NothingFound({
     );
   }
   const partitions = partitionList(search.completePartitions);
-  const isWholeLog = (from.kind === "latest" || from.kind === "earliest") && to === undefined;
+  const isWholeLog = from.kind === "latest" || from.kind === "earliest";
   if (search.totalRecords > 0) {
     return (
       <Empty title={isFiltered ? "No record matches" : "No committed records here"}>
         <p>
           The search read {plural(search.readRecords, "record")} in {partitions},{" "}
-          {isWholeLog ? "from start to end" : "in the chosen range"}.
+          {isWholeLog ? "from start to end" : "from the chosen start to the end"}.
         </p>
       </Empty>
     );
@@ -231,7 +236,9 @@ function Foot({
           <span class="pulse" /> Live: {short(live.perSecond)} records/s,{" "}
           {live.isHeld === true
             ? "held while you read further down"
-            : `the newest ${count(found.length)} are here`}
+            : live.matchCount > found.length
+              ? `${count(found.length)} of ${count(live.matchCount)} are here, the newest of each partition`
+              : `all ${count(found.length)} are here`}
         </p>
       ) : null}
       {search === undefined ? null : <Progress search={search} records={records} />}

@@ -1,6 +1,6 @@
 import type { ConsumerRecord } from "millrace";
 import { expect, test } from "vitest";
-import { keyMatcherOf, matcherOf } from "./search.js";
+import { jsonKeyMatcherOf, keyMatcherOf, matcherOf } from "./search.js";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const value =
@@ -97,4 +97,26 @@ test("a binary key is found as the table shows it", () => {
   expect(keyMatcherOf("0x00ff")(binary)).toBe(true);
   expect(keyMatcherOf("00ff")(binary)).toBe(false);
   expect(keyMatcherOf("order-4")(record)).toBe(false);
+});
+
+test.each([
+  ['{"amount":"100.10"}', "amount=100.1", true],
+  ['{"amount":"100.10"}', 'amount="100.1"', false],
+  ['{"code":"007"}', "code=7", false],
+  ['{"at":1767312000000}', "at>2026-01-01", true],
+  ['{"at":1767312000000000}', "at<2026-01-03", true],
+  ['{"at":1767312000}', "at=2026-01-02", true],
+  ['{"at":1767312000000}', "at=2026-01-01", false],
+  ['{"day":20455}', "day=2026-01-02", true],
+  ['{"at":"2026-01-01T01:00:00+02:00"}', "at<2026-01-01", true],
+])("compares %s with %s by its meaning", (json, search, isMatch) => {
+  expect(matcherOf(search, true)({ ...record, value: bytes(json) })).toBe(isMatch);
+});
+
+test.each([
+  ['{"id":1,"shop":"a"}', '{"shop": "a", "id": 1}', true],
+  ['"abc"', "abc", true],
+  ['{"id":9007199254740993}', '{"id": 9007199254740992}', false],
+])("compares the registered key %s with %s", (stored, typed, isMatch) => {
+  expect(jsonKeyMatcherOf(typed)({ ...record, key: bytes(stored) })).toBe(isMatch);
 });

@@ -2,6 +2,7 @@
 // The page evaluates it; the broker reads no values.
 
 import type { ConsumerRecord } from "millrace";
+import { typedMoment } from "../data/typed-time.js";
 import { cborAsJson, hex } from "./cbor-text.js";
 import { compareDecimals, compareTexts, type Decimal, decimalOf } from "./decimals.js";
 import { binaryText, textOf } from "./decoding.js";
@@ -25,6 +26,10 @@ interface Comparison {
   readonly operator: string;
   readonly text: string;
   readonly number: Decimal | undefined;
+  /** A quoted value equals only the same text. */
+  readonly isQuoted: boolean;
+  /** The moment that a date means, and the length of the day, minute or second that it names. */
+  readonly time: { readonly atMs: number; readonly spanMs: number } | undefined;
 }
 
 interface Term {
@@ -43,16 +48,24 @@ const quotedParts = new RegExp(quoted, "g");
 const onlyQuoted = new RegExp(`^${quoted}$`);
 
 const lenient = new TextDecoder();
-const folded = (text: string): string => text.normalize().toLowerCase();
+const DAY_MS = 86_400_000;
+const timeUnits = [
+  [1e6, DAY_MS],
+  [1e10, 1_000],
+  [1e14, 1],
+  [1e17, 1e-3],
+] as const;
+export const folded = (text: string): string => text.normalize().toLowerCase();
 const inner = (text: string): string => text.slice(1, -1).replace(/\\(["\\])/g, "$1");
 const unquoted = (text: string): string => (onlyQuoted.test(text) ? inner(text) : text);
 
 /**
  * Compiles a search. A field is `key`, `value`, `partition`, `offset`, `header.NAME`, or a path
  * into a JSON or CBOR value: `customer.city`, `items.0.price`, `"first name"`.
+ * @param isUtc whether a date without a zone is in UTC
  */
-export function matcherOf(search: string): SearchMatcher {
-  const terms = [...search.matchAll(termShape)].map(termOf);
+export function matcherOf(search: string, isUtc = false): SearchMatcher {
+  const terms = [...search.matchAll(termShape)].map((match) => termOf(match, isUtc));
   const isPresent = new Map<string, boolean>();
   const missingFields = (): string[] =>
     [...isPresent].flatMap(([path, isThere]) => (isThere ? [] : path));
@@ -82,7 +95,56 @@ export function keyMatcherOf(key: string): Matcher {
     own !== null && (textsOf(own).includes(key) || (digits !== undefined && hex(own) === digits));
 }
 
-function termOf([whole, name, operator = "=", compared = ""]: RegExpMatchArray): Term {
+/** Matches the JSON of a registered key, whatever its spaces and its order of fields. A string needs no quotes. */
+export function jsonKeyMatcherOf(key: string): Matcher {
+  const forms = [key, JSON.stringify(key)].flatMap((text) => canonical(text) ?? []);
+  return ({ key: own }) => own !== null && forms.includes(canonical(lenient.decode(own)) ?? "");
+}
+
+function canonical(json: string): string | undefined {
+  const sorted = (_: string, value: unknown, context?: { readonly source?: string }): unknown => {
+    if (typeof value === "object" && value !== null && !Array.isArray(value)) {
+      return Object.entries(value).sort(([one], [other]) => compareTexts(one, other));
+    }
+    return typeof value === "number"
+      ? { number: decimalOf(context?.source ?? String(value)) }
+      : value;
+  };
+  try {
+    return JSON.stringify(JSON.parse(json, sorted));
+  } catch {
+    return undefined;
+  }
+}
+
+function timeOf(text: string, isUtc: boolean): Comparison["time"] {
+  const [date, minute, second, fraction] =
+    /^\d{4}-\d\d-\d\d([T ]\d\d:\d\d(:\d\d(\.)?)?)?/.exec(text) ?? [];
+  try {
+    const spanMs = fraction ? 1 : second ? 1_000 : minute ? 60_000 : DAY_MS;
+    return date ? { atMs: typedMoment(text, isUtc), spanMs } : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Reads a time with a zone, or a number since 1970 whose size tells its unit: days, seconds, or a part of one. */
+function momentOf({ text, type }: FieldValue): number | undefined {
+  if (type !== "number") {
+    return /^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/.test(text)
+      ? Date.parse(text) || undefined
+      : undefined;
+  }
+  const number = Number(text);
+  const [, unitMs = 1e-6] = timeUnits.find(([below]) => Math.abs(number) < below) ?? [];
+  // A date has no zone, and its noon is on the same day in all of them.
+  return number * unitMs + (unitMs === DAY_MS ? DAY_MS / 2 : 0);
+}
+
+function termOf(
+  [whole, name, operator = "=", compared = ""]: RegExpMatchArray,
+  isUtc: boolean,
+): Term {
   if (name === undefined) {
     return { word: folded(unquoted(whole)) };
   }
@@ -91,7 +153,12 @@ function termOf([whole, name, operator = "=", compared = ""]: RegExpMatchArray):
   const text = unquoted(compared).normalize();
   // The page shows numbers with commas.
   const digits = /^-?\d{1,3}(,\d{3})+(\.\d+)?$/.test(text) ? text.replaceAll(",", "") : text;
-  return { word: folded(whole), comparison: { path, operator, text, number: decimalOf(digits) } };
+  const meaning = {
+    number: decimalOf(digits),
+    time: timeOf(text, isUtc),
+    isQuoted: onlyQuoted.test(compared),
+  };
+  return { word: folded(whole), comparison: { path, operator, text, ...meaning } };
 }
 
 function tokensOfValue(value: Uint8Array | null): readonly Token[] {
@@ -107,15 +174,22 @@ function textsOf(bytes: Uint8Array): readonly string[] {
   return text === undefined ? [binaryText(bytes), lenient.decode(bytes)] : [text];
 }
 
+/** Also looks into JSON's strings, because encoders escape quotes, slashes and letters outside ASCII. */
+export function hasWord(text: string, word: string): boolean {
+  const isIn = (part: string): boolean => folded(part).includes(word);
+  return (
+    isIn(text) ||
+    (text.includes("\\") &&
+      (tokensOf(text) ?? []).some((token) => token.text.startsWith('"') && isIn(stringOf(token))))
+  );
+}
+
 function contains({ headers, key, value }: SearchedRecord, word: string): boolean {
-  const isInText = (text: string): boolean => folded(text).includes(word);
-  // Many JSON encoders escape letters outside ASCII, or slashes.
-  const isInEscapes = (text: string): boolean =>
-    text.includes("\\") &&
-    (tokensOf(text) ?? []).some((token) => token.text.startsWith('"') && isInText(stringOf(token)));
   const isIn = (bytes: Uint8Array | null): boolean =>
-    bytes !== null && textsOf(bytes).some((text) => isInText(text) || isInEscapes(text));
-  return isIn(value) || isIn(key) || headers.some((each) => isInText(each.key) || isIn(each.value));
+    bytes !== null && textsOf(bytes).some((text) => hasWord(text, word));
+  return (
+    isIn(value) || isIn(key) || headers.some((each) => hasWord(each.key, word) || isIn(each.value))
+  );
 }
 
 /** A name such as `key` means the part of the record and also a field of that name in the value. */
@@ -145,10 +219,17 @@ function partsOf(record: SearchedRecord, path: string): readonly FieldValue[] {
 }
 
 /** Returns undefined for values of different types, which have no order. */
-function orderOf(value: FieldValue, { number, operator, text }: Comparison): number | undefined {
+function orderOf(value: FieldValue, comparison: Comparison): number | undefined {
+  const { isQuoted, number, operator, text, time } = comparison;
   const isOrdering = /[<>]/.test(operator);
-  // The string "007" differs from 7, but it is less than 10.
-  const found = value.type === "number" || isOrdering ? decimalOf(value.text) : undefined;
+  const atMs = time && momentOf(value);
+  if (time && atMs !== undefined) {
+    return isOrdering ? atMs - time.atMs : Math.floor((atMs - time.atMs) / time.spanMs);
+  }
+  // The string "007" differs from 7, but it is less than 10. A schema's decimal is a string such as "100.10".
+  const isDecimal = !isQuoted && /^-?(0|[1-9]\d*)\.\d+$/.test(value.text);
+  const found =
+    value.type === "number" || isOrdering || isDecimal ? decimalOf(value.text) : undefined;
   if (number && found) {
     return compareDecimals(found, number);
   }

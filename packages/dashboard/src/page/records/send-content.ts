@@ -6,6 +6,7 @@ import {
   jsonProblem,
   latestVersion,
   loadPartEncoder,
+  messagePathOf,
   type PartEncoder,
   type RecordPart,
 } from "@millrace/client-schemas";
@@ -101,6 +102,26 @@ async function encoded(
   return bytes;
 }
 
+/** A copy stays the Protobuf message that its original is. */
+function pathOf(
+  original: ConsumerRecord | undefined,
+  part: RecordPart,
+): readonly number[] | undefined {
+  const decoded = original && decodedPart(original, part);
+  return decoded && "json" in decoded && decoded.schemaType === "PROTOBUF"
+    ? messagePathOf(original, part)
+    : undefined;
+}
+
+const encoderOf = async (
+  latest: PartEncoder,
+  part: RecordPart,
+  message: string | readonly number[] | undefined,
+): Promise<PartEncoder> =>
+  message === undefined
+    ? latest
+    : await loadPartEncoder(registry(), latest.version, { part, message });
+
 type Content = { -readonly [Name in "key" | "value" | "headers"]: ProducerRecord[Name] };
 
 /** Returns what the form sends. The unchanged fields of an `original` keep their bytes. */
@@ -115,10 +136,7 @@ export async function contentOf(
     const typed = form[part];
     const { message } = typed;
     const latest = encoders[part];
-    const encoder =
-      latest && message
-        ? await loadPartEncoder(registry(), latest.version, { part, message })
-        : latest;
+    const encoder = latest && (await encoderOf(latest, part, message || pathOf(original, part)));
     const before = original && typedOf(original, part);
     if (original && before?.text === typed.text && before.encoding === typed.encoding && !message) {
       const ids = original.headers.filter(({ key }) => key === idHeaderName(part));

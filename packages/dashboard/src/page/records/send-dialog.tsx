@@ -8,8 +8,11 @@ import { count } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { sharedProducer } from "../data/records.js";
 import { link } from "../data/router.js";
+import { shownName } from "../data/shared.js";
+import { typedInteger } from "../data/typed-number.js";
 import { Choices, notify, Problem, Snippet } from "../ui/bits.js";
-import { Dialog, Field, Form, TextField } from "../ui/dialog.js";
+import { Dialog, Field, Form } from "../ui/dialog.js";
+import { NumberField } from "../ui/fields.js";
 import { curlCommands } from "../views/snippets.js";
 import {
   contentOf,
@@ -45,7 +48,7 @@ export function SendDialog({
     const content = await contentOf({ key, value, headers }, record, encoders ?? {});
     const sent = await sharedProducer()
       .send(
-        { topic, ...content, ...(partition === "" ? {} : { partition: Number(partition) }) },
+        { topic, ...content, ...(partition === "" ? {} : { partition: typedInteger(partition) }) },
         { signal },
       )
       .catch((cause: unknown) => {
@@ -89,12 +92,11 @@ export function SendDialog({
             onInput={(event) => setHeaders(event.currentTarget.value)}
           />
         </Field>
-        <TextField
+        <NumberField
+          rule={{ least: 0 }}
           label="Partition"
           hint="Without one the key decides."
           class="short"
-          inputMode="numeric"
-          pattern="\d*"
           placeholder="by key"
           value={partition}
           onChange={setPartition}
@@ -104,6 +106,16 @@ export function SendDialog({
       <Snippet label="the commands" code={curlCommands(topic)} />
     </Dialog>
   );
+}
+
+/** Enter sends, as in any field of one line. Shift and Enter still give a line break. */
+function submitOnEnter(
+  event: KeyboardEvent & { readonly currentTarget: HTMLTextAreaElement },
+): void {
+  if (event.key === "Enter" && !event.shiftKey && !event.isComposing) {
+    event.preventDefault();
+    event.currentTarget.form?.querySelector<HTMLElement>("[type=submit]")?.click();
+  }
 }
 
 function BytesField({
@@ -121,6 +133,14 @@ function BytesField({
 }): JSX.Element {
   const { text } = typed;
   const encoding = encodingOf(typed, encoder);
+  const isKey = label === "Key";
+  // An erased key is no key. The button "text" then chooses the empty one.
+  const type = (next: string): void =>
+    onChange(
+      isKey && next === ""
+        ? NO_KEY
+        : { ...typed, text: next, encoding: encoding === "null" ? undefined : typed.encoding },
+    );
   return (
     <div class="field">
       <span class="row">
@@ -136,16 +156,14 @@ function BytesField({
         id={`send-${label}`}
         rows={rows}
         spellcheck={false}
-        placeholder={encoding === "null" ? (label === "Key" ? "no key" : "a tombstone") : ""}
+        placeholder={encoding === "null" ? (isKey ? "no key" : "a tombstone") : ""}
         value={encoding === "null" ? "" : text}
-        onInput={(event) =>
-          onChange({
-            ...typed,
-            text: event.currentTarget.value,
-            encoding: encoding === "null" ? undefined : typed.encoding,
-          })
-        }
+        onInput={(event) => type(event.currentTarget.value)}
+        onKeyDown={isKey ? submitOnEnter : undefined}
       />
+      {isKey && encoding !== "null" && (text === "" || shownName(text) !== text) && (
+        <small>The key is {shownName(text) || "empty"}.</small>
+      )}
       {encoding === "schema" && encoder !== undefined ? (
         <small>
           JSON, sent with version {encoder.version.version} of {encoder.version.subject}.
@@ -154,7 +172,7 @@ function BytesField({
       {encoding === "schema" && encoder?.source.schemaType === "PROTOBUF" && (
         <input
           aria-label={`The ${label.toLowerCase()}'s Protobuf message`}
-          placeholder="Protobuf message. Default: the schema's first"
+          placeholder="Protobuf message. Default: the original's, or the schema's first"
           spellcheck={false}
           value={typed.message ?? ""}
           onInput={(event) => onChange({ ...typed, message: event.currentTarget.value })}

@@ -82,7 +82,7 @@ export function Toolbar({
           label="Offset"
           value={query.from.replace(/^offset:/, "")}
           placeholder="0"
-          onChange={(text) => setQuery({ from: `offset:${text || 0}`, at: "" })}
+          onChange={(text) => setQuery({ from: `offset:${text}`, at: "" })}
         />
       )}
       {position === "time" && (
@@ -157,11 +157,16 @@ function TimeInput(props: {
   const [typed, setTyped] = useState<{ readonly text: string; readonly value: string }>();
   const atMs = position?.kind === "time" ? position.atMs : undefined;
   const change = (text: string): void => {
-    const meant = pinned(text, name === "from" ? parseFrom(text) : parseTime(text));
+    // An emptied start keeps its field, which has the focus.
+    const meant =
+      name === "from" && text === ""
+        ? "time"
+        : pinned(text, name === "from" ? parseFrom(text) : parseTime(text));
     setTyped({ text, value: meant });
     setQuery({ [name]: meant, at: "" });
   };
-  const linked = atMs === undefined ? value : time(atMs, 0).replace(/(:00)?\.000$/, "");
+  const linked =
+    atMs === undefined ? value.replace(/^time$/, "") : time(atMs, 0).replace(/(:00)?\.000$/, "");
   return (
     <span class="time-input">
       <LateInput

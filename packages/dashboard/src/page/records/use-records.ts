@@ -2,9 +2,10 @@
 
 import { type ConsumerRecord, partitionForKey } from "millrace";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { isUtc } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { client } from "../data/records.js";
-import { loadSchemas, shownRecord } from "../schemas/decoded-records.js";
+import { decodedPart, loadSchemas, shownRecord } from "../schemas/decoded-records.js";
 import { type LiveState, type LiveWatch, watchLive } from "./live.js";
 import {
   type From,
@@ -15,7 +16,7 @@ import {
   type Stretch,
 } from "./positions.js";
 import { RecordSearch, type SearchState } from "./record-search.js";
-import { keyMatcherOf, matcherOf } from "./search.js";
+import { jsonKeyMatcherOf, keyMatcherOf, matcherOf } from "./search.js";
 import type { RecordQuery } from "./toolbar.js";
 
 /** The records of the first page, and of each "Load more". */
@@ -47,14 +48,24 @@ export interface Records extends Filter {
   retry(): Promise<void>;
 }
 
-function filterOf(query: RecordQuery): Filter {
-  const matches = matcherOf(query.search);
-  const isKey = keyMatcherOf(query.key);
+/** Timestamps may be out of order, so a range of time is a filter, and no range of offsets. */
+function filterOf(query: RecordQuery, from: From, to: From | undefined): Filter {
+  const matches = matcherOf(query.search, isUtc.value);
+  const [isKey, isJsonKey] = [keyMatcherOf(query.key), jsonKeyMatcherOf(query.key)];
+  const fromMs = from.kind === "time" ? from.atMs : Number.NEGATIVE_INFINITY;
+  const untilMs = to?.kind === "time" ? to.atMs : Number.POSITIVE_INFINITY;
   return {
     missingFields: matches.missingFields,
     matches(record) {
       const shown = shownRecord(record);
-      return (query.key === "" || isKey(shown) || isKey(record)) && matches(shown);
+      const hasKey = (): boolean =>
+        isKey(record) || (decodedPart(record, "key") !== undefined && isJsonKey(shown));
+      return (
+        record.timestamp >= fromMs &&
+        record.timestamp < untilMs &&
+        (query.key === "" || hasKey()) &&
+        matches(shown)
+      );
     },
   };
 }
@@ -78,7 +89,9 @@ function useLive(
   topic: string,
   partitions: readonly number[],
   filter: Filter | undefined,
+  isNewTopic: boolean,
 ): LiveState | undefined {
+  const isFirst = useRef(isNewTopic);
   const [state, setState] = useState<LiveState>();
   const watch = useRef<LiveWatch>(undefined);
   useEffect(() => {
@@ -89,16 +102,22 @@ function useLive(
       watchLive({ ...filter, client, topic, prepare: loadSchemas, isHeld, onState: setState });
     return watch.current?.stop;
   }, [filter]);
-  useEffect(() => watch.current?.include(partitions), [filter, partitions.length]);
+  useEffect(() => {
+    watch.current?.include(partitions, isFirst.current);
+    isFirst.current = false;
+  }, [filter, partitions.length]);
   return filter && state;
 }
 
-/** @param follows whether the search starts again by itself when the topic changes */
+/**
+ * @param options.follows whether the search starts again by itself when the topic changes
+ * @param options.isNewTopic whether the topic was created while its view was open
+ */
 export function useRecords(
   topic: string,
   partitionCount: number,
   query: RecordQuery,
-  { follows = false } = {},
+  { follows = false, isNewTopic = false } = {},
 ): Records {
   const name = [topic, ...Object.values(query)];
   const from = useMemo(() => parseFrom(query.from), [query.from]);
@@ -107,18 +126,18 @@ export function useRecords(
     () => (query.to === "" || isLive ? undefined : parseTime(query.to)),
     [query.to, isLive],
   );
-  const filter = useMemo(() => filterOf(query), name);
+  const filter = useMemo(() => filterOf(query, from, to), name);
   const partitions =
     query.partition === ""
       ? Array.from({ length: partitionCount }, (_, index) => index)
       : [Number(query.partition)];
   const [mistake] = [from, to].flatMap((each) => (each?.kind === "invalid" ? each.error : []));
-  const live = useLive(topic, partitions, isLive ? filter : undefined);
-  const untilMs = to?.kind === "time" ? to.atMs : undefined;
+  const live = useLive(topic, partitions, isLive ? filter : undefined, isNewTopic);
+
   const readScope = async (
     isolation: Stretch["isolation"] = "committed",
   ): Promise<Ranges | undefined> =>
-    isLive || mistake ? undefined : await rangesOf(topic, partitions, { from, isolation, untilMs });
+    isLive || mistake ? undefined : await rangesOf(topic, partitions, { from, isolation });
   const present = usePolling(() => readScope(), RANGES_EVERY_MS, name);
   // Rows must not move under the reader, so the search keeps the ranges of its start.
   const [begun, setBegun] = useState<{ readonly filter: Filter; readonly scope: Ranges }>();

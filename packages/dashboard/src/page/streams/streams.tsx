@@ -11,7 +11,7 @@ import { count, plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { go, link } from "../data/router.js";
 import { useWork } from "../data/use-work.js";
-import { Empty, Missing, Snippet, State } from "../ui/bits.js";
+import { Empty, Missing, Problem, Snippet, State } from "../ui/bits.js";
 import { type Column, Table } from "../ui/table.js";
 import { LagChart } from "../views/groups/lag-chart.js";
 import { Topology } from "./topology.js";
@@ -33,11 +33,20 @@ async function inTime<T>(read: (signal: AbortSignal) => Promise<T>): Promise<T> 
   }
 }
 
-const lagOf = ({ offsets }: ApplicationDescription): string =>
-  count(offsets.reduce((sum, { lag }) => sum + lag, 0));
+const lagOf = ({ lag }: ApplicationDescription): string => (lag === null ? "unknown" : count(lag));
 
-const stateOf = ({ members }: ApplicationDescription): JSX.Element =>
-  members > 0 ? <State tone="good">running</State> : <State tone="warn">stopped</State>;
+const tones = { running: "good", retrying: "bad", stalled: "bad", stopped: "warn" } as const;
+
+const stateOf = ({ state }: ApplicationDescription): JSX.Element => (
+  <State tone={tones[state]}>{state}</State>
+);
+
+async function readApplications(signal: AbortSignal) {
+  const refusals: string[] = [];
+  const onRefused = (name: string, reason: string): void =>
+    void refusals.push(`${name} is left out: ${reason}`);
+  return { applications: await listApplications(cluster(), { signal, onRefused }), refusals };
+}
 
 const columns: readonly Column<ApplicationDescription>[] = [
   {
@@ -53,28 +62,31 @@ const columns: readonly Column<ApplicationDescription>[] = [
 ];
 
 function Applications(): JSX.Element {
-  const { data, error } = usePolling(
-    () => inTime((signal) => listApplications(cluster(), { signal })),
-    5_000,
-  );
+  const { data, error } = usePolling(() => inTime(readApplications), 5_000);
   if (data === undefined) {
     return <Missing what="the stream applications" error={error} />;
   }
+  const { applications, refusals } = data;
   return (
     <>
       <div class="head">
         <h1>Streams</h1>
-        <span class="fill">{plural(data.length, "application")}</span>
+        <span class="fill">{plural(applications.length, "application")}</span>{" "}
       </div>
-      {data.length > 0 ? (
+      {refusals.map((text) => (
+        <p class="quiet" key={text}>
+          {text}
+        </p>
+      ))}
+      {applications.length > 0 ? (
         <Table
           label="Stream applications"
           columns={columns}
-          rows={data}
+          rows={applications}
           keyOf={({ name }) => name}
           onOpen={({ name }) => go(link(["streams", name]))}
         />
-      ) : (
+      ) : refusals.length > 0 ? null : (
         <Empty title="No stream applications yet">
           <p>
             An application filters, joins and aggregates topics. It appears here at its first start:
@@ -108,6 +120,9 @@ function Application({ name }: { readonly name: string }): JSX.Element {
           <a href={link(["groups", name])}>Processes and partitions</a>
         </span>
       </div>
+      {data.problems.map((problem) => (
+        <Problem key={problem} error={problem} />
+      ))}
       <Topology application={data} />
       {data.edges === undefined ? (
         <p class="quiet">The outputs appear once the application has started with this release.</p>

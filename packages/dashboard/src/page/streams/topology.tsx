@@ -59,8 +59,8 @@ function Box({
     );
   }
   const role = application.topics.find((topic) => topic.name === name)?.role;
-  const offsets = application.offsets.filter(({ topic }) => topic === name);
-  const lag = offsets.length === 0 ? "–" : count(offsets.reduce((sum, each) => sum + each.lag, 0));
+  const records = application.lags[name] ?? null;
+  const lag = records === null ? "unknown" : count(records);
   return (
     <div title={name}>
       <a href={link(["topics", name])}>{name}</a>

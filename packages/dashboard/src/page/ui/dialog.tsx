@@ -1,7 +1,7 @@
 // A window over the page: Esc and its button close it, and the keyboard stays inside. A click beside it
 // does not, because a selection that ends there would discard the input.
 
-import type { ComponentChildren, JSX } from "preact";
+import type { ComponentChildren, JSX, Ref } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { act, useHold } from "../data/actions.js";
 import { reason } from "../data/cluster.js";
@@ -26,8 +26,11 @@ export function Dialog({
   const element = useRef<HTMLDialogElement>(null);
   useHold();
   useEffect(() => {
+    const opener = document.activeElement;
     element.current?.showModal();
     element.current?.querySelector<HTMLElement>(FIRST_INPUT)?.focus();
+    // The browser returns the focus only after Esc, and not when the dialog is removed.
+    return () => queueMicrotask(() => opener instanceof HTMLElement && opener.focus());
   }, []);
   return (
     <dialog ref={element} class={wide ? "wide" : ""} aria-label={title} onClose={onClose}>
@@ -118,7 +121,8 @@ export function Field({
 /** A union by the input's type, which `Omit` flattens. */
 type InputProps = JSX.IntrinsicElements["input"];
 
-type TextFieldProps = Omit<InputProps, "onChange" | "value"> & {
+export type TextFieldProps = Omit<InputProps, "onChange" | "value"> & {
+  readonly inputRef?: Ref<HTMLInputElement>;
   readonly label: string;
   readonly hint?: string | undefined;
   readonly value: string;
@@ -126,8 +130,18 @@ type TextFieldProps = Omit<InputProps, "onChange" | "value"> & {
 };
 
 /** A field for one line of text. Other properties are those of its input. */
-export const TextField = ({ label, hint, onChange, ...input }: TextFieldProps): JSX.Element => (
+export const TextField = ({
+  label,
+  hint,
+  inputRef = null,
+  onChange,
+  ...input
+}: TextFieldProps): JSX.Element => (
   <Field label={label} hint={hint}>
-    <input {...(input as InputProps)} onInput={(event) => onChange(event.currentTarget.value)} />
+    <input
+      {...(input as InputProps)}
+      ref={inputRef}
+      onInput={(event) => onChange(event.currentTarget.value)}
+    />
   </Field>
 );

@@ -4,11 +4,20 @@ import type { BrokerDescription } from "millrace";
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect } from "preact/hooks";
 import { holdCount } from "../data/actions.js";
-import { admin, brokerUrl, reason, userName } from "../data/cluster.js";
+import {
+  admin,
+  blockedNodes,
+  brokerUrl,
+  cluster,
+  knownUrls,
+  reason,
+  userName,
+} from "../data/cluster.js";
 import { isUnanswered } from "../data/errors.js";
 import { time } from "../data/format.js";
 import { outdated, usePolling } from "../data/polling.js";
 import { link, route } from "../data/router.js";
+import { servedPolicy } from "../data/served-policy.js";
 import { storedSession } from "../data/session.js";
 import { Button } from "./bits.js";
 import { Icon } from "./icons.js";
@@ -27,25 +36,26 @@ const originOf = (url: string): string => /^\w+:\/\/[^/]+/.exec(url)?.[0] ?? url
 /** The origins of the brokers when the page was loaded. */
 let loaded: ReadonlySet<string> | undefined;
 
-/** Resolves to the words of the policy that a reload would get; undefined if a reload would fail. */
-async function servedPolicy(): Promise<readonly string[] | undefined> {
-  const options = { cache: "no-store", signal: AbortSignal.timeout(TIMEOUT_MS) } as const;
-  const response = await fetch("./index.html", options).catch(() => undefined);
-  return response?.ok
-    ? (response.headers.get("content-security-policy") ?? "").split(/[ ;]/)
-    : undefined;
-}
-
 async function readMembership(): Promise<Membership> {
   const { brokers } = await admin.describeCluster({ timeoutMs: TIMEOUT_MS });
+  // A view that names no topic would leave the client without another broker to turn to.
+  if (cluster().metadata.brokers.length === 0) {
+    await cluster().metadata.refresh([], { signal: AbortSignal.timeout(TIMEOUT_MS) });
+  }
   const origins = new Set(brokers.map(({ url }) => originOf(url)));
   loaded ??= origins;
   const added = brokers.filter(({ url }) => !loaded?.has(originOf(url)));
+  for (const { url } of brokers.filter((broker) => !added.includes(broker))) {
+    knownUrls.add(url);
+  }
   const running = brokers.filter(({ state }) => state === "running");
   if (added.length === 0 && origins.size === loaded.size && running.length === brokers.length) {
     return {};
   }
   const policy = await servedPolicy();
+  // A policy that does not name a broker allows it in another way, such as through a proxy.
+  const blocked = added.filter(({ url }) => policy?.includes(originOf(url)) !== false);
+  blockedNodes.value = blocked.map(({ nodeId }) => nodeId);
   return policy === undefined
     ? { substitute: running.find(({ url }) => url !== brokerUrl) }
     : { joined: added.find(({ url }) => policy.includes(originOf(url))) };
@@ -83,6 +93,8 @@ function Joined({ nodeId }: BrokerDescription): JSX.Element {
 const Substitute = ({ nodeId, url }: BrokerDescription): JSX.Element => (
   <Banner class="">
     The broker that served this page does not answer, so a reload would fail.{" "}
+    {blockedNodes.value.length > 0 &&
+      `Node ${blockedNodes.value.join(", ")} has joined since, and is out of this page's reach. `}
     <a
       href={`${url.replace(/^ws/, "http").replace(/\/$/, "")}/${link(route.value.path, Object.fromEntries(route.value.query))}`}
     >

@@ -3,7 +3,7 @@
 import type { BrokerDescription, ClusterProblem, ClusterTraffic, NodeStats } from "millrace";
 import type { JSX } from "preact";
 import { NodeSafety } from "../cluster/node-safety.js";
-import { brokerUrl } from "../data/cluster.js";
+import { blockedNodes, brokerUrl } from "../data/cluster.js";
 import { bytes, count, duration, micros, time } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { link } from "../data/router.js";
@@ -39,7 +39,17 @@ function Disk({ stats }: { readonly stats: NodeStats | undefined }): JSX.Element
   );
 }
 
-function NodeState({ fault, isController, isDraining, state, stats }: NodeRow): JSX.Element {
+function NodeState({
+  fault,
+  isController,
+  isDraining,
+  nodeId,
+  state,
+  stats,
+}: NodeRow): JSX.Element {
+  if (fault === undefined && state === "running" && blockedNodes.value.includes(nodeId)) {
+    return <State tone="plain">running, out of this page's reach</State>;
+  }
   if (fault !== undefined) {
     return <State tone={fault === "recovering" ? "warn" : "bad"}>{fault}</State>;
   }

@@ -6,7 +6,7 @@ import { admin } from "../data/cluster.js";
 import { count, duration, plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { link } from "../data/router.js";
-import { isFailing } from "../data/shared.js";
+import { isFailing, mirrorLagText } from "../data/shared.js";
 import { Empty, Missing, Problem, Snippet, State } from "../ui/bits.js";
 import { type Column, Table } from "../ui/table.js";
 
@@ -41,7 +41,12 @@ const columns: readonly Column<Row>[] = [
   },
   { title: "Mirror", cell: ({ mirror }) => mirror.name },
   { title: "State", cell: stateOf },
-  { title: "Lag", isNumber: true, cell: ({ topic }) => ifKnown(topic?.lagRecords, count) },
+  {
+    title: "Lag",
+    isNumber: true,
+    cell: ({ mirror, topic }) =>
+      topic && mirror.state !== "promoted" ? mirrorLagText(topic, count) : "–",
+  },
   { title: "Behind by", isNumber: true, cell: ({ topic }) => ifKnown(topic?.lagMs, duration) },
   {
     title: "Other cluster",

@@ -5,6 +5,7 @@ import { generateKeyPairSync, sign } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { defineQueue } from "millrace";
+import { until } from "../../../support/process/until.js";
 import { allow, type Cases, PASSWORD, times } from "./scene.js";
 
 export const accessCases: Cases = {
@@ -21,9 +22,11 @@ export const accessCases: Cases = {
     await scene.look("audit");
     const events = await scene.column("Audit", "What");
     assert.equal(events.filter((event) => event.includes("quota user:")).length, 80);
+    await scene.page.getByLabel("Filter the audit").fill("user-79");
+    await until("the filter", async () => (await scene.column("Audit", "What")).length === 1);
   },
 
-  async "a rule with a stray space is refused, and a lost right hides the nodes"(scene) {
+  async "a rule with a stray space applies without it, and a lost right hides the nodes"(scene) {
     const admin = (await scene.startSecured()).admin();
     await admin.users.create("ada", PASSWORD);
     const rule = allow("ada", "all cluster");
@@ -33,10 +36,12 @@ export const accessCases: Cases = {
     await scene.page.getByLabel("Called").fill("secret ");
     await scene.press("deny");
     await scene.press("Add this ACL");
-    await scene.page.getByRole("alert").first().waitFor();
+    await scene.page.getByRole("table", { name: "Rules" }).getByText("denied").waitFor();
     assert.deepEqual(
-      (await admin.acls.list()).rules.filter(({ effect }) => effect === "deny"),
-      [],
+      (await admin.acls.list()).rules.flatMap(({ effect, name }) =>
+        effect === "deny" ? name : [],
+      ),
+      ["secret"],
     );
     await scene.follow("Cluster");
     await scene.page.getByRole("table", { name: "Nodes" }).waitFor();
@@ -77,6 +82,8 @@ export const accessCases: Cases = {
     await scene.sees("Could not pause salaries");
     await users.delete("ada");
     await scene.page.getByRole("heading", { name: "Log in" }).waitFor();
+    await scene.sees("Your login has ended");
+    await scene.look("login-ended");
     await scene.open("topics");
     await scene.logIn("eve");
     await scene.sees("No topics found");
@@ -120,6 +127,9 @@ export const accessCases: Cases = {
     await admin.acls.add([allow("grace", "read topic:orders")]);
     await scene.open("topics");
     await scene.press("Use a token instead");
+    await scene.page.getByLabel("Token").fill("no token");
+    await scene.press("Log in");
+    await scene.sees("This token was refused");
     await scene.page.getByLabel("Token").fill(token);
     await scene.look("login-token");
     await scene.press("Log in");

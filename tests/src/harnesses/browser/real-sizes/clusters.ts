@@ -22,7 +22,7 @@ interface Cluster {
 }
 
 /** Starts three brokers. Node 0 serves the page. */
-async function startCluster(scene: Scene): Promise<Cluster> {
+export async function startCluster(scene: Scene): Promise<Cluster> {
   const ports = await freePorts(4);
   const urls = ports.slice(0, 3).map((port) => `ws://127.0.0.1:${port}`);
   scene.base = `http://127.0.0.1:${ports[0]}`;

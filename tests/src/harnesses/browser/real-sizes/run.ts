@@ -8,8 +8,11 @@ import { barriers } from "../barriers.js";
 import type { Report } from "../report.js";
 import { accessCases } from "./access.js";
 import { clusterCases } from "./clusters.js";
+import { figureCases } from "./figures.js";
+import { formCases } from "./forms.js";
 import { jobCases } from "./jobs.js";
 import { letterCases } from "./letters.js";
+import { outageCases } from "./outages.js";
 import { recordCases } from "./records.js";
 import { type Cases, Scene } from "./scene.js";
 import { stepCases } from "./steps.js";
@@ -21,6 +24,9 @@ const cases: Cases = {
   ...letterCases,
   ...accessCases,
   ...clusterCases,
+  ...figureCases,
+  ...formCases,
+  ...outageCases,
 };
 
 /** The gate runs the cases with these words, on the first screen. */
@@ -47,7 +53,7 @@ async function play(
   screen: (typeof screens)[number],
   steps: Cases[string],
 ): Promise<void> {
-  const context = await browser.newContext(screen);
+  const context = await browser.newContext({ ...screen, ignoreHTTPSErrors: true });
   const page = await context.newPage();
   page.setDefaultTimeout(30_000);
   const faults: string[] = [];

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { defineQueue, json, type Millrace } from "millrace";
 import { until } from "../../../support/process/until.js";
-import type { Cases } from "./scene.js";
+import { type Cases, times } from "./scene.js";
 
 /** Resolves when the job `book` has written its pages and waits for an approval. */
 async function startBook(client: Millrace) {
@@ -32,13 +32,17 @@ export const stepCases: Cases = {
     await scene.sees("2 of 2 done in pages, 0 failed");
     await scene.sees("<b>two pages</b>");
     assert.deepEqual(await scene.column("Steps", "State"), ["done", "done", "waiting"]);
+    await scene.follow("2 of 2 done in pages, 0 failed");
+    await scene.sees("Child 1");
+    assert.deepEqual(await scene.column("Children", "State"), ["done", "done"]);
+    assert.equal(await scene.page.getByRole("button", { name: /^Run now/ }).count(), 0);
     await scene.look("steps");
     await scene.press("Notify…");
     await scene.dialog.getByLabel("Value").fill('{"by":"ada"}');
     await scene.look("notify");
     await scene.press("Notify");
     assert.deepEqual(await books.result("book"), { by: "ada" });
-    await scene.loses("The job waits at");
+    await scene.loses("The job waits for");
   },
 
   async "a notification that the job cannot get says why"(scene) {
@@ -92,6 +96,49 @@ export const stepCases: Cases = {
     await scene.press("Remove book");
     await scene.press("Remove");
     await until("the children's end", async () => (await pages.counts()).waiting === 0);
+    await scene.sees("abandoned");
+  },
+
+  async "suspended jobs have their own list, which no action on retrying jobs touches"(scene) {
+    const client = await scene.start();
+    const retry = { attempts: 9, backoffMs: "1h", backoffMaxMs: "1h" } as const;
+    const orders = client.queue(
+      defineQueue("orders", { data: json<number>(), steps: true, retry }),
+    );
+    await Promise.all(times(62, (at) => orders.add(at, { id: `order-${at}` })));
+    void orders.work(
+      (job) =>
+        job.data < 2
+          ? job.step("charge", () => Promise.reject(new Error("card declined")))
+          : job.waitFor(job.data < 5 ? "payment" : "approval", { timeoutMs: "7d" }),
+      { concurrency: 20 },
+    );
+    await until("the waits", async () => (await orders.counts()).retrying === 62);
+    await scene.open("queues");
+    assert.deepEqual(await scene.column("Queues", "Suspended"), ["60", "0"]);
+    await scene.look("queues");
+    await scene.open("queues/orders?state=suspended");
+    await scene.sees("in 6 d 23 h");
+    await scene.look("suspended");
+    await scene.press("Next");
+    await scene.follow("order-40");
+    await scene.sees("The job waits for");
+    await scene.page.goBack();
+    await scene.sees("Page 2");
+    await scene.press("Previous");
+    await scene.follow('the notification "payment"');
+    await scene.sees("Only the jobs that wait for");
+    await scene.sees("order-4");
+    assert.equal((await scene.column("suspended jobs", "Job")).length, 3);
+    await scene.follow("Retrying 2");
+    await scene.sees("card declined");
+    assert.deepEqual(await scene.column("retrying jobs", "Failed tries"), ["1", "1"]);
+    await scene.look("retrying-steps");
+    await scene.press("Remove all 2…");
+    await scene.sees("Remove 2 retrying jobs");
+    await scene.press("Remove");
+    await scene.sees("Removed 2 jobs");
+    assert.equal((await orders.counts()).retrying, 60);
   },
 
   async "a delayed job does not show the steps of the older job of its id"(scene) {

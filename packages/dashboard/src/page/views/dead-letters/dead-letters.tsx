@@ -2,10 +2,11 @@
 
 import type { JSX } from "preact";
 import { useRef } from "preact/hooks";
-import { admin } from "../../data/cluster.js";
+import { admin, cluster } from "../../data/cluster.js";
 import { isRefusal } from "../../data/errors.js";
 import { count } from "../../data/format.js";
-import { type Polled, usePolling } from "../../data/polling.js";
+import { type Polled, usePolling, useSnapshot } from "../../data/polling.js";
+import { listLetters } from "../../data/records.js";
 import { link, route } from "../../data/router.js";
 import { useWork } from "../../data/use-work.js";
 import { Empty, Pending, Snippet } from "../../ui/bits.js";
@@ -34,12 +35,36 @@ function useLetterTopics(): Polled<
     : { data: work.data?.deadLetters, error: work.error };
 }
 
+/** Resolves to the first of the topics that has an open letter of the group. */
+async function topicOfGroup(
+  group: string,
+  topics: readonly string[],
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  for (const topic of topics) {
+    const found = await listLetters(
+      { client: cluster(), topic, signal },
+      { filter: { group }, limit: 1 },
+    ).catch((error: unknown) => (isRefusal(error) ? undefined : Promise.reject(error)));
+    if (found?.letters.length) {
+      return topic;
+    }
+  }
+  return undefined;
+}
+
 export function DeadLettersView({ topic }: { readonly topic: string | undefined }): JSX.Element {
   const { data, error } = useLetterTopics();
   // The view stays on its first topic while the counts change.
   const first = useRef<string>(undefined);
   first.current ??= (data?.find(({ open }) => open !== 0) ?? data?.[0])?.topic;
-  const chosen = topic ?? first.current;
+  const group = topic === undefined ? route.value.query.get("group") : null;
+  const names = data?.map((each) => each.topic) ?? [];
+  const own = useSnapshot(
+    async (signal) => ({ topic: group ? await topicOfGroup(group, names, signal) : undefined }),
+    [group, names],
+  );
+  const chosen = topic ?? (group ? own.data?.topic : first.current);
   return (
     <>
       <div class="head">
@@ -58,8 +83,10 @@ export function DeadLettersView({ topic }: { readonly topic: string | undefined 
       </div>
       {chosen !== undefined ? (
         <LetterList key={chosen} topic={chosen} />
-      ) : data === undefined ? (
-        <Pending error={error} />
+      ) : data === undefined || own.data === undefined ? (
+        <Pending error={error ?? own.error} />
+      ) : group ? (
+        <Empty title={`${group} has no open dead letters`} />
       ) : (
         <Empty title="No dead letters found">
           <p>

@@ -3,7 +3,7 @@
 import type { FailedRecord } from "millrace";
 import { count, fullTime, time } from "../../data/format.js";
 import { link } from "../../data/router.js";
-import { BytesPreview } from "../../records/bytes-preview.js";
+import { BytesPreview, KeyPreview } from "../../records/bytes-preview.js";
 import { linkTo } from "../../records/record-panel.js";
 import { shownBytes } from "../../schemas/decoded-records.js";
 import type { Column } from "../../ui/table.js";
@@ -53,9 +53,7 @@ export const columnsOf = (
   {
     title: "Key",
     class: "data key minor",
-    cell: ({ record }) => (
-      <BytesPreview bytes={shownBytes(record, "key")} length={60} absent="none" />
-    ),
+    cell: ({ record }) => <KeyPreview bytes={shownBytes(record, "key")} length={60} />,
   },
   {
     title: "Cause",

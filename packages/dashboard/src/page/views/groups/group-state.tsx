@@ -13,7 +13,14 @@ const stallTexts = {
   "missing-topic": "stalled: a topic is missing",
 } as const;
 
-export function GroupState({ state, stall }: Pick<GroupHealth, "state" | "stall">): JSX.Element {
+export function GroupState({
+  deleted,
+  state,
+  stall,
+}: Pick<GroupHealth, "state" | "stall"> & { readonly deleted?: number | undefined }): JSX.Element {
+  if (stall === null && deleted) {
+    return <State tone="warn">lost records</State>;
+  }
   return stall === null ? (
     <State tone={tones[state as keyof typeof tones] ?? "plain"}>
       {state === "empty" ? "no members" : state}

@@ -7,9 +7,9 @@ import { admin, reason } from "../../data/cluster.js";
 import { count, duration, plural } from "../../data/format.js";
 import { usePolling } from "../../data/polling.js";
 import { go, link } from "../../data/router.js";
-import type { PartitionLag } from "../../data/shared.js";
+import { deletedText, type PartitionLag } from "../../data/shared.js";
 import { useWork } from "../../data/use-work.js";
-import { verdictsOn, waitText, workWatch } from "../../data/work.js";
+import { type DescribedWork, verdictsOn, waitText, workWatch } from "../../data/work.js";
 import { Button, notify, Pending, Problem, Waiting } from "../../ui/bits.js";
 import { Dialog, Form } from "../../ui/dialog.js";
 import { type Column, Table } from "../../ui/table.js";
@@ -91,23 +91,30 @@ const memberColumns: readonly Column<GroupMember>[] = [
 const listLink = ({ type }: GroupDescription): JSX.Element =>
   type === "share" ? <a href={link(["queues"])}>Queues</a> : <a href={link(["groups"])}>Groups</a>;
 
+function standingText({ deleted = 0, hasHiddenTopics, partitions }: DescribedWork): string {
+  const lag = partitions.reduce((sum, row) => sum + row.lag, 0);
+  if (hasHiddenTopics || partitions.some(({ isOffline }) => isOffline)) {
+    return lag === 0 ? "Lag unknown" : `At least ${plural(lag, "record")} behind`;
+  }
+  if (lag > 0) {
+    return `${plural(lag, "record")} behind`;
+  }
+  return deleted > 0 || partitions.length === 0 ? "Nothing to read" : "Up to date";
+}
+
 export function GroupView({ groupId }: { readonly groupId: string }): JSX.Element {
   const { data: group, error } = usePolling(() => admin.describeGroup(groupId), 2_000, groupId);
   // The members are shown even when the lag cannot be read.
-  const lags = usePolling(
-    async () => (await workWatch().describe(groupId)).partitions,
-    2_000,
-    groupId,
-  );
+  const lags = usePolling(() => workWatch().describe(groupId), 2_000, groupId);
   const health = useWork().data?.groups.find((each) => each.groupId === groupId);
   const [dialog, setDialog] = useState<"move" | "delete">();
   if (group === undefined) {
     return <Pending error={error} />;
   }
-  const rows = lags.data ?? [];
+  const { deleted = 0, hasHiddenTopics, partitions: rows = [] } = lags.data ?? {};
   const failure = lags.error === undefined ? (health?.failure ?? null) : reason(lags.error);
   const lagError = failure === null ? undefined : `Could not read the lag: ${failure}`;
-  const lag = rows.reduce((sum, row) => sum + row.lag, 0);
+
   // The state beside the title says so if the group has no members.
   const stuck = verdictsOn(rows).find(({ level, reason }) => level && reason !== "no-worker");
   const close = (): void => setDialog(undefined);
@@ -117,14 +124,8 @@ export function GroupView({ groupId }: { readonly groupId: string }): JSX.Elemen
         <h1>
           {listLink(group)} <span>/</span> {groupId}
         </h1>
-        <GroupState state={group.state} stall={health?.stall ?? null} />
-        <span class="fill facts">
-          {lags.data === undefined || rows.some(({ isOffline }) => isOffline)
-            ? ""
-            : lag === 0
-              ? "Up to date"
-              : `${plural(lag, "record")} behind`}
-        </span>
+        <GroupState state={group.state} stall={health?.stall ?? null} deleted={deleted} />
+        <span class="fill facts">{lags.data && standingText(lags.data)}</span>
         <Button icon="again" onClick={() => setDialog("move")}>
           Reset offsets…
         </Button>
@@ -137,6 +138,8 @@ export function GroupView({ groupId }: { readonly groupId: string }): JSX.Elemen
         />
       </div>
       <Problem error={lagError} />
+      {deleted > 0 && <Problem error={deletedText(groupId, deleted)} />}
+      {hasHiddenTopics && <p class="quiet">The group also reads topics that you may not see.</p>}
       <Problem error={stuck && waitText(groupId, stuck)} />
       <LagChart groups={health === undefined ? [] : [health]} />
       {lags.data === undefined ? (

@@ -6,7 +6,7 @@ import { admin } from "../../data/cluster.js";
 import { isRefusal } from "../../data/errors.js";
 import { count, duration, plural } from "../../data/format.js";
 import { go, link, route } from "../../data/router.js";
-import { DEAD_LETTER_MARKS_PREFIX, type GroupHealth } from "../../data/shared.js";
+import { DEAD_LETTER_MARKS_PREFIX, type GroupHealth, lagText } from "../../data/shared.js";
 import { useWork } from "../../data/use-work.js";
 import { Empty, Pending, Snippet } from "../../ui/bits.js";
 import { NameFilter } from "../../ui/navigation.js";
@@ -27,7 +27,7 @@ const columns: readonly Column<GroupHealth>[] = [
   {
     title: "State",
     sortBy: ({ stall, state }) => stall ?? state,
-    cell: ({ stall, state }) => <GroupState state={state} stall={stall} />,
+    cell: (group) => <GroupState {...group} />,
   },
   {
     title: "Members",
@@ -45,8 +45,8 @@ const columns: readonly Column<GroupHealth>[] = [
     title: "Lag",
     isNumber: true,
     sortBy: ({ lag }) => lag ?? -1,
-    cell: ({ failure, lag }) =>
-      lag === null ? <em title={failure ?? ""}>unknown</em> : count(lag),
+    cell: (group) =>
+      group.lag === null ? <em title={group.failure ?? ""}>unknown</em> : lagText(group, count),
   },
   {
     title: "Behind",

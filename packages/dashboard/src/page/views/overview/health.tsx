@@ -3,7 +3,7 @@
 import type { ClusterTraffic } from "millrace";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { reason } from "../../data/cluster.js";
+import { blockedNodes, reason } from "../../data/cluster.js";
 import { count, plural } from "../../data/format.js";
 import type { Polled } from "../../data/polling.js";
 import { link } from "../../data/router.js";
@@ -61,7 +61,16 @@ export function Health({
   readonly stats: ClusterTraffic;
   readonly work: Polled<Work>;
 }): JSX.Element {
-  const ofCluster = trafficProblems(stats).map((problem) => ({ ...problem, ...pageOf(problem) }));
+  const ofCluster = trafficProblems(stats).map((problem) => {
+    const blocked = blockedNodes.value.find(
+      (id) => problem.message === `Node ${id} does not respond.`,
+    );
+    const message =
+      blocked === undefined
+        ? problem.message
+        : `This page cannot reach node ${blocked}, so its figures are unknown.`;
+    return { ...problem, message, ...pageOf(problem) };
+  });
   const ofWork: Shown[] = [...(work.data?.links ?? [])];
   if (work.error !== undefined) {
     const message = `Groups and dead letters could not be checked: ${reason(work.error)}`;

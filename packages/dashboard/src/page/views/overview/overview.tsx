@@ -10,6 +10,7 @@ import { link } from "../../data/router.js";
 import {
   clusterFigures,
   type GroupHealth,
+  lagText,
   recentValue,
   trafficProblems,
 } from "../../data/shared.js";
@@ -20,6 +21,7 @@ import { Chart, Spark } from "../../ui/chart.js";
 import { later } from "../../ui/later.js";
 import { GroupState } from "../groups/group-state.js";
 import { byLag, LagChart } from "../groups/lag-chart.js";
+import { isWhole } from "../silent-nodes.js";
 import { Health } from "./health.js";
 
 const FirstSteps = later(async () => (await import("./first-steps.js")).FirstSteps);
@@ -111,10 +113,12 @@ export function Overview(): JSX.Element {
 function Numbers({ stats }: { readonly stats: ClusterTraffic }): JSX.Element {
   const { diskFreeBytes, storedBytes } = clusterFigures(stats);
   const acknowledgedUs = recentValue(stats, "produceP50Us");
+  // The sums lack a node that does not respond.
+  const bound = isWhole(stats) ? "" : "≥ ";
   const numbers = [
-    ["Written", `${short(recentValue(stats, "appendedRecords"))}`, "records/s"],
-    ["In", bytes(recentValue(stats, "appendedBytes")), "per second"],
-    ["Out", bytes(recentValue(stats, "fetchedBytes")), "per second"],
+    ["Written", bound + short(recentValue(stats, "appendedRecords")), "records/s"],
+    ["In", bound + bytes(recentValue(stats, "appendedBytes")), "per second"],
+    ["Out", bound + bytes(recentValue(stats, "fetchedBytes")), "per second"],
     [
       "Produce latency, p50",
       acknowledgedUs > 0 ? micros(acknowledgedUs) : "–",
@@ -124,7 +128,7 @@ function Numbers({ stats }: { readonly stats: ClusterTraffic }): JSX.Element {
     ],
     [
       "Stored",
-      bytes(storedBytes),
+      bound + bytes(storedBytes),
       diskFreeBytes === undefined ? "" : `${bytes(diskFreeBytes)} free`,
     ],
   ] as const;
@@ -234,6 +238,14 @@ function Busiest({ topics }: { readonly topics: readonly TopicTraffic[] }): JSX.
   );
 }
 
+function behindText(group: GroupHealth): string {
+  const lag = lagText(group, count);
+  if (lag !== "0") {
+    return lag === "unknown" ? "lag unknown" : `${lag} behind`;
+  }
+  return group.deleted ? `missed ${count(group.deleted)}` : "up to date";
+}
+
 function Behind({ groups }: { readonly groups: readonly GroupHealth[] }): JSX.Element | null {
   return groups.length === 0 ? null : (
     <section>
@@ -244,13 +256,11 @@ function Behind({ groups }: { readonly groups: readonly GroupHealth[] }): JSX.El
       <ul class="busiest behind">
         {byLag(groups)
           .slice(0, 10)
-          .map(({ groupId, lag, stall, state }) => (
-            <li key={groupId}>
-              <a href={link(["groups", groupId])}>{groupId}</a>
-              <GroupState state={state} stall={stall} />
-              <span>
-                {lag === null ? "lag unknown" : lag === 0 ? "up to date" : `${count(lag)} behind`}
-              </span>
+          .map((group) => (
+            <li key={group.groupId}>
+              <a href={link(["groups", group.groupId])}>{group.groupId}</a>
+              <GroupState {...group} />
+              <span>{behindText(group)}</span>
             </li>
           ))}
       </ul>

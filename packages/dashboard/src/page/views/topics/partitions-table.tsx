@@ -8,8 +8,10 @@ import { bytes, count, plural } from "../../data/format.js";
 import { usePolling } from "../../data/polling.js";
 import { partitionWarning } from "../../data/removal.js";
 import { link } from "../../data/router.js";
+import { typedInteger } from "../../data/typed-number.js";
 import { Button, notify, State } from "../../ui/bits.js";
-import { Dialog, Form, TextField } from "../../ui/dialog.js";
+import { Dialog, Form } from "../../ui/dialog.js";
+import { NumberField } from "../../ui/fields.js";
 import { type Column, Table } from "../../ui/table.js";
 
 /** The leader alone knows these. */
@@ -110,18 +112,19 @@ function AddPartitions({
 }): JSX.Element {
   const now = topic.partitions.length;
   const [total, setTotal] = useState(String(now * 2));
+  const totalCount = typedInteger(total) ?? 0;
   const [allowReordering, setAllowed] = useState(false);
   const readWarning = (): Promise<string | undefined> =>
     partitionWarning(cluster(), { name: topic.name, totalCount: now + 1 });
   const warning = usePolling(readWarning, 0, topic.name).data;
   const add = async (): Promise<void> => {
-    await admin.createPartitions(topic.name, Number(total), { allowReordering });
+    await admin.createPartitions(topic.name, totalCount, { allowReordering });
     onClose();
-    notify(`${topic.name} has ${plural(Number(total), "partition")}.`);
+    notify(`${topic.name} has ${plural(totalCount, "partition")}.`);
   };
   return (
     <Dialog title={`Add partitions to ${topic.name}`} onClose={onClose}>
-      <Form action="Add" disabled={!(Number(total) > now)} onSubmit={add}>
+      <Form action="Add" disabled={!(totalCount > now)} onSubmit={add}>
         <p>
           It has {now}. New records of a key may go to another partition from then on. Partitions
           cannot be taken away again.
@@ -131,11 +134,10 @@ function AddPartitions({
             <strong>{warning}</strong>
           </p>
         )}
-        <TextField
+        <NumberField
+          rule={{ least: now + 1 }}
           label="Partitions in all"
           class="short"
-          inputMode="numeric"
-          pattern="\d+"
           value={total}
           onChange={setTotal}
         />

@@ -1,32 +1,39 @@
-// The groups that consume a topic.
+// The groups that consume a topic, with their lag in that topic.
 
 import type { JSX } from "preact";
-import { useWork } from "../../data/use-work.js";
+import { usePolling } from "../../data/polling.js";
+import { groupsOfTopic } from "../../data/work.js";
 import { Empty, Pending, Snippet } from "../../ui/bits.js";
 import { GroupsTable } from "../groups/groups.js";
-import { isWhole, SilentNodes } from "../silent-nodes.js";
 import { consumerCode } from "../snippets.js";
 
 export function TopicGroups({ topic }: { readonly topic: string }): JSX.Element {
-  const { data, error } = useWork();
-  // A group that could not be checked may read the topic too.
-  const groups = data?.groups.filter(
-    ({ failure, topics }) => topics.includes(topic) || failure !== null,
-  );
-  if (data === undefined || groups === undefined) {
+  const { data, error } = usePolling(() => groupsOfTopic(topic), 5_000, topic);
+  if (data === undefined) {
     return <Pending error={error} />;
   }
-  return groups.length > 0 ? (
-    <GroupsTable groups={groups} />
-  ) : !isWhole(data.traffic) ? (
-    <SilentNodes traffic={data.traffic} effect="groups that it coordinates are not listed" />
-  ) : (
-    <Empty title="No group reads this topic">
-      <p>
-        A group remembers how far it is, and shares the partitions among its members. This makes
-        one:
-      </p>
-      <Snippet label="the code" code={consumerCode(topic)} />
-    </Empty>
+  const { groups, notes } = data;
+  return (
+    <>
+      {groups.length > 0 ? (
+        <>
+          <p class="quiet">Lag and Behind count only the records of {topic}.</p>
+          <GroupsTable groups={groups} />
+        </>
+      ) : (
+        <Empty title={notes.length > 0 ? "No group is visible" : "No group reads this topic"}>
+          <p>
+            A group remembers how far it is, and shares the partitions among its members. This makes
+            one:
+          </p>
+          <Snippet label="the code" code={consumerCode(topic)} />
+        </Empty>
+      )}
+      {notes.map((note) => (
+        <p class="quiet" key={note}>
+          {note}
+        </p>
+      ))}
+    </>
   );
 }

@@ -2,7 +2,7 @@
 
 import type { ClusterTraffic, ConsumerRecord, TopicDescription } from "millrace";
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { admin, LEADER_TIMEOUT_MS } from "../../data/cluster.js";
 import { isGone } from "../../data/errors.js";
 import { ago, bytes, count, fullTime, plural } from "../../data/format.js";
@@ -51,10 +51,20 @@ export function TopicView({
   );
   const traffic = useTopicStats();
   const [isDeleting, setDeleting] = useState(false);
+  // The topic that the view has last shown; "" while there is none of this name.
+  const shownId = useRef<string>(undefined);
+  const isNew = (shownId.current ?? data?.topicId) !== data?.topicId;
+  useEffect(() => {
+    shownId.current = data?.topicId ?? (isGone(error) ? "" : shownId.current);
+  });
   if (data === undefined) {
     return error === undefined ? <Waiting /> : <MissingTopic topic={topic} error={error} />;
   }
   const isRecord = tab !== undefined && /^\d+$/.test(tab);
+  if (isRecord && !/^\d+$/.test(rest[1] ?? "")) {
+    location.replace(link(["topics", topic], { p: tab }));
+    return <Waiting />;
+  }
   return (
     <>
       <div class="head topic">
@@ -86,7 +96,7 @@ export function TopicView({
           canSend={data.readOnlyReason === undefined}
         />
       ) : (
-        <Tab key={data.topicId} tab={tab} topic={data} />
+        <Tab key={data.topicId} tab={tab} topic={data} isNew={isNew} />
       )}
       {isDeleting ? (
         <DeleteTopic
@@ -100,9 +110,11 @@ export function TopicView({
 }
 
 function Tab({
+  isNew,
   tab,
   topic,
 }: {
+  readonly isNew: boolean;
   readonly tab: string | undefined;
   readonly topic: TopicDescription;
 }): JSX.Element {
@@ -120,6 +132,7 @@ function Tab({
         <>
           <HiddenRecords partitions={topic.partitions} />
           <RecordsView
+            isNewTopic={isNew}
             topic={topic.name}
             partitionCount={topic.partitions.length}
             canSend={topic.readOnlyReason === undefined}
@@ -270,7 +283,9 @@ function DeleteTopic({
     <Dialog title={`Delete ${topic}?`} onClose={onClose}>
       <Form action="Delete topic" look="danger" disabled={typed !== topic} onSubmit={remove}>
         {backupMs === undefined ? (
-          <p>All its records go with it, and they cannot be brought back.</p>
+          <p>
+            All its records go with it. It has no backup, unless it has just been restored from one.
+          </p>
         ) : (
           <p>
             All its records go with it. Until its backups expire,{" "}

@@ -3,15 +3,17 @@
 import type { ClusterTraffic, TopicTraffic } from "millrace";
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { admin } from "../../data/cluster.js";
+import { admin, blockedNodes } from "../../data/cluster.js";
 import { isRefusal } from "../../data/errors.js";
 import { ago, bytes, count, plural, short } from "../../data/format.js";
 import { usePolling } from "../../data/polling.js";
 import { go, link, route, setQuery } from "../../data/router.js";
 import { topicState } from "../../data/shared.js";
 import { clusterWatch } from "../../data/stats.js";
+import { typedInteger } from "../../data/typed-number.js";
 import { Button, Empty, notify, Pending, State } from "../../ui/bits.js";
-import { Dialog, Field, Form, TextField } from "../../ui/dialog.js";
+import { Dialog, Field, Form } from "../../ui/dialog.js";
+import { NameField, NumberField } from "../../ui/fields.js";
 import { NameFilter } from "../../ui/navigation.js";
 import { Select } from "../../ui/select.js";
 import { type Column, type Sort, sorted, Table } from "../../ui/table.js";
@@ -75,6 +77,9 @@ const columnsAt = (
     sortBy: topicState,
     cell: (topic) => {
       const state = topicState(topic);
+      if (state === "leaderless" && blockedNodes.value.length > 0) {
+        return <State tone="plain">unknown</State>;
+      }
       return state === "online" ? <State tone="good">ok</State> : <State tone="bad">{state}</State>;
     },
   },
@@ -186,7 +191,7 @@ function CreateTopic({ onClose }: { readonly onClose: () => void }): JSX.Element
   const [keep, setKeep] = useState(0);
   const create = async (): Promise<void> => {
     await admin.createTopic(name, {
-      partitions: Number(partitions),
+      partitions: typedInteger(partitions),
       config: keeps[keep]?.[1] ?? {},
     });
     onClose();
@@ -196,13 +201,12 @@ function CreateTopic({ onClose }: { readonly onClose: () => void }): JSX.Element
   return (
     <Dialog title="Create a topic" onClose={onClose}>
       <Form action="Create" disabled={name === ""} onSubmit={create}>
-        <TextField label="Name" spellcheck={false} value={name} onChange={setName} />
-        <TextField
+        <NameField label="Name" value={name} onChange={setName} />
+        <NumberField
+          rule={{ least: 1 }}
           label="Partitions"
           hint="How many consumers of one group can share the work. More can be added later."
           class="short"
-          inputMode="numeric"
-          pattern="\d+"
           required
           value={partitions}
           onChange={setPartitions}
