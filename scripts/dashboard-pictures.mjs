@@ -10,7 +10,7 @@ import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
-import { Millrace } from "millrace";
+import { defineQueue, Millrace } from "millrace";
 import { startServer } from "../apps/broker/dist/index.js";
 import { Streams, tumbling } from "../packages/streams/dist/index.js";
 import { launchChromium } from "../tests/dist/harnesses/browser/chromium.js";
@@ -191,6 +191,21 @@ async function punctuality(client) {
 }
 
 /** Adds a schema, and a queue with a delayed job. */
+/** Resolves to a worker whose jobs wait for an approval or for a day. */
+async function awaitRefunds(client) {
+  const refunds = client.queue(defineQueue("refunds", { steps: true }));
+  for (const [index, amount] of [420, 89, 1_250, 35, 610, 975].entries()) {
+    await refunds.add({ booking: `B-${4_711 + index}`, amount }, { id: `refund-${index + 1}` });
+  }
+  const worker = refunds.worker();
+  void worker.run((job) =>
+    job.data.amount > 100
+      ? job.waitFor("approval", { timeoutMs: "7d" })
+      : job.sleep("cooling-off", "24h"),
+  );
+  return worker;
+}
+
 async function sendTickets(client, producer) {
   await client.admin().createTopic("tickets");
   const schema = JSON.stringify({ type: "object", properties: { seat: { type: "string" } } });
@@ -228,6 +243,7 @@ const views = [
       await page.getByLabel("Time", { exact: true }).fill("45 min");
     },
   },
+  { name: "suspended", hash: "#/queues/refunds", size: { width: 1280, height: 640 } },
   { name: "dead-letters", hash: "#/dead-letters", size: { width: 1280, height: 560 } },
   { name: "cluster", hash: "#/cluster", theme: "dark", size: { width: 1280, height: 560 } },
   { name: "streams", hash: "#/streams/punctuality", size: { width: 1280, height: 520 } },
@@ -318,6 +334,7 @@ try {
   await readSome(client, { topics: "films", group: "search-index", count: 3_000 });
   await failSome(client, producer);
   await sendTickets(client, producer);
+  const refunding = await awaitRefunds(client);
   await client.admin().backups.create();
   // A new broker gives the balancer a plan.
   await client.admin().alterConfig("cluster", {
@@ -331,7 +348,7 @@ try {
   await takePictures(base, flags.all === undefined ? views : everyView);
   stop();
   end.abort();
-  await Promise.all([following, streaming]);
+  await Promise.all([following, streaming, refunding.close()]);
 } finally {
   await client.close();
   for (const server of servers.reverse()) {
