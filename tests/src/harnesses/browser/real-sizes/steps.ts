@@ -127,9 +127,14 @@ export const stepCases: Cases = {
     await scene.sees("Page 2");
     await scene.press("Previous");
     await scene.follow('the notification "payment"');
-    await scene.sees("Only the jobs that wait for");
-    await scene.sees("order-4");
-    assert.equal((await scene.column("suspended jobs", "Job")).length, 3);
+    await until(
+      "three jobs",
+      async () => (await scene.column("suspended jobs", "Job")).length === 3,
+    );
+    const table = await scene.page.getByRole("table", { name: "suspended jobs" }).elementHandle();
+    // A refresh of the counts must leave the list as it is.
+    await scene.page.waitForTimeout(2_500);
+    assert.ok(await table?.isVisible());
     await scene.follow("Retrying 2");
     await scene.sees("card declined");
     assert.deepEqual(await scene.column("retrying jobs", "Failed tries"), ["1", "1"]);

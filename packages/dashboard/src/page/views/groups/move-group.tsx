@@ -148,7 +148,8 @@ function effect({ newOffset, oldOffset, repeated, skipped = 0 }: GroupMove): str
 
 function Plan({ moves }: { readonly moves: readonly GroupMove[] }): JSX.Element | null {
   return moves.length === 0 ? null : (
-    <div class="plan">
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls, so the keyboard must reach it.
+    <div class="plan" tabIndex={0}>
       <table>
         <thead>
           <tr>
