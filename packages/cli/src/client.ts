@@ -80,10 +80,13 @@ async function firstAnswer(client: ClusterClient, signal: AbortSignal): Promise<
   const wait = (delayMs: number): Promise<void> =>
     new Promise((resolve) => clock.setTimer(delayMs, resolve, { keepsAlive: true }));
   const pacing = { clock, wait, pause: STARTING_RETRY_MS, limitMs: STARTING_MS_MAX };
+  const ask = (): Promise<unknown> =>
+    client.request("any", "describeCluster", {}, { timeoutMs: CONNECT_TIMEOUT_MS, signal });
+  // The broker may fail at this moment, and another one answers.
+  const askAgain = (error: unknown): Promise<unknown> =>
+    isMillraceError(error) && error.code === "NETWORK_EXCEPTION" ? ask() : Promise.reject(error);
   try {
-    await retry({ ...pacing, signal, isRetriable: isUnready }, () =>
-      client.request("any", "describeCluster", {}, { timeoutMs: CONNECT_TIMEOUT_MS, signal }),
-    );
+    await retry({ ...pacing, signal, isRetriable: isUnready }, () => ask().catch(askAgain));
   } catch (error) {
     if (!isUnready(error)) {
       throw error;

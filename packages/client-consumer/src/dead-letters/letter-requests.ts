@@ -21,6 +21,7 @@ import {
   readBatch,
   reasonOf,
   recordIdProblem,
+  TOO_MANY_MARKS,
 } from "@millrace/protocol";
 import { type AbortSignalLike, counted } from "@millrace/runtime";
 import { ConsumerRecord } from "../consumer-record.js";
@@ -69,6 +70,8 @@ export interface Settled {
   readonly outcomes: readonly LetterOutcome[];
   /** The records that were sent, or the letters that were dropped. */
   readonly count: number;
+  /** A response was lost, so `count` can include letters that another call has finished meanwhile. */
+  readonly isUpperBound?: boolean;
   readonly isForeign: boolean;
   readonly start: LetterCursor | undefined;
 }
@@ -239,6 +242,8 @@ export const countOf = (
 class Settling {
   readonly #source: LetterSource;
   readonly #outcomes = new Map<string, LetterOutcome>();
+  /** The room that the marks of a dry run would take, by partition. */
+  readonly #markBytes = new Map<number, number>();
   #isForeign: boolean | null = null;
   #start: LetterCursor | undefined;
   /** Whether a page has needed another attempt, so that a response may be lost. */
@@ -283,7 +288,15 @@ class Settling {
     return atOwner(this.#source, attempt, timeoutMs);
   }
 
-  #add({ isForeign, outcomes, start }: ResponseOf<"settleLetters">): void {
+  #add({ isForeign, marks = [], outcomes, start }: ResponseOf<"settleLetters">): void {
+    for (const { addedBytes, freeBytes, partition } of marks) {
+      const bytes = (this.#markBytes.get(partition) ?? 0) + addedBytes;
+      this.#markBytes.set(partition, bytes);
+      if (bytes > freeBytes) {
+        const message = `${this.#source.topic}-${partition}: finished and open letters would alternate too often, and ${TOO_MANY_MARKS}`;
+        throw new MillraceError("OFFSET_METADATA_TOO_LARGE", message);
+      }
+    }
     this.#start ??= start;
     this.#isForeign = stillForeign(this.#isForeign, isForeign);
     for (const outcome of outcomes) {
@@ -378,7 +391,7 @@ async function settleReadable(
     }
     const { hasRepeated, result } = settling;
     const isShort = hasRepeated && options.action === "drop" && result.count < (plan?.count ?? 0);
-    return plan && isShort ? plan : result;
+    return { ...(plan && isShort ? plan : result), isUpperBound: hasRepeated && !options.isDryRun };
   } catch (cause) {
     const changed = options.isDryRun ? 0 : settling.result.count;
     if (changed === 0 || !isMillraceError(cause)) {

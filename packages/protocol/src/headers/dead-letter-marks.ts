@@ -46,6 +46,8 @@ export function marksGroupOfCopy(
   return groupId === deadLetterMarksGroup(original) ? deadLetterMarksGroup(copy) : undefined;
 }
 
+export const MARKS_BYTES_MAX: number = usualLengths.bytes;
+
 export const TOO_MANY_MARKS =
   "about 21,000 such marks fit; choose the open letters between them as well, or finish those first";
 
@@ -60,5 +62,5 @@ export function encodeMarks(
   const offset = head?.to ?? 0;
   const done = encodeRanges(offset, ranges.slice(head === undefined ? 0 : 1));
   const progress = encodeOffsetProgress({ done, attempts: [], isRunning: false });
-  return progress.length > usualLengths.bytes ? undefined : { offset, progress };
+  return progress.length > MARKS_BYTES_MAX ? undefined : { offset, progress };
 }

@@ -66,13 +66,20 @@ function notesOf(topic: string, { outcomes }: Settled, { to }: ReplayOptions): s
 }
 
 function summaryOf(topic: string, settled: Settled, { json }: ReplayOptions): string {
-  const [sent, topics] = [settled.count, targetsOf(settled)];
+  const { count: sent, isUpperBound } = settled;
+  const topics = targetsOf(settled);
   const superseded = countOf(
     settled.outcomes,
     ({ fate, hold }) => fate === "open" && hold === "superseded",
   );
   return json
-    ? jsonText({ topic, sent, topics, ...(superseded > 0 && { superseded }) })
+    ? jsonText({
+        topic,
+        sent,
+        topics,
+        ...(superseded > 0 && { superseded }),
+        ...(isUpperBound && { isUpperBound }),
+      })
     : `Sent ${counted(sent, "record")}${topics.length === 0 ? "" : ` to ${topics.join(", ")}`}.`;
 }
 
@@ -121,6 +128,11 @@ async function replay(
     }).finally(() => progress.stop());
     printNotes(settled);
     terminal.out(summaryOf(topic, settled, options));
+    if (settled.isUpperBound) {
+      terminal.note(
+        "A response was lost, so this number is an upper bound: it can include the records of another replay. Each was sent once.",
+      );
+    }
     if (countOf(settled.outcomes, () => true) < countOf(plan.outcomes, () => true)) {
       terminal.note("Another program has finished the other letters meanwhile.");
     }

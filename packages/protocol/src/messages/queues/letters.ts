@@ -174,17 +174,21 @@ export const letterOutcome = /* @__PURE__ */ withOptional<
   }),
 );
 
-export const settleLettersResponse = map({
-  outcomes: array(letterOutcome),
-  /** As in `listLetters`. */
-  isForeign: nullable(boolean),
-  /** The cursor at which this request has begun. */
-  start: letterCursor,
-  /** null at the end. After an error it is `start`, and `outcomes` has only the finished letters. */
-  next: nullable(letterCursor),
-  errorCode: errorNumber,
-  errorMessage,
-});
+export const settleLettersResponse = /* @__PURE__ */ withOptional<"marks">()(
+  map({
+    outcomes: array(letterOutcome),
+    /** As in `listLetters`. */
+    isForeign: nullable(boolean),
+    /** The cursor at which this request has begun. */
+    start: letterCursor,
+    /** null at the end. After an error it is `start`, and `outcomes` has only the finished letters. */
+    next: nullable(letterCursor),
+    errorCode: errorNumber,
+    errorMessage,
+    /** In a dry run, `[partition, addedBytes, freeBytes]`: the room that this page's marks need, and the room that is left now. */
+    marks: ifAny(array(tuple({ partition: count, addedBytes: int32, freeBytes: int32 }))),
+  }),
+);
 
 export const readBatchesRequest = map({
   topicId,

@@ -13,6 +13,7 @@ import {
   kindOfFailure,
   LETTER_TEXT_MAX,
   Letter,
+  MARKS_BYTES_MAX,
   MillraceError,
   mergeRanges,
   type Offset,
@@ -104,6 +105,8 @@ const briefOf = ({ headers, key, timestamp }: DecodedRecord): Omit<DecodedRecord
 });
 
 export class LetterTopic {
+  /** What `checkFinish` has found. A dry run stores no marks, so its client adds up those of its pages. */
+  readonly checkedMarks: { partition: number; addedBytes: number; freeBytes: number }[] = [];
   readonly broker: QueueBroker;
   readonly image: TopicImage;
   readonly logs: readonly PeerLog[];
@@ -180,11 +183,16 @@ export class LetterTopic {
   /** @throws MillraceError `OFFSET_METADATA_TOO_LARGE` if the marks of these letters would not fit */
   checkFinish(letters: readonly Marked[]): void {
     for (const [partition, own] of Map.groupBy(letters, (it) => it.partition)) {
-      const all = mergeRanges([...(this.#finished.get(partition) ?? []), ...own]);
-      if (encodeMarks(all) === undefined) {
+      const before = this.#finished.get(partition) ?? [];
+      const all = mergeRanges([...before, ...own]);
+      const after = encodeMarks(all);
+      if (after === undefined) {
         const message = `${this.image.name}-${partition}: finished and open letters would alternate ${all.length} times, and ${TOO_MANY_MARKS}`;
         throw new MillraceError("OFFSET_METADATA_TOO_LARGE", message);
       }
+      const usedBytes = encodeMarks(before)?.progress.length ?? 0;
+      const addedBytes = after.progress.length - usedBytes;
+      this.checkedMarks.push({ partition, addedBytes, freeBytes: MARKS_BYTES_MAX - usedBytes });
     }
   }
 

@@ -175,7 +175,8 @@ async function settle(
       const { group = null, source = "" } = request.filter;
       outcomes.push({ fate: "group", topic: source, group, count: 1, examples: [] });
     }
-    return { outcomes, isForeign, start, next, ...noError };
+    const marks = request.isDryRun ? topic.checkedMarks : undefined;
+    return { outcomes, isForeign, start, next, marks, ...noError };
   } catch (error) {
     if (!(error instanceof MillraceError)) {
       throw error;
