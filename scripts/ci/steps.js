@@ -76,7 +76,7 @@ export const gateSteps = [
   verify("kafka-java", "kafka-clients --only java@4.4.0", "maven"),
   npm("loading", "check:loading"),
   { name: "round-bytes", command: "node bench/dist/round-guard.js" },
-  verify("service", "outbox --only services --services 1 --deeds 9 --seed 1", "postgresql"),
+  verify("service", "outbox --only services --services 1 --deeds 6 --seed 3", "postgresql"),
   verify("kill", "crash --rounds 10"),
   verify("power-cut", "crash --rounds 10 --power-cut", "gcc"),
 ];

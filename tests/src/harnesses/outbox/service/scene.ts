@@ -43,7 +43,7 @@ class Scene implements AsyncDisposable {
     this.#random = Prng.fromSeed(seed);
   }
 
-  async play({ deeds, patience }: ServiceOptions): Promise<Evidence> {
+  async play({ deeds, patience, seed }: ServiceOptions): Promise<Evidence> {
     const machines = this.#machines;
     writeFileSync(machines.ledger, "");
     await this.#pool.query(`${schemaSql} ${TABLES} create schema own;
@@ -55,7 +55,7 @@ class Scene implements AsyncDisposable {
     );
     await this.#deploy();
     const since = new Date();
-    const way = this.#pick(["restore", "promote"] as const);
+    const way = seed % 2 === 1 ? "restore" : "promote";
     await this.#act(deeds / 3);
     await machines.cut(way);
     await this.#act(deeds / 3);

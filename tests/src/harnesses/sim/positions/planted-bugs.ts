@@ -20,12 +20,12 @@ export const wrapping =
   (
     prototype: object,
     method: string,
-    wrap: (args: unknown[], call: (args: unknown[]) => unknown) => unknown,
+    wrap: (args: unknown[], call: (args: unknown[]) => unknown, self: unknown) => unknown,
   ): Bug =>
   () => {
     const original = Reflect.get(prototype, method);
     Reflect.set(prototype, method, function (this: unknown, ...args: unknown[]) {
-      return wrap(args, (changed) => Reflect.apply(original, this, changed));
+      return wrap(args, (changed) => Reflect.apply(original, this, changed), this);
     });
     return () => void Reflect.set(prototype, method, original);
   };

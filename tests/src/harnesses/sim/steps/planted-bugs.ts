@@ -6,8 +6,9 @@ import { KeyLog } from "millrace/internal";
 import { type Bug, changing, wrapping } from "../positions/planted-bugs.js";
 
 export const bugs: Readonly<Record<string, Bug>> = {
-  // Only wake jobs call it.
-  "wakes-only-once": wrapping(QueueRecord.prototype, "postpone", () => Promise.resolve()),
+  "wakes-only-once": wrapping(QueueRecord.prototype, "postpone", (args, call, self) =>
+    (self as QueueRecord).topic.endsWith("-wakes") ? Promise.resolve() : call(args),
+  ),
   "appends-without-a-version": changing(KeyLog.prototype, "append", (args) =>
     args.with(1, { ...(args[1] as object), expect: "any" }),
   ),
