@@ -63,6 +63,9 @@ export class Checkout {
         await (job.data === "waits"
           ? job.postpone({ delayMs: "1h" })
           : job.reject(new Error("no stock")));
+      } else {
+        // Retention may delete an old job as soon as it is done.
+        this.#open.delete(job.jobId);
       }
     });
     await this.#simulation.sleep(15_000);
@@ -70,9 +73,7 @@ export class Checkout {
     demand(repeated.length === 0, `${repeated[0]} has charged its card again`);
     for (const [id, payment] of this.#open) {
       const job = await queue.job(id);
-      if (job.state === "done") {
-        this.#open.delete(id);
-      } else if (job.state === "failed" && payment.failedOnDay === undefined) {
+      if (job.state === "failed" && payment.failedOnDay === undefined) {
         const isLost = job.error?.includes("stored steps") === true;
         demand(!isLost || payment.mayBeLost, `${id} has lost its steps while it was unfinished`);
         payment.failedOnDay = this.#shop.day;
