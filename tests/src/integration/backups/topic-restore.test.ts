@@ -272,11 +272,11 @@ describe("a restored topic", () => {
       ]);
     }));
 
-  it("names the topics of a deleted queue's steps, with which no step runs again", () =>
+  it("brings the topics of a deleted queue's steps along, with which no step runs again", () =>
     World.run(async (world) => {
       const { admin } = world.prod;
       const definition = defineQueue("agents", { steps: true });
-      const sideTopics = ["agents-steps", "agents-dead", "agents-wakes"];
+      const sideTopics = ["agents-steps", "agents-wakes", "agents-dead"];
       const calls = [];
       const serve = async (call) => {
         await using client = clientOf(world);
@@ -294,12 +294,10 @@ describe("a restored topic", () => {
         await admin.deleteTopic(topic);
       }
 
-      expect((await admin.restoreTopic("agents")).warnings).toEqual(
-        sideTopics.map((topic) => expect.stringContaining(`millrace topics restore ${topic}`)),
-      );
-      for (const topic of sideTopics) {
-        await admin.restoreTopic(topic);
-      }
+      expect(await admin.restoreTopic("agents")).toMatchObject({
+        otherTopics: sideTopics,
+        warnings: [],
+      });
       await serve((queue) => queue.notify("one", "approval", "yes"));
       expect(calls).toEqual(["plan", "yes"]);
     }));

@@ -97,6 +97,7 @@ async function failJobs(topic) {
 const steps = [
   ["topics create orders", () => hasTopic("orders"), true],
   ["topics alter orders --set segment.ms=5d", shows("topics describe orders", /segment\.ms/), true],
+  ["topics role orders --clear", shows("topics role orders", /role none/), true],
   [
     "topics add-partitions orders --to 2 --yes",
     async () => (await partitionsOf("orders")).length,
