@@ -19,10 +19,14 @@ interface Child {
 }
 
 const columns: readonly Column<Child>[] = [
-  { title: "Child", class: "name", cell: ({ href, index }) => <a href={href}>Child {index}</a> },
+  {
+    title: "Child",
+    class: "name wide",
+    cell: ({ href, index }) => <a href={href}>Child {index}</a>,
+  },
   { title: "State", cell: ({ job }) => shownStateOf(job) },
   { title: "Attempts", isNumber: true, cell: ({ job }) => job.attempts ?? "–" },
-  { title: "Error", class: "wide", cell: ({ job }) => ("error" in job && job.error) || "–" },
+  { title: "Error", class: "job-error", cell: ({ job }) => ("error" in job && job.error) || "" },
 ];
 
 export function JobChildren(props: {
@@ -49,7 +53,13 @@ export function JobChildren(props: {
         </p>
       )}
       {data ? (
-        <Table label="Children" columns={columns} rows={data} keyOf={({ href }) => href} />
+        <Table
+          class="jobs"
+          label="Children"
+          columns={columns}
+          rows={data}
+          keyOf={({ href }) => href}
+        />
       ) : (
         <Pending error={error} />
       )}

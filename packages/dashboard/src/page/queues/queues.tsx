@@ -26,7 +26,7 @@ const figure = (
 ): Column<QueueRow> => ({
   title,
   isNumber: true,
-  class: state === "delayed" ? "minor" : "",
+  class: state === "delayed" || state === "suspended" ? "minor" : "",
   cell: (row) =>
     row[state] === undefined ? <em title={row.failure}>unknown</em> : jobCountOf(row, state),
 });

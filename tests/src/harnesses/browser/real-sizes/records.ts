@@ -93,7 +93,8 @@ export const recordCases: Cases = {
       );
     await scene.open(`topics/ticks?from=${encodeURIComponent(await local(0))}`);
     await scene.page.getByPlaceholder("Until").fill(await local(5));
-    await scene.sees(/of (≤ )?300 read/);
+    await scene.sees(/ until 2026/);
+    await scene.sees(/\d shown/);
     await scene.look("records-range");
     await using abroad = await scene.page
       .context()
@@ -164,7 +165,7 @@ export const recordCases: Cases = {
     await scene.sees(/^1 shown/);
     assert.deepEqual(await scene.column("Records of raw", "Key"), ["bytes0x01"]);
     assert.match(await scene.download("CSV"), /,"AQ==","of 1",,base64,text,,\r\n$/);
-    await scene.open("topics/users");
+    await scene.open(`topics/users?key=${encodeURIComponent('{"id": 7}')}`);
     await scene.sees('{"id":8}');
     assert.deepEqual(JSON.parse(await scene.download("JSON lines")).decoded, {
       key: { id: 7 },
