@@ -54,7 +54,7 @@ export const outageCases: Cases = {
     await scene.look("blocked-node");
     await scene.press("Log out");
     await scene.logIn("root", { stays: true });
-    await Promise.all([fourth, servers[1]].map((server) => server?.stop()));
+    await Promise.all([fourth, servers[1]].map(async (server) => await server?.stop()));
     await scene.press("Log out");
     await scene.sees("stays valid until it expires");
     // Other notes last six seconds.
