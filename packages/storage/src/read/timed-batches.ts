@@ -3,6 +3,7 @@
 import { type BatchHeader, isBatchCrcValid, isMillraceError, readBatch } from "@millrace/protocol";
 import type { TimestampOffset } from "../log-types.js";
 import { type ScannedBatch, scanBatches } from "../segment/batch-scanner.js";
+import { BatchSequence } from "../segment/batch-sequence.js";
 import type { Segment } from "../segment/segment.js";
 import { SegmentDamage } from "../segment/segment-damage.js";
 import type { LogState } from "../state/log-state.js";
@@ -26,7 +27,7 @@ export interface TimedBatch {
  * @throws SegmentDamage
  */
 export async function visitBatches(
-  { offsets, runtime: { compute } }: LogState,
+  { epochs, offsets, runtime: { compute } }: LogState,
   segment: Segment,
   from: number,
   visit: (batch: TimedBatch) => Promise<boolean> | undefined,
@@ -34,8 +35,12 @@ export async function visitBatches(
   const timed = ({ header, position, window, windowAt }: ScannedBatch): TimedBatch => {
     const bytes = window.subarray(windowAt, windowAt + header.sizeBytes);
     async function records(): Promise<TimestampOffset[]> {
-      if (!isBatchCrcValid(bytes, 0, compute)) {
-        throw new SegmentDamage(segment.path, position, "it does not have the CRC it claims");
+      // The CRC does not cover the epoch.
+      const problem = isBatchCrcValid(bytes, 0, compute)
+        ? new BatchSequence(header.baseOffset, epochs).problemWith(header)
+        : "it does not have the CRC it claims";
+      if (problem !== undefined) {
+        throw new SegmentDamage(segment.path, position, problem);
       }
       try {
         const options = { compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX };
