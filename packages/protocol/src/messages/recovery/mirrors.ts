@@ -313,7 +313,7 @@ export const mirrorProgressResponse = map({
       problems: array(problem),
       /** The mirror's partitions that this broker leads. */
       partitions: array(
-        /* @__PURE__ */ withOptional<"comparedEpoch" | "isStale">()(
+        /* @__PURE__ */ withOptional<"isStale">()(
           tuple({
             topicId,
             partition: int32,
@@ -325,7 +325,7 @@ export const mirrorProgressResponse = map({
             lagRecords: nullable(integer(0)),
             lagMs: nullable(integer(0)),
             /** The source's last leader epoch in which this log was found to be the beginning of the source's; -1 for none. */
-            comparedEpoch: sparse<number | undefined>(int32, undefined),
+            comparedEpoch: int32,
             /** `lagRecords` is a lower bound, because the source has not responded lately. */
             isStale: sparse<boolean | undefined>(boolean, undefined),
           }),

@@ -108,4 +108,4 @@ export class Pass implements Switch {
  * then it may have records that the source has lost.
  */
 export const isCompared = (copy: PartitionProgress | undefined, leaderEpoch: number): boolean =>
-  copy !== undefined && (copy.comparedEpoch ?? leaderEpoch) >= leaderEpoch;
+  copy !== undefined && copy.comparedEpoch >= leaderEpoch;
