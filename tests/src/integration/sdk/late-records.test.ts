@@ -82,7 +82,13 @@ it.each([{}, { ...tiered, "segment.bytes": "500000" }])(
         const firstWork = await expectFound(startMs + 1_000);
         // The caches forget what they have.
         await simulation.sleep(10 * MINUTE_MS);
-        expect(await expectFound(startMs + 1_000)).toBeLessThan(firstWork / 2);
+        const secondWork = await expectFound(startMs + 1_000);
+        if ("remote.storage.enable" in config) {
+          expect(secondWork).toBeLessThan(firstWork / 2);
+        } else {
+          // A disk has the records' times from their write on, so not even the first search reads each batch.
+          expect(Math.max(firstWork, secondWork)).toBeLessThan(times.length / 2);
+        }
         for (let round = 0; round < 40; round++) {
           await expectFound(startMs + random.below(600));
         }
