@@ -79,7 +79,7 @@ export interface ConsumerOptions extends GroupOptions {
   /**
    * The response of a loop with `until` to a broker that cannot confirm that it still leads, such as
    * the last one that runs. `"fail"` looks for another leader for 10 seconds, delivers the broker's
-   * records, and throws `UNCONFIRMED_END`. So it does on a mirror that stands still inside a transaction.
+   * records, and throws `UNCONFIRMED_END`. So it does on a mirror that has stopped inside a transaction.
    * `"accept"` ends there with a warning. Default `"fail"`.
    */
   readonly onUnconfirmedEnd?: "fail" | "accept" | undefined;

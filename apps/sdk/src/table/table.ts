@@ -68,7 +68,7 @@ export interface TableOptions<KeyIn, KeyOut, ValueIn, ValueOut> extends Registry
   readonly onInvalid?: OnInvalid | undefined;
   /**
    * The response to a broker that cannot confirm that it still leads, such as the last one that runs,
-   * and to a mirror that stands still inside a transaction.
+   * and to a mirror that has stopped inside a transaction.
    * With `"fail"`, the default, `ready()` rejects with `UNCONFIRMED_END`, and can be called again.
    * `"accept"` takes that broker's records with a warning.
    */

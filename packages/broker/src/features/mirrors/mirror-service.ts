@@ -20,7 +20,7 @@ import type { MirrorBroker } from "./services.js";
 import { CutStore } from "./stored-cuts/cut-store.js";
 import type { MirrorServices } from "./workers/worker.js";
 
-/** No transaction's timeout is longer, so a source with an older one is itself a copy that stands still. */
+/** No transaction's timeout is longer, so a source with an older one is itself a copy that has stopped. */
 const TRANSACTION_MINUTES_MAX = 16;
 
 export class MirrorService {
