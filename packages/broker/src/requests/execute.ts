@@ -99,7 +99,7 @@ function reply<Request, Response, Reply, Context extends Call, Services extends 
 ): Reply | Promise<Reply> {
   const { encode, refuse } = exchange;
   try {
-    const { audit } = operation;
+    const { audit, auditResponse } = operation;
     const response =
       audit === "none"
         ? authorized(broker, operation, exchange)
@@ -107,7 +107,7 @@ function reply<Request, Response, Reply, Context extends Call, Services extends 
             name: exchange.name,
             asking: exchange.call.caller,
             changes: () => audit(exchange.request, broker.controller.image),
-            changesIn: operation.auditResponse,
+            changesIn: auditResponse && ((answer) => auditResponse(answer, exchange.request)),
             bodyOf,
           });
     if (!(response instanceof Promise)) {

@@ -62,7 +62,7 @@ export interface Operation<Request, Response, Context = Call, Services = unknown
   /** `"none"`: the operation changes nothing but records, offsets and group membership. */
   readonly audit: ChangesOf<Request> | "none";
   /** Replaces the texts of `audit` if the handler responds. Use it if only the response names the changes. */
-  readonly auditResponse?: (response: Response) => readonly string[];
+  readonly auditResponse?: (response: Response, request: Request) => readonly string[];
   readonly quota: QuotaClass;
   /** Decodes nothing and sends nothing. A thrown MillraceError becomes the response's error. */
   readonly handle: (

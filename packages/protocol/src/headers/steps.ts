@@ -7,6 +7,7 @@
 
 import { createTextEncoder } from "@millrace/runtime";
 import { murmur2 } from "../bytes/murmur2.js";
+import { JOB_PREVIEW_BYTES } from "../messages/queues/queue-control.js";
 import { asJobToken, type JobRecord, jobIdAt, parseJobRecord } from "./job-id.js";
 
 export const STEP_VERSION = 1;
@@ -22,6 +23,10 @@ export const isStepVersion = (version: unknown): boolean =>
 const encoder = createTextEncoder();
 
 export const wakesQueueOf = (queue: string): string => `${queue}-wakes`;
+
+/** Wake jobs take turns by a hash of their job's key. A look-up gives only a key's start, so only that counts. */
+export const wakeKeyOf = (key: Uint8Array | null | undefined): string | null =>
+  key ? (murmur2(key.subarray(0, JOB_PREVIEW_BYTES)) >>> 0).toString(36) : null;
 
 export interface RunOrigin {
   readonly topic: string;

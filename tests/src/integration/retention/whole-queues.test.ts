@@ -3,7 +3,7 @@
 import { silentLogger } from "@millrace/runtime";
 import { defineQueue, json, Millrace } from "millrace";
 import { expect, it } from "vitest";
-import { Site } from "../../harnesses/sim/site.js";
+import { cutLink, Site } from "../../harnesses/sim/site.js";
 import { type Scene, scenario, shell } from "./scenario.js";
 
 const orders = defineQueue("orders", { steps: true, result: json() });
@@ -107,9 +107,69 @@ it("a restore brings a deleted queue back whole, and --as only its jobs", () =>
     await cli("queues delete orders --yes");
     await admin.restoreTopic("orders", { as: "copy" });
     expect(await admin.listTopics()).toMatchObject([{ name: "copy" }]);
+    // Enforced ACLs turn the audit log on.
+    await admin.users.create("root", "a password of the test");
+    await cli("acls add root everything");
+    await cli("acls add ANONYMOUS everything");
+    await admin.acls.enforce();
     expect((await admin.restoreTopic("orders")).otherTopics).toHaveLength(4);
     await expectWhole(scene, scene.connect());
+    expect((await scene.prod.read("__audit")).join()).toMatch(
+      /topic:orders from a backup of topic:orders.*topic:orders-steps from a backup/,
+    );
     await client.close();
     await cli("queues delete orders --yes");
     expect(await admin.listTopics()).toMatchObject([{ name: "copy" }]);
   }));
+
+it("a planned promotion names a topic without a role, and a source that it cannot ask", () =>
+  scenario(async (scene) => {
+    await scene.client.queue(parcels).add(1);
+    await scene.admin.createTopic("parcels-steps");
+    const { cli, site } = await otherSite(scene);
+    await cli(`mirrors create parcels --from ${scene.prod.address}`);
+    await scene.sleep(15_000);
+    const request = [{ name: "parcels" }, { timeoutMs: 45_000 }] as const;
+    const missing = async () =>
+      (await site.client.request("any", "checkPromotion", ...request)).body.missing;
+    expect
+      .soft(await missing())
+      .toEqual([expect.stringMatching(/parcels-steps, which is not copied/)]);
+    cutLink(scene.world.simulation, site, scene.prod);
+    expect(await missing()).toEqual([expect.stringContaining("The source could not be asked")]);
+  }));
+
+it("a lagging copy of steps keeps what its source has trimmed, until it has the later records", () =>
+  scenario(async (scene) => {
+    await withCharge(scene);
+    await scene.prod.write("orders-steps", Array(30).fill(`run=${"x".repeat(100_000)}`));
+    const { site } = await otherSite(scene);
+    const from = scene.prod.address;
+    await site.admin.mirrors.create("orders", { from, bytesPerSecond: 100_000 });
+    const copy = async () => (await site.admin.describeTopic("orders-steps")).partitions[0];
+    await scene.sleep(8_000);
+    await scene.admin.deleteRecords("orders-steps", [{ partition: 0, beforeOffset: 1 }]);
+    await scene.sleep(8_000);
+    expect((await copy())?.logEndOffset).toBeLessThan(30);
+    expect((await copy())?.logStartOffset).toBe(0);
+    await site.until(async () => (await copy())?.logStartOffset === 1);
+  }));
+
+it.each([false, true])(
+  "a removal wakes its job's run by key (topic has letters: %s)",
+  (hasLetters) =>
+    scenario(async (scene) => {
+      const { cli, client, prod } = scene;
+      const queue = client.queue(orders);
+      await queue.add({}, { id: "order-1", key: "acme" });
+      await queue.add({}, { id: "order-2", key: "acme" });
+      await work(scene, client);
+      if (hasLetters) {
+        await cli("topics role orders --set letters --owner checks");
+      }
+      await queue.notify("order-1", "packed", "yes");
+      await queue.remove("order-2");
+      const keys = (await prod.records("orders-wakes")).map(({ key }) => key);
+      expect(keys).toEqual([expect.any(String), keys[0]]);
+    }),
+);

@@ -3,7 +3,7 @@
 import type { CallOptions } from "@millrace/client-admin";
 import { brokersNowMs, type ClusterClient } from "@millrace/client-core";
 import type { KeyedTransaction, Transaction } from "@millrace/client-producer";
-import { JOB_PREVIEW_BYTES, murmur2, reasonOf, stepsTopicOf } from "@millrace/protocol";
+import { reasonOf, stepsTopicOf, wakeKeyOf } from "@millrace/protocol";
 import type { AbortSignalLike, Clock, Logger } from "@millrace/runtime";
 import type { KeyLog } from "../../keys/key-log.js";
 import type { TracedStep, Tracing } from "../../tracing.js";
@@ -93,13 +93,12 @@ export class QueueRuns {
     });
   }
 
-  /** Wake jobs take turns by a hash of the job's key, of which a look-up gives only the start. */
+  /** @param key the key of the run's job */
   wake(
     runId: string,
     { key, signal }: CallOptions & { readonly key?: Uint8Array | null } = {},
   ): Promise<unknown> {
-    const hash = key ? (murmur2(key.subarray(0, JOB_PREVIEW_BYTES)) >>> 0).toString(36) : null;
-    return this.#client.wakeQueue(this.queue).add({ runId }, { key: hash, signal });
+    return this.#client.wakeQueue(this.queue).add({ runId }, { key: wakeKeyOf(key), signal });
   }
 
   createWakeQueue(): Promise<void> {

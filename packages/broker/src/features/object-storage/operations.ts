@@ -57,6 +57,9 @@ export const startBackup: NativeOperation<"startBackup", Services> = {
   },
 };
 
+const restoreText = (name: string, source: string): string =>
+  `${topicText(name)} from a backup of ${topicText(source)}`;
+
 /**
  * A backup also has records that were deleted on purpose, so only an administrator may restore. The
  * right to read the original keeps another name from widening the caller's access.
@@ -67,7 +70,11 @@ export const restoreTopic: NativeOperation<"restoreTopic", Services> = {
     topic: "create",
     whole: ({ name }) => [clusterResource, topicResource(name)],
   },
-  audit: ({ name, topic }) => [`${topicText(name)} from a backup of ${topicText(topic)}`],
+  audit: ({ name, topic }) => [restoreText(name, topic)],
+  auditResponse: ({ body: { others = [] } }, { name, topic }) => [
+    restoreText(name, topic),
+    ...others.map((it) => restoreText(it.name, it.name)),
+  ],
   quota: "time",
   async handle(broker, request, call) {
     const { restores } = await demandBackups(broker);

@@ -7,7 +7,7 @@ import { roleOf, roleRecord, topicRoles } from "../../image/topic-roles.js";
 import { mirroredTopics } from "../../mirrors/mirror-entries.js";
 import { KEY_INDEX_KEY } from "../topics/key-index.js";
 import { declarationRecords, type RoleChange } from "../topics/topic-roles.js";
-import { queueObjects } from "./queue-objects.js";
+import { definedTopicOf, queueObjects } from "./queue-objects.js";
 
 /** Returns the queue's topic with that role, if the metadata says that it has one. */
 export function topicOfQueue(
@@ -17,9 +17,12 @@ export function topicOfQueue(
 ): TopicImage | undefined {
   const topic = image.topicsByName.get(queueTopicNames(queue)[role]);
   const stored = topic && roleOf(image, topic.topicId);
-  return stored?.role === role && (stored.owner === queue || role === "letters")
-    ? topic
-    : undefined;
+  // A queue's jobs may be the letters of another reader.
+  const isOwn =
+    stored?.role === "letters"
+      ? role === "letters" || (role === "jobs" && definedTopicOf(image, queue) !== undefined)
+      : stored?.role === role && stored.owner === queue;
+  return isOwn ? topic : undefined;
 }
 
 /** Returns the role of a topic that a queue's definition names. */

@@ -4,7 +4,7 @@
 // log's last one. This finds a source that lost records and wrote others in their place, whatever
 // its leader epochs say.
 
-import { type MirroredTopic, mirroredTopics, mirrorsOf } from "@millrace/controller";
+import { type MirroredTopic, mirroredTopics, mirrorsOf, roleOf } from "@millrace/controller";
 import {
   type BatchHeader,
   batchHeaders,
@@ -64,6 +64,8 @@ export class PartitionCopy {
   readonly #broker: MirrorBroker;
   readonly #leaderEpoch: number;
   #sourceStartOffset = 0;
+  /** A later start of the source, which counts once the records before `endOffset` are replicated here. */
+  #nextStart: { readonly offset: number; readonly endOffset: number } | undefined;
   /** The end of the records that a stream application purged before they were copied. */
   #purgedTo = 0;
   /** Since when the source has sent none of the records that it has. */
@@ -181,7 +183,12 @@ export class PartitionCopy {
     const fillTo = highWatermark === asked.offset ? highWatermark : 0;
     const epoch = appendCopies(partition, records, { runtime, fillTo, mismatch });
     this.lastBatchEpoch = epoch ?? this.lastBatchEpoch;
-    this.#sourceStartOffset = logStartOffset;
+    // A job whose steps are trimmed would start afresh without its gap, which lies at the log's end (ADR 75).
+    if (roleOf(this.#broker.controller.image, partition.topicId)?.role !== "steps") {
+      this.#sourceStartOffset = logStartOffset;
+    } else if (logStartOffset > this.#sourceStartOffset) {
+      this.#nextStart ??= { offset: logStartOffset, endOffset: highWatermark };
+    }
     const position = Math.max(partition.log.logEndOffset, this.#firstOffset);
     this.lag.observe(position, highWatermark, runtime.clock.nowMs());
     return true;
@@ -213,6 +220,9 @@ export class PartitionCopy {
   /** Deletes the records that the source has deleted, as far as they are replicated here. */
   async trim(): Promise<void> {
     const { highWatermark, holds, logStartOffset, wholeLog } = this.partition;
+    if (this.#nextStart !== undefined && this.#nextStart.endOffset <= highWatermark) {
+      [this.#sourceStartOffset, this.#nextStart] = [this.#nextStart.offset, undefined];
+    }
     const endOffset = Math.min(highWatermark, holds.rewindPoint?.startOffset ?? highWatermark);
     const offset = Math.min(Math.max(this.#sourceStartOffset, this.#firstOffset), endOffset);
     if (offset > logStartOffset && this.#entry !== undefined && !holds.isHeld) {

@@ -1,7 +1,14 @@
 // Names the topics that a mirror's queues need, and that its promotion would leave behind. Without its
 // steps a job would repeat them, and without its children a parent would fail.
 
-import { type Mirror, mirroredTopics, mirrorsOf, type TopicImage } from "@millrace/controller";
+import {
+  type Mirror,
+  mirroredTopics,
+  mirrorsOf,
+  queueObjects,
+  roleOf,
+  type TopicImage,
+} from "@millrace/controller";
 import {
   batchHeaders,
   LATEST_TIMESTAMP,
@@ -15,13 +22,13 @@ import { STORED } from "../../../partitions/partition.js";
 import type { Access } from "../../../security/access.js";
 import { factsOf } from "../../queues/shared.js";
 import { openSource } from "../sources/open-source.js";
-import { topicsOf } from "../topics.js";
+import { type OwnTopic, topicsOf } from "../topics.js";
 import type { MirrorServices } from "../workers/worker.js";
 
 /** The search for the queues of children ends after this time. */
 const SEARCH_MS = 15_000;
 
-/** Resolves to the other topics of the source's queues. A source that is away has none, and fails the promotion itself. */
+/** Resolves to the other topics of the source's queues. Without a role, as at a source of the previous release, the name counts. */
 async function queuesAtSource(
   { broker, secrets }: MirrorServices,
   mirror: Mirror,
@@ -29,18 +36,19 @@ async function queuesAtSource(
   const source = openSource(broker, secrets.opened(mirror));
   try {
     const { topics } = await source.describe();
-    // A source of the previous release names only the topics that a queue has created.
     const { queues = [] } = (await source.groupMetadata?.()) ?? {};
-    const created = new Map(queues.map((it) => [it.groupId, it.createdTopics]));
+    const suffixed =
+      queues.length > 0 ? (await source.describe(`${mirror.pattern}-*`)).topics : topics;
+    const objects = new Map(queues.map((it) => [it.groupId, it]));
+    const lacksRole = (name: string): boolean => suffixed.has(name) && !suffixed.get(name)?.role;
     return new Map(
       Array.from(topics.values(), ({ name, queueTopics }) => {
-        const { steps, wakes } = queueTopicNames(name);
-        const own = created.get(name) ?? [];
-        return [name, queueTopics ?? (own.includes(steps) ? [...own, wakes] : own)];
+        const { createdTopics = [], subscriptions = [] } = objects.get(name) ?? {};
+        const named = subscriptions.includes(name) ? Object.values(queueTopicNames(name)) : [];
+        const all = new Set([...(queueTopics ?? createdTopics), ...named.filter(lacksRole)]);
+        return [name, [...all]];
       }),
     );
-  } catch {
-    return new Map();
   } finally {
     await source.close();
   }
@@ -86,10 +94,21 @@ export async function missingTopics(
   const { controller, runtime } = services.broker;
   const mirror = mirrorsOf(controller.image).get(name);
   const copies = mirror && !mirror.isOutbound ? topicsOf(controller.image, mirror, "copying") : [];
+  const isOfQueue = ({ topic }: OwnTopic): boolean =>
+    queueObjects.has(controller.image, topic.name) ||
+    roleOf(controller.image, topic.topicId) !== undefined;
   if (mirror === undefined || copies.length === 0) {
     return [];
   }
-  const queues = await queuesAtSource(services, mirror);
+  const missing: string[] = [];
+  const queues = await queuesAtSource(services, mirror).catch((error: unknown) => {
+    if (copies.some(isOfQueue)) {
+      missing.push(
+        `The source could not be asked for its queues' topics: ${reasonOf(error)}. If it is lost, promote with --now.`,
+      );
+    }
+    return undefined;
+  });
   const { image } = controller;
   const faultOf = (topic: string): string[] => {
     const here = image.topicsByName.get(topic);
@@ -110,12 +129,11 @@ export async function missingTopics(
       ? []
       : ["and the topic of that name here is no copy of it."];
   };
-  const missing: string[] = [];
   const endMs = runtime.clock.monotonicMs() + SEARCH_MS;
   for (const queue of copies
     .map(({ topic }) => topic.name)
     .filter((it) => access.shows("topic", it))) {
-    const others = queues.get(queue) ?? [];
+    const others = queues?.get(queue) ?? [];
     const steps = copies.find(({ topic }) => topic.name === queueTopicNames(queue).steps)?.topic;
     const children = new Set<string>();
     if (steps !== undefined) {

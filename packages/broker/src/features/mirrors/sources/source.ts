@@ -71,7 +71,7 @@ export interface SourceRegistry {
 /** Each call makes one attempt, and rejects with a `MillraceError`. */
 export interface Source {
   /** Describes the mirror's topics. Rejects if the address leads to another cluster. */
-  describe(): Promise<SourceView>;
+  describe(pattern?: string): Promise<SourceView>;
   /** Long-polls one broker. Returns the results in the order of `wanted`. */
   fetch(
     nodeId: NodeId,

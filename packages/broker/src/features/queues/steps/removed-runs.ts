@@ -11,6 +11,7 @@ import {
   partitionForKey,
   RecordBatchBuilder,
   runIdOf,
+  wakeKeyOf,
 } from "@millrace/protocol";
 import { Budget, retry } from "@millrace/runtime";
 import type { Partition } from "../../../partitions/partition.js";
@@ -108,16 +109,17 @@ export class RemovedRuns {
       return;
     }
     const log = await PeerLog.open(this.#broker, topics.jobs, partition.partition);
-    const runIds = new Set<string>();
+    const keysByRun = new Map<string, string | null>();
     const flush = async (): Promise<void> => {
-      await this.#append(topics.wakes, await this.#withSteps(topics.steps, [...runIds]));
-      runIds.clear();
+      const runIds = await this.#withSteps(topics.steps, [...keysByRun.keys()]);
+      await this.#append(topics.wakes, runIds, keysByRun);
+      keysByRun.clear();
     };
     for await (const record of log.records(ranges)) {
       for (const runId of runsOf(record, partition)) {
-        runIds.add(runId);
+        keysByRun.set(runId, wakeKeyOf(record.key));
       }
-      if (runIds.size >= RUNS_AT_ONCE.limit) {
+      if (keysByRun.size >= RUNS_AT_ONCE.limit) {
         await flush();
       }
     }
@@ -141,7 +143,11 @@ export class RemovedRuns {
     return (await Promise.all(found)).flat();
   }
 
-  async #append(wakes: TopicImage, runIds: readonly string[]): Promise<void> {
+  async #append(
+    wakes: TopicImage,
+    runIds: readonly string[],
+    keysByRun: ReadonlyMap<string, string | null>,
+  ): Promise<void> {
     if (runIds.length === 0) {
       return;
     }
@@ -149,8 +155,9 @@ export class RemovedRuns {
     const timestamp = Math.floor(clock.nowMs());
     const builder = new RecordBatchBuilder();
     for (const runId of runIds) {
+      const key = keysByRun.get(runId);
       builder.append({
-        key: null,
+        key: key ? textBytes(key) : null,
         value: textBytes(JSON.stringify({ runId })),
         headers: [],
         timestamp,
