@@ -106,3 +106,19 @@ it("prints the plain ACLs that it stores, and refuses what it cannot mean", asyn
   }
   expect((await admin.acls.list()).rules).toHaveLength(before + 2);
 });
+
+it("leaves out a topic that has a queue's name, but no role in it", async () => {
+  const { acls, admin, user } = await secured();
+  await admin.createTopic("pages-steps");
+  await admin.createTopic("pages-wakes");
+  await (await user("printer", "worker queue:pages")).queue(pages).ready();
+  const names = async (principal) => {
+    const { rules } = await admin.acls.list();
+    return new Set(rules.filter((it) => it.principal === principal).map(({ name }) => name));
+  };
+  const { stderr } = await acls("add second worker queue:pages");
+  expect(stderr).toContain("millrace topics role pages-steps --set steps --owner pages");
+  for (const principal of ["printer", "second"]) {
+    expect(await names(principal)).toEqual(new Set(["pages", "pages-dead", "pages-results"]));
+  }
+});

@@ -12,7 +12,7 @@ import { printList, printTable } from "../../terminal/results.js";
 import type { Column } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";
-import { parseQueueParts, queueIn } from "./queue-parts.js";
+import { parseQueueParts, queueIn, withoutForeignTopics } from "./queue-parts.js";
 import { parseRight } from "./wording.js";
 
 type RuleOptions = ClientOptions & { readonly deny?: boolean; readonly literal?: boolean };
@@ -86,9 +86,12 @@ async function addAcls(
   options: RuleOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
-  const rules = rulesOf(principal, words, options);
-  const { isKnown, listing } = await withAdmin(context, options, async (admin) => {
-    await admin.acls.add(rules, { signal });
+  const [named, queue] = [rulesOf(principal, words, options), queueIn(words)];
+  const { isKnown, listing, rules } = await withAdmin(context, options, async (admin) => {
+    const rules = queue ? await withoutForeignTopics(context, admin, queue, named) : named;
+    if (rules.length > 0) {
+      await admin.acls.add(rules, { signal });
+    }
     const users = isForAll(principal) ? [] : await admin.users.list({ signal });
     // The rules are stored, and may have taken the caller's right to list them.
     const listing = options.json
@@ -100,6 +103,7 @@ async function addAcls(
           return undefined;
         });
     return {
+      rules,
       listing,
       isKnown: isForAll(principal) || users.some(({ name }) => name === principal),
     };

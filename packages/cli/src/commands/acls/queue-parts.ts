@@ -1,16 +1,20 @@
-// The rights that each part of a service needs for a queue, as docs/operate/acls.md lists them. Pure.
+// The rights that each part of a service needs for a queue, as docs/operate/acls.md lists them.
 
+import type { Admin } from "@millrace/client-admin";
 import {
   type AclOperation,
   type AclRule,
   deadLetterMarksGroup,
   deadLetterTopicOf,
+  pasteable,
+  queueTopicNames,
   resultsTopicOf,
   stepsTopicOf,
   topicNameProblem,
   wakesQueueOf,
 } from "@millrace/protocol";
 import { usageError } from "../../cli-error.js";
+import type { CommandContext } from "../../context.js";
 
 type Right = Omit<AclRule, "effect" | "principal">;
 
@@ -85,4 +89,39 @@ export function parseQueueParts(words: readonly string[], queue: string): Right[
   return [...new Map(rights.map((it) => [keyOf(it), it]))]
     .sort(([one], [other]) => (one < other ? -1 : 1))
     .map(([, right]) => right);
+}
+
+/** Resolves to the rules without those for a topic that has a name of the queue's, but no role in it. */
+export async function withoutForeignTopics(
+  { signal, terminal }: CommandContext,
+  admin: Admin,
+  queue: string,
+  rules: readonly AclRule[],
+): Promise<AclRule[]> {
+  const wanted = Object.entries(queueTopicNames(queue)).filter(
+    ([, topic]) =>
+      topic !== queue && !topicNameProblem(topic) && rules.some(({ name }) => name === topic),
+  );
+  const described = await admin.describeTopics(
+    wanted.map(([, topic]) => topic),
+    { signal },
+  );
+  const foreign = new Set<string>();
+  for (const [role, name] of wanted) {
+    const topic = described.find((it) => it.name === name);
+    if (
+      topic?.ok &&
+      !(topic.role?.role === role && (role === "letters" || topic.role.owner === queue))
+    ) {
+      foreign.add(name).add(deadLetterMarksGroup(topic));
+      terminal.note(
+        `The topic ${name} is left out, because it has no role in the queue. If it is the queue's, run \`${pasteable`millrace topics role ${name} --set ${role} --owner ${queue}`}\`, and repeat this command.`,
+      );
+    } else if (topic?.ok === false && topic.error.code !== "UNKNOWN_TOPIC_OR_PARTITION") {
+      terminal.note(
+        `The ACLs cover the topic ${name}, whose role you cannot see (${topic.error.code}).`,
+      );
+    }
+  }
+  return rules.filter(({ name }) => !foreign.has(name));
 }
