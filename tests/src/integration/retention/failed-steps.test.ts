@@ -1,5 +1,6 @@
 // A failed job's hold on its steps, and what becomes of the job when that hold has ended.
 
+import { readFileSync } from "node:fs";
 import { defineQueue, json, originalOf } from "millrace";
 import { expect, it } from "vitest";
 import { fillDisks } from "../../harnesses/sim/holds/calendar.js";
@@ -148,3 +149,40 @@ it("gives way to a tight disk, so that the queue takes new jobs", () =>
     },
     { nodes: 3 },
   ));
+
+it("gets the broker's records in their stored forms", () =>
+  scenario(async (scene) => {
+    const file = new URL(
+      "../../../../packages/protocol/vectors/broker-steps.json",
+      import.meta.url,
+    );
+    const shop = shopOf(scene, defineQueue("orders", { ...options, keepMs: "1d" }));
+    const lastHeader = async () => {
+      const key = (await scene.prod.records("orders-steps")).at(-1)?.key ?? "";
+      return (await scene.client.key("orders-steps", key).latest()).record?.header("__step");
+    };
+    await shop.fail(0);
+    shop.isMended = false;
+    await scene.days(2);
+    await shop.queue.retry("order-1");
+    const resume = await lastHeader();
+    await shop.work();
+    await scene.days(46);
+    const lost = await lastHeader();
+    await shop.queue.retry("order-1", { startAfresh: true });
+    expect({ resume, lost, restart: await lastHeader() }).toEqual(
+      JSON.parse(readFileSync(file, "utf8")),
+    );
+  }));
+
+it("gives way to a disk that is full at once", () =>
+  scenario(async (scene) => {
+    const shop = shopOf(scene);
+    await shop.fail(30);
+    await scene.days(2);
+    await fillDisks(scene.prod, 100);
+    await scene.sleep(300_000);
+    expect(await scene.startOf("orders-steps")).toBeGreaterThan(0);
+    await shop.queue.add("good");
+    await expect(shop.queue.retry("order-1")).rejects.toMatchObject(REFUSED);
+  }));
