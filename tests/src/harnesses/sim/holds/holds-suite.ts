@@ -2,13 +2,13 @@
 // letters, absent coordinators and tight disks. No record that is still needed may be deleted, unless a
 // recorded bound has ended its hold, and no step may run twice. Once all work is done, every log must be empty.
 
-import type { RequestOf, ResponseOf } from "@millrace/protocol";
+import type { ResponseOf } from "@millrace/protocol";
 import { silentLogger } from "@millrace/runtime";
 import { Simulation } from "@millrace/runtime/sim";
 import { Millrace } from "millrace";
 import { type Planted, submitting, withMethod } from "../cluster/planted-bugs.js";
 import { Shell } from "../operator/shell.js";
-import { Site } from "../site.js";
+import { Site, type Stored } from "../site.js";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";
 import { fillDisks, passDays } from "./calendar.js";
 import { Checkout } from "./checkout.js";
@@ -18,56 +18,35 @@ const STEPS = 22;
 
 type Holds = ResponseOf<"describeHolds">;
 
-type Response = { readonly body: unknown };
-type Asking = (api: string, send: () => Promise<Response>, body: unknown) => Promise<Response>;
-
-/** The brokers' appends by key, for a planted bug. They outlast the restarts of a seed's brokers. */
-const counts = new Map<string, number>();
-
-/** Changes the requests that a broker sends to the nodes of its cluster. */
-const asking = (change: Asking): Planted => ({
+/** The leader makes something else of the coordinators' answers. */
+const hearing = (change: (answer: Promise<Holds>) => Promise<Holds>): Planted => ({
   changeBroker(parts) {
     const { nodes } = parts;
     if (nodes === undefined) {
       return parts;
     }
-    const request = (...call: Parameters<typeof nodes.request>): Promise<Response> =>
-      change(call[1], () => nodes.request(...call), call[2]);
+    const request = async (...call: Parameters<typeof nodes.request>): Promise<unknown> =>
+      call[1] === "describeHolds"
+        ? { body: await change(nodes.request(...call).then(({ body }) => body as Holds)) }
+        : await nodes.request(...call);
     return { ...parts, nodes: withMethod(nodes, "request", request) };
   },
 });
 
-/** The leader makes something else of the coordinators' answers. */
-const hearing = (change: (answer: Promise<Holds>) => Promise<Holds>): Planted =>
-  asking(async (api, send) =>
-    api === "describeHolds"
-      ? { body: await change(send().then(({ body }) => body as Holds)) }
-      : await send(),
-  );
+/**
+ * A bug of the pass over the steps: whether it trims the log's first record too. That pass asks only its
+ * own broker, where no request can be changed, so the suite makes the trim for it.
+ * @param former the first record after the last wait
+ */
+type Overtrim = (first: Stored, former: Stored | undefined) => boolean;
 
-/** The brokers' own appends to runs are confirmed, but lost where `isLost` says so for the count of their key. */
-function losingMarks(isLost: (count: number) => boolean): Planted {
-  return asking((api, send, body) => {
-    const key = api === "appendKeys" && String((body as RequestOf<"appendKeys">).appends[0]?.key);
-    const count = key ? (counts.get(key) ?? 0) : 0;
-    const results = [{ errorCode: 0, version: null, isDuplicate: false, errorMessage: null }];
-    return key && counts.set(key, count + 1) && isLost(count)
-      ? Promise.resolve({ body: { results } })
-      : send();
-  });
-}
-
-/** The pass over the steps takes every job for finished. */
-const overlookingJobs = asking(async (api, send, body) => {
-  const response = await send();
-  if (api !== "offsetFetch" || (body as RequestOf<"offsetFetch">).groupId !== "payments") {
-    return response;
-  }
-  const { partitions } = response.body as ResponseOf<"offsetFetch">;
-  return {
-    body: { partitions: partitions.map((it) => ({ ...it, offset: 10_000, progress: null })) },
-  };
-});
+/** Only the broker's records have no value. */
+const overtrims = {
+  "trims-steps-without-a-gap": (first) => first.value === null,
+  "does-not-renew-a-gap": (first, former) =>
+    first.value === null && former?.value === null && former.key === first.key,
+  "trims-the-steps-of-unfinished-jobs": (first) => first.value !== null,
+} satisfies Record<string, Overtrim>;
 
 const allShards = Array.from({ length: 16 }, (_, shard) => shard);
 
@@ -81,26 +60,31 @@ const bugs = {
     const later = holders.map((it) => (it.kind === "jobs" ? { ...it, offset: it.offset + 3 } : it));
     return { shards, holders: later };
   }),
-  "trims-steps-without-a-gap": losingMarks(() => true),
-  "does-not-renew-a-gap": losingMarks((count) => count > 0),
-  "trims-the-steps-of-unfinished-jobs": overlookingJobs,
   "ends-a-hold-unrecorded": { changeBroker: submitting("endHolds", () => ({ ends: [] })) },
 } satisfies Record<string, Planted>;
 
-type Bug = keyof typeof bugs;
+type Bug = keyof typeof bugs | keyof typeof overtrims;
 
 async function play(
   simulation: Simulation,
   site: Site,
   { checkout, shop }: { readonly checkout: Checkout; readonly shop: Shop },
-  desk: Shell,
+  { desk, overtrim }: { readonly desk: Shell; readonly overtrim: Overtrim | undefined },
 ): Promise<void> {
   const { random } = simulation;
   const pick = <T>(choices: readonly T[]): T => choices[random.below(choices.length)] as T;
+  let former: Stored | undefined;
   const wait = async (days: number): Promise<void> => {
     shop.day += days;
     checkout.noteBounds(false);
     await passDays(simulation, site, days, ["app"]);
+    const [first] = overtrim ? await site.records("payments-steps") : [];
+    if (first && overtrim?.(first, former)) {
+      await site.admin.deleteRecords("payments-steps", [
+        { partition: first.partition, beforeOffset: first.offset + 1 },
+      ]);
+    }
+    former = first;
   };
   const runGroup = async (group: string): Promise<void> => {
     const remedy = await shop.runGroup(group);
@@ -165,6 +149,15 @@ async function play(
   for (const group of GROUPS) {
     await runGroup(group);
   }
+  // Few draws leave a letter open until its gap is old too, so each seed ends with that.
+  await checkout.pay(["waits"]);
+  await checkout.pay(["failed"]);
+  await wait(46);
+  await checkout.work(true);
+  await wait(2);
+  await wait(2);
+  await pick([() => checkout.retry(false), () => checkout.sendBack()])();
+  await checkout.finish();
   await wait(8);
   for (const topic of await site.admin.describeTopics()) {
     const left = topic.ok && !topic.isInternal && topic.partitions.find((it) => it.sizeBytes !== 0);
@@ -183,14 +176,14 @@ let shell: Shell | undefined;
 async function runSeed({ bug, log, seed }: SeedOptions<Bug>): Promise<SeedResult> {
   shell ??= await Shell.open();
   const desk = shell;
-  counts.clear();
   const simulation = new Simulation({ seed, maxVirtualMs: 7_200_000, ...(log && { log }) });
   let shop: Shop | undefined;
   const problem = await simulation
     .run(async () => {
       simulation.node("app");
       const broker = { "log.retention.check.interval.ms": "1000" };
-      const planted = bug === undefined ? {} : bugs[bug];
+      const planted = new Map(Object.entries(bugs)).get(bug ?? "") ?? {};
+      const overtrim = new Map<string, Overtrim>(Object.entries(overtrims)).get(bug ?? "");
       const site = await Site.start(simulation, "prod", { nodes: 3, broker, planted });
       await using client = new Millrace({
         ...targetOf(simulation, site),
@@ -201,7 +194,7 @@ async function runSeed({ bug, log, seed }: SeedOptions<Bug>): Promise<SeedResult
         simulation,
         site,
         { shop, checkout: new Checkout(simulation, shop, client) },
-        desk,
+        { desk, overtrim },
       );
     })
     .then(() => undefined, String);
@@ -222,7 +215,7 @@ async function runSeed({ bug, log, seed }: SeedOptions<Bug>): Promise<SeedResult
 export const holdsSuite: Suite<Bug> = {
   name: "holds",
   unit: "records",
-  bugs: Object.keys(bugs) as Bug[],
+  bugs: Object.keys({ ...bugs, ...overtrims }) as Bug[],
   plantedSeedsMax: 20,
   rareBugs: { "takes-silence-for-no-holder": 12 },
   requiredFaults: [
