@@ -190,7 +190,6 @@ async function punctuality(client) {
   return app;
 }
 
-/** Adds a schema, and a queue with a delayed job. */
 /** Resolves to a worker whose jobs wait for an approval or for a day. */
 async function awaitRefunds(client) {
   const refunds = client.queue(defineQueue("refunds", { steps: true }));
@@ -206,6 +205,7 @@ async function awaitRefunds(client) {
   return worker;
 }
 
+/** Adds a schema, and a queue with a delayed job. */
 async function sendTickets(client, producer) {
   await client.admin().createTopic("tickets");
   const schema = JSON.stringify({ type: "object", properties: { seat: { type: "string" } } });

@@ -114,7 +114,7 @@ export type {
   ScheduledRecord,
   ScheduledRecords,
 } from "./features/scheduled.js";
-export { findScheduled } from "./features/scheduled.js";
+export { findScheduled, sumDelayed } from "./features/scheduled.js";
 export type { DeliveryTime, ScheduledName } from "./features/scheduled-changes.js";
 export { changeRecordOrJob } from "./features/scheduled-changes.js";
 export type {

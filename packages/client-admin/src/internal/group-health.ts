@@ -38,6 +38,8 @@ export interface GroupHealth extends GroupSummary {
   readonly lag: number | null;
   /** The offsets that were deleted before the group had read them. Absent if there is none. */
   readonly deleted?: number;
+  /** Set if a partition has more than one such offset. A single one may be a transaction's marker. */
+  readonly hasLostRecords?: true;
   /** Set if `lag` lacks topics that the user may not describe. */
   readonly hasHiddenTopics?: true;
   /** A field of `--json`: every group is measured. */
@@ -184,6 +186,7 @@ export function healthOf(work: GroupWork, nowMs: number, isAdvancing: boolean): 
     topics,
     lag,
     ...(work.deleted !== undefined && { deleted: work.deleted }),
+    ...(rows.some(({ deleted = 0 }) => deleted > 1) && { hasLostRecords: true }),
     ...(work.hasHiddenTopics && { hasHiddenTopics: true }),
     lagMs,
     ...findings,

@@ -8,6 +8,7 @@ import {
 } from "@millrace/protocol";
 import { counted } from "@millrace/runtime";
 import type { ClusterTraffic } from "../cluster-watch.js";
+import { deletedText, type GroupHealth } from "./group-health.js";
 import { nameOf } from "./partition-lag.js";
 import { sumOf } from "./removal-losses.js";
 import type { WorkProblem } from "./work-problems.js";
@@ -123,4 +124,25 @@ export function endedHoldProblems({ nodes }: ClusterTraffic): WorkProblem[] {
     ...named.map(({ groupId, message }) => ({ name: groupId, message })),
     ...(rest.length > 0 ? [{ name: null, message: more }] : []),
   ].map((problem) => ({ kind: "ended-hold", ...problem }));
+}
+
+/** Names the groups that have lost records to a retention or a trim which has not waited for them. */
+export function lostRecordProblems(
+  { nodes }: ClusterTraffic,
+  groups: readonly GroupHealth[],
+): WorkProblem[] {
+  const ended = new Set(nodes.flatMap((node) => node?.endedHolds ?? []).map((it) => it.groupId));
+  const all = groups.filter(
+    ({ groupId, hasLostRecords, stall }) =>
+      hasLostRecords && stall !== "ended-hold" && !ended.has(groupId),
+  );
+  const named = all.slice(0, all.length > LOSSES_MAX ? 1 : LOSSES_MAX);
+  const more = `Records were deleted before ${counted(all.length - named.length, "other group")} had read them; millrace groups list names all.`;
+  return [
+    ...named.map(({ deleted = 0, groupId }) => ({
+      name: groupId,
+      message: `${deletedText(groupId, deleted)} Raise the retention, or let the group keep up. Its next commit, a reset of its offsets or its deletion ends this warning.`,
+    })),
+    ...(all.length > named.length ? [{ name: null, message: more }] : []),
+  ].map((problem) => ({ kind: "lost-records", ...problem }));
 }

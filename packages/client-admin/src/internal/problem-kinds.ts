@@ -14,6 +14,7 @@ export const problemKinds = {
   "stalled-group": { severity: "error", failsStrict: true, title: "Work has stopped" },
   node: { severity: "warning", failsStrict: true, title: "A node needs attention" },
   "ended-hold": { severity: "warning", failsStrict: true, title: "Unread records were deleted" },
+  "lost-records": { severity: "warning", failsStrict: false, title: "A group has lost records" },
   "expiring-jobs": { severity: "warning", failsStrict: true, title: "Jobs will be deleted" },
   "expiring-tombstones": {
     severity: "warning",

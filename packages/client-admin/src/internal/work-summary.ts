@@ -46,7 +46,15 @@ export function summaryOf(
   if (merged.size > 0) {
     lines.push({ kind: "abandoned-groups", name: null, message: abandonedText(abandoned) });
   }
+  const deserted = new Set<string | null>(
+    groups.filter((it) => it.verdict?.reason === "no-worker-for-retry").map((it) => it.groupId),
+  );
   return lines
     .sort((one, other) => order.indexOf(one.kind) - order.indexOf(other.kind))
-    .map((line) => ({ ...line, ...problemKinds[line.kind] }));
+    .map((line) => ({
+      ...line,
+      ...problemKinds[line.kind],
+      ...(line.kind === "failing-queue" &&
+        deserted.has(line.name) && { title: "Retries have no worker" }),
+    }));
 }

@@ -11,7 +11,7 @@ import { userGroups } from "./cluster-figures.js";
 import { countDeadLetters, type DeadLetterCount } from "./dead-letter-counts.js";
 import { type GroupHealth, type GroupSummary, healthOf, uncheckedGroup } from "./group-health.js";
 import { collectWork, describeWork } from "./group-work.js";
-import { endedHoldProblems, heldLogProblems } from "./held-logs.js";
+import { endedHoldProblems, heldLogProblems, lostRecordProblems } from "./held-logs.js";
 import { type PartitionLag, partitionLagOf } from "./partition-lag.js";
 import {
   historyProblems,
@@ -78,6 +78,7 @@ export class WorkWatch {
           ...retentionProblems(traffic),
           ...heldLogProblems(traffic),
           ...endedHoldProblems(traffic),
+          ...lostRecordProblems(traffic, groups),
           ...problemsOf(groups, deadLetters),
           ...hidden.flat(),
         ],

@@ -33,4 +33,8 @@ it("has every record of the range, whereas a group stops at the first later one"
   expect(await run()).toBe("10\n11\n12\n");
   expect(await run("--max", "2")).toBe("10\n11\n");
   expect(await run("--group", "billing")).toBe("10\n");
+  const command = ["consume", "events", "--until", until, "-b", broker.url];
+  expect((await millrace(command)).stderr).toBe("");
+  const { stderr } = await millrace(command, { isTerminal: true });
+  expect(stderr).toContain("to the end of the topic");
 });

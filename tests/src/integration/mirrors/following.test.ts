@@ -1,5 +1,6 @@
 import type { BrokerOptions } from "@millrace/broker";
 import { Transactions } from "@millrace/client-producer/transactions";
+import { SimObjectStore } from "@millrace/runtime/sim";
 import type { LogManager } from "@millrace/storage";
 import { describe, expect, it } from "vitest";
 import { Site } from "../../harnesses/sim/site.js";
@@ -258,3 +259,44 @@ it("gives a paused mirror no lag of 0", () =>
     await eu.write("orders", numbered(50));
     expect(await us.admin.mirrors.list()).toMatchObject([{ topics: [{ lagRecords: null }] }]);
   }));
+
+it("reports an unknown lag for a paused mirror, and none for a promoted or a finished one", () =>
+  withSites(async ({ eu, metrics, simulation, us }) => {
+    const unknown = /lag_unknown_partitions\{.*\} [1-9]/;
+    await eu.admin.createTopic("stock", { partitions: 1 });
+    await us.admin.mirrors.create("stock", { from: "ws://eu-1:9092", once: true });
+    await us.admin.mirrors.create("orders", { from: "ws://eu-1:9092" });
+    await simulation.sleep(60_000);
+    expect(await metrics()).not.toMatch(unknown);
+    await us.admin.mirrors.pause("orders");
+    expect(await metrics()).toMatch(unknown);
+    expect(await metrics()).not.toContain('mirror_lag_records{mirror="orders"');
+    await us.admin.mirrors.promote("orders", { now: true });
+    await simulation.sleep(10_000);
+    expect(await metrics()).not.toMatch(unknown);
+  }));
+
+it("copies and restores topics whose source refuses every record", () =>
+  withSites(
+    async ({ eu, simulation }) => {
+      const objectStore = new SimObjectStore(simulation.node("bucket").runtime());
+      const broker = { "remote.storage.url": "s3://backups" };
+      const copy = await Site.start(simulation, "asia", { broker, objectStore });
+      await eu.admin.createTopic("offers", { config: { "max.message.bytes": 1_000 } });
+      await eu.write("offers", ["last"]);
+      await copy.admin.mirrors.create("o*", { from: "ws://eu-1:9092" });
+      await copy.caughtUp();
+      await eu.admin.alterConfig({ topic: "offers" }, { delete: ["max.message.bytes"] });
+      await simulation.sleep(30_000);
+      expect(await copy.admin.mirrors.list()).toMatchObject([{ problems: [] }]);
+      await copy.admin.mirrors.promote("o*", { now: true });
+      await copy.admin.backups.create();
+      await copy.admin.restoreTopic("offers", { as: "restored" });
+      expect(await copy.read("restored")).toHaveLength(1);
+      for (const name of ["orders", "offers", "restored"]) {
+        const { config } = await copy.admin.describeTopic(name);
+        expect(config.find(({ key }) => key === "max.message.bytes")?.value).toBe("0");
+      }
+    },
+    { eu: { broker: { "message.max.bytes": "0" } } },
+  ));

@@ -131,7 +131,80 @@ it("names the records that were deleted before a group had read them", () =>
       expect((await scene.run(command)) + scene.shell.stderr).toContain("up to 25 records");
     }
     expect(await scene.metrics()).toMatch(/group_deleted_records\{group="export".* 25\n/);
+    expect(await scene.work()).toMatchObject([{ kind: "lost-records", name: "export" }]);
+    expect(await scene.run("cluster health --strict")).toContain("up to 25 records");
+    await scene.run("groups reset-offsets export --to earliest --yes");
+    expect(await scene.work()).toEqual([]);
   }));
+
+it("raises no problem for a deleted transaction marker, also after a restart", () =>
+  withCluster(async (scene) => {
+    const admin = scene.client.admin();
+    await admin.createTopic("rows", { partitions: 1 });
+    await scene.client.transaction((tx) => void tx.send({ topic: "rows", value: "1" }));
+    await admin.alterGroupOffsets("export", [{ topic: "rows", partition: 0, offset: 1 }]);
+    await scene.sleep(1_000);
+    await admin.deleteRecords("rows", [{ partition: 0, beforeOffset: 2 }]);
+    expect(await scene.work()).toEqual([]);
+    await scene.sleep(600_000);
+    await scene.start(0);
+    await scene.sleep(10_000);
+    expect(await scene.work()).toEqual([]);
+  }));
+
+describe("a user who may only describe a topic", () => {
+  async function denyReads({ client }, name: string) {
+    const { acls, users } = client.admin();
+    await users.create("root", "correct horse battery");
+    const rule = { principal: "ANONYMOUS", patternType: "literal" };
+    const all = {
+      ...rule,
+      effect: "allow",
+      operation: "all",
+      resourceType: "everything",
+      name: "",
+    };
+    await acls.add([all, { ...all, principal: "root" }]);
+    await acls.enforce();
+    await acls.add([
+      { ...all, resourceType: "cluster" },
+      ...["topic", "group"].map((resourceType) => ({ ...all, resourceType, name: "*" })),
+      { ...rule, effect: "deny", operation: "read", resourceType: "topic", name },
+    ]);
+    await acls.remove([all]);
+  }
+
+  it.each([
+    ["scans", null],
+    ["scans-dead", 1],
+  ])("gets no false count of delayed jobs without a right to %s", (topic, delayed) =>
+    withCluster(async (scene) => {
+      const queue = scene.client.queue(defineQueue("scans"));
+      await queue.ready();
+      await queue.add(1, { delayMs: "1h" });
+      const consumer = scene.client.consumer({ mode: "queue", group: "ocr", topics: "scans" });
+      void consumer.run(() => undefined);
+      await scene.sleep(2_000);
+      await consumer.close();
+      await denyReads(scene, topic);
+      const text = await scene.run("queues list --json");
+      expect(JSON.parse(text)).toMatchObject([{ queue: "ocr", delayed }, { delayed }]);
+    }),
+  );
+
+  it("lists retrying jobs without their steps, and learns that suspended ones may be missing", () =>
+    withCluster(async (scene) => {
+      const { worker } = await startQueue(scene, 1, patient, (job) => job.waitFor("approval"));
+      await scene.sleep(2_000);
+      await worker.close();
+      await denyReads(scene, "orders-steps");
+      await scene.start(0);
+      await scene.sleep(70_000);
+      expect(await scene.run("queues jobs orders --state retrying")).toContain("job-0");
+      const text = await scene.run("queues jobs orders --state suspended");
+      expect(text + scene.shell.stderr).toContain("Up to 1 further job may be suspended");
+    }));
+});
 
 it("shows a stream's failing operator, and no lag for a deleted input", () =>
   withCluster(async (scene) => {
@@ -162,6 +235,8 @@ it("shows a stream's failing operator, and no lag for a deleted input", () =>
 it("refuses a size limit that no record would pass", () =>
   withCluster(async ({ client }) => {
     const admin = client.admin();
+    const config = { "max.message.bytes": 0 };
+    await expect(admin.createTopic("rows", { config })).rejects.toThrow("refuse every record");
     await admin.createTopic("rows");
     for (const [resource, key] of [
       ["cluster", "message.max.bytes"],

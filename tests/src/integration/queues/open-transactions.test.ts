@@ -1,5 +1,6 @@
 // A call about all jobs covers those that were acknowledged behind another writer's open transaction.
 
+import { partitionForText } from "@millrace/protocol";
 import { defineQueue } from "millrace";
 import { describe, expect, it } from "vitest";
 import { openTransaction } from "../backups/open-transaction.js";
@@ -104,6 +105,31 @@ describe("beside an open transaction", () => {
       await sleep(3_000);
       await commit();
       expect((await listed).jobs).toHaveLength(3);
+    }));
+
+  it("the count has 20 MB of delayed records behind one, and follows later transactions", () =>
+    simulated(async ({ client, connect, sleep }) => {
+      const admin = client.admin();
+      await admin.createTopic("films");
+      const ids = Array.from({ length: 200 }, (_, at) => `film-${at}`).filter(
+        (id) => partitionForText(id, 4) === 0,
+      );
+      const next = (value = "1") => ({ topic: "films", value, delayMs: "1h", recordId: ids.pop() });
+      const count = async () => (await admin.scheduled.list({ limit: 0 })).counts.get("films");
+      const commitFirst = await heldTransaction(connect(), [next()]);
+      const producer = client.producer({ compression: "none" });
+      const sent = Array.from({ length: 22 }, () => next("x".repeat(950_000)));
+      void producer.send(sent).catch(() => undefined);
+      await sleep(10_000);
+      expect(await count()).toBe(22);
+      const commitSecond = await heldTransaction(connect(), [next(), next()]);
+      expect(await count()).toBe(22);
+      void commitSecond();
+      await sleep(2_000);
+      expect(await count()).toBe(24);
+      await commitFirst();
+      await sleep(2_000);
+      expect(await count()).toBe(25);
     }));
 
   it.each([

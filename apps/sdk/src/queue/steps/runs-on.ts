@@ -24,8 +24,11 @@ export interface Runs {
   stepsOf(job: JobStatus): Promise<StepsOfJob>;
   /** Resolves to the calls that a retry from this step forgets. It rejects if that retry is refused. */
   forgottenFrom(job: JobStatus, step: string): Promise<JobStep[]>;
-  /** Completes a listed job whose waits its leader does not know, as after a change of leader. */
-  withWaits<Job extends QueueJob>(job: Job): Promise<Job>;
+  /**
+   * Completes a listed job whose waits its leader does not know, as after a change of leader.
+   * @param onRefused is called if the job stays as it is, because the user may not read its steps
+   */
+  withWaits<Job extends QueueJob>(job: Job, onRefused?: () => void): Promise<Job>;
   /** Resolves to why the job cannot get the value, or to undefined if it can. */
   notify(job: JobStatus, name: string, value: unknown): Promise<string | undefined>;
 }
@@ -96,12 +99,23 @@ function waitReader(cluster: ClusterClient, runs: QueueRuns): Runs["withWaits"] 
       ...(error !== null && { error }),
     };
   };
-  return async (job) => {
+  let isRefused = false;
+  const refused = (error: unknown): undefined => {
+    if (!hasCode(error, "TOPIC_AUTHORIZATION_FAILED")) {
+      throw error;
+    }
+    isRefused = true;
+  };
+  return async (job, onRefused) => {
     if (job.state !== "retrying" || (job.waitingFor?.length ?? NOTED_WAITS_MAX) < NOTED_WAITS_MAX) {
       return job;
     }
     const key = `${jobIdAt(job)} ${Math.round((job.retryAt ?? 0) / 1_000)}`;
-    const waits = known.get(key) ?? (await read(job));
+    const waits = known.get(key) ?? (isRefused ? undefined : await read(job).catch(refused));
+    if (waits === undefined) {
+      onRefused?.();
+      return job;
+    }
     if (known.size >= KNOWN_JOBS_MAX) {
       known.clear();
     }

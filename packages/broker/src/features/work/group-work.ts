@@ -64,7 +64,7 @@ function hasEndedHold({ extensions }: WorkBroker, groupId: string): boolean {
   }
 }
 
-/** Keeps the partitions that explain the waits. Of those that only lack a member, the oldest stands for all. */
+/** Keeps the partitions that explain the waits, and one with lost records. Of those that only lack a member, the oldest stands for all. */
 export function abridged(work: GroupWork): GroupWork {
   const lacksMember = ({ queue, waits }: PartitionWork): boolean =>
     queue === null && waits.length === 1 && waits[0]?.reason === "no-worker";
@@ -72,9 +72,10 @@ export function abridged(work: GroupWork): GroupWork {
     .filter(lacksMember)
     .sort((one, other) => (other.lagMs ?? 0) - (one.lagMs ?? 0));
   const offline = work.partitions.find(({ isOffline }) => isOffline);
+  const lost = work.partitions.find(({ deleted = 0 }) => deleted > 1);
   const partitions = work.partitions
     .filter(
-      (row) => row === oldest || row === offline || (row.waits.length > 0 && !lacksMember(row)),
+      (row) => [oldest, offline, lost].includes(row) || (row.waits.length > 0 && !lacksMember(row)),
     )
     .map((row) => (row.queue ? { ...row, queue: { ...row.queue, activity: null } } : row));
   return { ...work, partitions };

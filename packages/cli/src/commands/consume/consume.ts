@@ -21,7 +21,7 @@ import {
 } from "../../terminal/record-template.js";
 import { noteIgnoredStart } from "./group-start.js";
 import { readQueue } from "./read-queue.js";
-import { type ReadOptions, readRecords } from "./read-records.js";
+import { isRange, type ReadOptions, readRecords } from "./read-records.js";
 import { createRecordFiles, type RecordFiles } from "./record-files.js";
 import { createPrinter } from "./record-printer.js";
 
@@ -81,6 +81,17 @@ async function storedKeys(
   return lists[0];
 }
 
+function noteTimes({ terminal }: CommandContext, options: ConsumeOptions): void {
+  const { from } = options;
+  const { dim } = terminal.noteColors;
+  if (terminal.showsProgress && typeof from === "object" && "timestamp" in from) {
+    terminal.note(dim(`From ${formatMoment(from.timestamp)} on.`));
+  }
+  if (terminal.showsProgress && isRange(options)) {
+    terminal.note(dim("Timestamps may be out of order, so this reads on to the end of the topic."));
+  }
+}
+
 async function consume(
   context: CommandContext,
   topic: string,
@@ -101,10 +112,8 @@ async function consume(
   if (options.acceptUnconfirmedEnd && !options.untilEnd) {
     throw usageError("--accept-unconfirmed-end needs --until-end.");
   }
-  const { from, group } = options;
-  if (terminal.showsProgress && typeof from === "object" && "timestamp" in from) {
-    terminal.note(terminal.noteColors.dim(`From ${formatMoment(from.timestamp)} on.`));
-  }
+  const { group } = options;
+  noteTimes(context, options);
   const format = chooseFormat(context, options);
   const raw = options.raw === true || isBare(options);
   const isExport =
@@ -113,8 +122,13 @@ async function consume(
   const files = await openFiles(options, format);
   const sink = files ?? createPrinter(context, format);
   const progress = new Progress({ terminal, label: "writing", format: formatCount });
-  const onBatch = (): void => {
-    if (files !== undefined) {
+  const search = new Progress({ terminal, label: "searching", format: formatCount });
+  let skippedCount = 0;
+  const onBatch = (skipped = 0): void => {
+    skippedCount += skipped;
+    if (isRange(options) && skipped > 0) {
+      search.update(skippedCount, "records outside the range; Ctrl-C stops");
+    } else if (files !== undefined) {
       progress.update(files.records, "records");
     }
   };

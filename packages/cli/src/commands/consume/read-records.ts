@@ -39,13 +39,19 @@ export interface ReadRequest {
   readonly keys?: readonly Uint8Array[] | undefined;
   readonly sink: RecordSink;
   readonly waiting: Waiting;
-  readonly onBatch: () => void;
+  /** Gets the number of a batch's records that were left out. */
+  readonly onBatch: (skipped?: number) => void;
 }
+
+/** Any later offset may have a record of a range of time. A group stops early, because its commit would skip the others. */
+export const isRange = (
+  options: ReadOptions,
+): options is ReadOptions & { readonly until: number } =>
+  options.until !== undefined && options.group === undefined;
 
 /** At most `max` of the included records; without it all of them. */
 class RecordQuota {
   #left: number;
-
   readonly #includes: (record: ConsumerRecord) => boolean;
 
   constructor(includes: (record: ConsumerRecord) => boolean, max = Number.POSITIVE_INFINITY) {
@@ -85,16 +91,14 @@ async function readInto(
   { onBatch, options, sink }: ReadRequest,
 ): Promise<void> {
   const { signal } = context;
-  const { from, group, until: untilMs } = options;
-  // Any later offset may have a record of the range. A group stops early, because its commit would skip the others.
-  const isRange = untilMs !== undefined && group === undefined;
+  const { from, until: untilMs } = options;
   const fromMs = typeof from === "object" && "timestamp" in from ? Number(from.timestamp) : -1;
   const quota = new RecordQuota(
-    ({ timestamp }) => !isRange || (timestamp >= fromMs && timestamp < untilMs),
+    ({ timestamp }) => !isRange(options) || (timestamp >= fromMs && timestamp < options.until),
     options.max,
   );
   const end = options.untilEnd ? "end" : undefined;
-  const until = untilMs === undefined || isRange ? end : { timestamp: untilMs };
+  const until = untilMs === undefined || isRange(options) ? end : { timestamp: untilMs };
   let tellsOfReplays = options.group === undefined && options.replays !== true;
   for await (const batch of consumer.batches({ signal, until })) {
     const records = [...quota.take(batch)];
@@ -106,7 +110,7 @@ async function readInto(
     }
     await sink.write((await decoding?.decode(records)) ?? records);
     const written = records.at(-1)?.offset ?? -1;
-    onBatch();
+    onBatch(batch.recordCount - records.length);
     if (quota.isUsedUp) {
       // The loop ends before it asks for more, which would say that the batch is processed.
       if (options.group !== undefined && written >= 0) {

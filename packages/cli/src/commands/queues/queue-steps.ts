@@ -103,13 +103,17 @@ export function printSteps(
 
 const SCAN_JOBS = 500;
 
-/** Lists the jobs that the SDK calls `retrying` and that pass the test, each with its waits. */
+/** Lists the jobs that the SDK calls `retrying` and that pass the test, each with its waits if the user may read steps. */
 export async function listWithWaits(
   query: JobQuery & { readonly context: { readonly client: ClusterClient } },
   list: Omit<JobList, "state">,
   passes: (job: QueueJob) => boolean,
-): Promise<ListedJob[]> {
+): Promise<{ jobs: ListedJob[]; knowsWaits: boolean }> {
   const runs = await runsOf(query.context.client, query.groupId);
+  let knowsWaits = runs !== undefined;
+  const onRefused = (): void => {
+    knowsWaits = false;
+  };
   const jobs: ListedJob[] = [];
   let page: ListedJob[] = [];
   do {
@@ -117,11 +121,12 @@ export async function listWithWaits(
     page = await listJobs(query, { ...list, state: "retrying", limit: SCAN_JOBS, after });
     const whole = await mapBounded(page, async (job) => ({
       ...job,
-      status: (await runs?.withWaits(job.status as QueueJob)) ?? (job.status as QueueJob),
+      status:
+        (await runs?.withWaits(job.status as QueueJob, onRefused)) ?? (job.status as QueueJob),
     }));
     jobs.push(...whole.filter(({ status }) => passes(status)));
   } while (page.length === SCAN_JOBS && jobs.length < list.limit);
-  return jobs.slice(0, list.limit);
+  return { jobs: jobs.slice(0, list.limit), knowsWaits };
 }
 
 export type Child = JobStatus & { readonly jobId: string; readonly step: string };

@@ -12,6 +12,7 @@ import type {
 import {
   chosenKey,
   deadlineOf,
+  delaysOf,
   type JobList,
   jobWaitText,
   type ListedJob,
@@ -27,6 +28,7 @@ import {
 import type { ClusterClient } from "@millrace/client-core";
 import { stringifyJson } from "@millrace/client-core";
 import { isMillraceError, reasonOf, resultsTopicOf } from "@millrace/protocol";
+import { counted } from "@millrace/runtime";
 import { Option } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
@@ -165,6 +167,19 @@ async function listedTopic(
   return topic;
 }
 
+async function noteUnreported(
+  { signal, terminal }: CommandContext,
+  admin: Admin,
+  queue: string,
+): Promise<void> {
+  const { unreported } = delaysOf(await admin.describeQueue(queue, { signal }));
+  if (unreported > 0) {
+    terminal.note(
+      `Up to ${counted(unreported, "further job")} may be suspended. The leader does not know, and this user may not read the queue's steps.`,
+    );
+  }
+}
+
 async function showJobs(
   context: CommandContext,
   queue: string,
@@ -188,9 +203,14 @@ async function showJobs(
     };
     // One job more than `max` shows that the list is cut.
     const list = { topic, key: chosenKey(options), limit: max + 1 };
-    return await (state === "retrying" || state === "suspended"
-      ? listWithWaits(query, list, passes)
-      : listJobs(query, { ...list, state }));
+    if (state !== "retrying" && state !== "suspended") {
+      return await listJobs(query, { ...list, state });
+    }
+    const found = await listWithWaits(query, list, passes);
+    if (!found.knowsWaits && (state === "suspended" || waitingFor !== undefined)) {
+      await noteUnreported(context, admin, queue);
+    }
+    return found.jobs;
   });
   const shown = jobs.slice(0, max);
   if (options.json) {

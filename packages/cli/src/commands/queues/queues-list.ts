@@ -1,9 +1,16 @@
 // `millrace queues list`: each queue with its jobs and settings.
 
 import type { Admin, GroupListing, QueueSettings } from "@millrace/client-admin";
-import { countJobs, type Delays, delaysOf, delayTexts, mapBounded } from "@millrace/client-admin";
+import {
+  countJobs,
+  type Delays,
+  delaysOf,
+  delayTexts,
+  mapBounded,
+  sumDelayed,
+} from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
-import { isMillraceError, reasonOf } from "@millrace/protocol";
+import { reasonOf } from "@millrace/protocol";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { jsonText } from "../../terminal/json.js";
@@ -20,7 +27,6 @@ interface Row extends QueueSettings, Delays {
   readonly workers: number;
   readonly waiting: number;
   readonly running: number;
-
   readonly topics: readonly string[];
   /** The delayed records of those topics; null if they could not be counted. */
   readonly delayed: number | null;
@@ -92,7 +98,7 @@ async function countFailed(
   { signal, terminal }: CommandContext,
   client: ClusterClient,
   { queue, topics, upperBounds = [] }: Omit<Row, "failed">,
-): Promise<Pick<Row, "failed" | "upperBounds"> & { readonly delayed?: null }> {
+): Promise<Pick<Row, "failed" | "upperBounds">> {
   if (!topics.includes(queue)) {
     return { failed: null };
   }
@@ -108,17 +114,15 @@ async function countFailed(
     terminal.note(
       `The failed jobs of ${queue} could not be counted: ${escapeControls(reasonOf(error))}`,
     );
-    // The count of delayed records leaves out the topics that the user may not read.
-    const isRefused = isMillraceError(error) && error.code === "TOPIC_AUTHORIZATION_FAILED";
-    return { failed: null, ...(isRefused && { delayed: null }) };
+    return { failed: null };
   }
 }
 
 async function rowOf(
   { signal }: CommandContext,
-  admin: Admin,
+  { admin, client }: { readonly admin: Admin; readonly client: ClusterClient },
   group: GroupListing,
-  delayed: DelayedCounts,
+  counts: DelayedCounts,
 ): Promise<Omit<Row, "failed">> {
   const { groupId: queue, memberCount: workers } = group;
   const [settings, partitions] = await Promise.all([
@@ -128,6 +132,8 @@ async function rowOf(
   const total = (state: "waiting" | "running"): number =>
     partitions.reduce((sum, each) => sum + each[state], 0);
   const topics = [...new Set(partitions.map(({ topic }) => topic))];
+  const context = { client, timeoutMs: COUNT_TIMEOUT_MS };
+  const delayed = counts && (await sumDelayed(context, { counts, topics }, { signal }));
   return {
     queue,
     ...settings,
@@ -137,7 +143,7 @@ async function rowOf(
     running: total("running"),
     ...delaysOf(partitions),
     topics,
-    delayed: delayed && topics.reduce((sum, topic) => sum + (delayed.get(topic) ?? 0), 0),
+    delayed: delayed ?? null,
   };
 }
 
@@ -147,7 +153,7 @@ async function listQueues(context: CommandContext, options: ClientOptions): Prom
     const queues = (await admin.listGroups({ signal })).filter(({ type }) => type === "share");
     const delayed = await countDelayed(context, admin);
     return await mapBounded(queues, async (group) => {
-      const row = await rowOf(context, admin, group, delayed);
+      const row = await rowOf(context, { admin, client }, group, delayed);
       return { ...row, ...(await countFailed(context, client, row)) };
     });
   });

@@ -65,7 +65,7 @@ export function alterMirror(
     const isFree =
       wanted !== null && !image.topicsById.has(wanted) && !mirroredTopics(image).has(wanted);
     const topicId = isFree ? wanted : context.randomUuid();
-    const topic = { name: newTopic.name, partitions, replicationFactor: -1, config };
+    const topic = { name: newTopic.name, partitions, replicationFactor: -1, config, isCopy: true };
     const request = { topics: [topic], validateOnly: false };
     const created = createTopics(image, request, { ...context, randomUuid: () => topicId });
     if (!created.ok) {

@@ -71,7 +71,7 @@ export function beginRestore(
     return { ok: true, records: [], response: existing };
   }
   const replicationFactor = Math.min(wanted, replicasMax(image));
-  const topics = [{ name, partitions, replicationFactor, config }];
+  const topics = [{ name, partitions, replicationFactor, config, isCopy: true }];
   const created = createTopics(image, { topics, validateOnly: false }, context);
   if (!created.ok) {
     return created;

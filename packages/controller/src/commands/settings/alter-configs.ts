@@ -5,6 +5,7 @@ import { applyRecord } from "../../image/apply.js";
 import type { TopicImage } from "../../image/metadata-image.js";
 import { copyImage, type MetadataImage, topicConfig } from "../../image/metadata-image.js";
 import type { ConfigResourceType, MetadataRecord } from "../../image/metadata-record.js";
+import { mirroredTopics } from "../../mirrors/mirror-entries.js";
 import { capabilityProblem, needsOf } from "../../partitions/capabilities.js";
 import { allowsUnclean } from "../../partitions/partition-state.js";
 import {
@@ -15,6 +16,7 @@ import {
   success,
 } from "../command.js";
 import { endTiering } from "../features/tiering.js";
+import { BATCH_LIMIT_KEY, batchLimitProblem } from "../topics/batch-limit.js";
 import {
   flagDefinedRetention,
   forgetDefinedRetention,
@@ -144,8 +146,11 @@ function alterTopic(
       : forgetDefinedRetention(image, topic.topicId);
   const affectsElections =
     before.get(MIN_INSYNC_KEY) !== after.get(MIN_INSYNC_KEY) || allowsUnclean(after);
+  const limit = after.get(BATCH_LIMIT_KEY);
+  const isCopy = mirroredTopics(image).get(topic.topicId)?.phase === "copying";
   return (
     changeProblem(before, after, policy) ??
+    (isCopy || limit === before.get(BATCH_LIMIT_KEY) ? undefined : batchLimitProblem(limit)) ??
     holderProblem(image, topic, after) ?? [
       ...keyIndexChanges(image, topic, { after, nowMs }),
       ...configChanges(name, before, after),

@@ -21,10 +21,10 @@ import {
 import { topicDefaultKeys } from "../../keys/topic-default-keys.js";
 import { replicasMax } from "../../partitions/placement.js";
 import { failure, type ItemResult, type TopicPolicy } from "../command.js";
+import { batchLimitProblem } from "../topics/batch-limit.js";
 import { configProblem } from "../topics/create-topics.js";
 import { flagChangedDefaults } from "../topics/retention-segments.js";
 import {
-  batchLimitProblem,
   type ConfigOperation,
   changedConfig,
   changeProblem,
@@ -111,9 +111,10 @@ function newValue(
     return invalid(`${key} takes one value: set or delete it`);
   }
   const parsed = parseValue(clusterSettingKeys[key], value);
-  return "value" in parsed
-    ? (batchLimitProblem(key, parsed.value) ?? parsed.value)
-    : invalid(`${key} must be ${parsed.expected}, not "${value}"`);
+  if (!("value" in parsed)) {
+    return invalid(`${key} must be ${parsed.expected}, not "${value}"`);
+  }
+  return (key === "message.max.bytes" && batchLimitProblem(parsed.value, key)) || parsed.value;
 }
 
 function unknownSetting(name: string): string {

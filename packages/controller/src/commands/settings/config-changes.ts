@@ -74,20 +74,6 @@ export function* eligibilityChanges(
 
 const listOf = (value: string): string[] => listItems(value).filter((item) => item !== "");
 
-/** A batch's header, and a record without content. */
-const BATCH_BYTES_MIN = 68;
-
-/** Refuses a new limit under which every write would fail. A stored one stays valid. */
-export function batchLimitProblem(key: string, value: string): ItemResult | undefined {
-  const bytes = Number(canonicalTopicConfigValue("max.message.bytes", value));
-  return ["max.message.bytes", "message.max.bytes"].includes(key) && bytes < BATCH_BYTES_MIN
-    ? failure(
-        "INVALID_CONFIG",
-        `${key}=${value} would refuse every record, because the smallest batch has ${BATCH_BYTES_MIN} bytes`,
-      )
-    : undefined;
-}
-
 /** The topic's own entries after the operations, or why they cannot be done. */
 export function changedConfig(
   before: ReadonlyMap<string, string>,
@@ -104,10 +90,6 @@ export function changedConfig(
     } else if (value === null) {
       return failure("INVALID_CONFIG", `${key}: ${operation} needs a value`);
     } else if (operation === "set") {
-      const problem = before.get(key) === value ? undefined : batchLimitProblem(key, value);
-      if (problem !== undefined) {
-        return problem;
-      }
       after.set(key, canonicalTopicConfigValue(key, value));
     } else {
       const problem = changeList(after, { operation, key, value }, defaults);

@@ -37,6 +37,7 @@ import { tieringProblem } from "../features/tiering.js";
 import { ReplicaRoom } from "../replica-room.js";
 import { newTopicPolicy, policyFor } from "../settings/effective-policy.js";
 import { defaultReplicationFactor, minInsyncDefault } from "../settings/replication-defaults.js";
+import { BATCH_LIMIT_KEY, batchLimitProblem } from "./batch-limit.js";
 import { flagDefinedRetention, RETENTION_KEY } from "./defined-retention.js";
 import { flagNewTopic } from "./retention-segments.js";
 import { roleChangeRecord } from "./topic-roles.js";
@@ -61,6 +62,8 @@ export interface NewTopic {
   readonly isInternal?: boolean;
   /** The queue whose definition creates the topic. All topics of a request have the same one. */
   readonly queue?: string;
+  /** A mirror or a restore creates the topic, with settings that its source had. */
+  readonly isCopy?: boolean;
 }
 
 export interface CreateTopicsRequest {
@@ -216,6 +219,7 @@ function topicProblem(
     chosenProblem(image, topic.replicas, shape.replicationFactor) ??
     replicationProblem(shape.replicationFactor, image) ??
     configProblem({ ...policy.topicDefaults, ...topic.config }) ??
+    (topic.isCopy ? undefined : batchLimitProblem(topic.config?.[BATCH_LIMIT_KEY])) ??
     tieringProblem(new Map(), new Map(Object.entries(topic.config ?? {})), policy) ??
     servingProblem(image, { ...shape, replicas: topic.replicas }, needsOfNew(topic))
   );

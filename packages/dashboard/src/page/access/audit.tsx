@@ -109,9 +109,7 @@ function Events({ filter }: { readonly filter: string }): JSX.Element {
       <Empty title="No event matches" />
     ) : (
       <Empty title="Nothing is written down yet">
-        {" "}
         <p>
-          {" "}
           The audit says who changed what, and who logged in. It begins when clients have to log in,
           or access rules are enforced.
         </p>

@@ -8,10 +8,10 @@ import {
   type JobQuery,
   type PartitionVerdict,
   type QueueActivity,
+  sumDelayed,
 } from "@millrace/client-admin";
 import type { QueueSettings, ScheduledRecords } from "millrace";
 import { admin, cluster, reason } from "./cluster.js";
-import { isRefusal } from "./errors.js";
 import { count } from "./format.js";
 import { reasonForWaiting, verdictsOn, workWatch } from "./work.js";
 
@@ -117,13 +117,9 @@ async function readFigures(
     partitions.reduce((sum, each) => sum + each[state], 0);
   const topics = [...new Set(partitions.map(({ topic }) => topic))];
   const times = partitions.flatMap(({ oldestTimestamp }) => oldestTimestamp ?? []);
-  let mayRead = true;
   // As in `millrace queues list`, only a queue with its topic's name has a known dead-letter topic.
   const ended = topics.includes(groupId)
-    ? await countJobs(queryOf(groupId), groupId).catch((error: unknown) => {
-        mayRead = !isRefusal(error);
-        return undefined;
-      })
+    ? await countJobs(queryOf(groupId), groupId).catch(() => undefined)
     : undefined;
   return {
     ...settings,
@@ -135,8 +131,7 @@ async function readFigures(
     isUpperBound: partitions.some(({ unreadWaiting }) => unreadWaiting),
     running: sumOf("running"),
     ...delaysOf(partitions),
-    // The counts leave out the topics that the user may not read.
-    delayed: mayRead ? topics.reduce((sum, topic) => sum + (counts.get(topic) ?? 0), 0) : undefined,
+    delayed: await sumDelayed(queryOf(groupId).context, { counts, topics }, options),
     oldestTimestamp: times.length === 0 ? null : Math.min(...times),
     isFull: partitions.some(({ isFull }) => isFull),
   };

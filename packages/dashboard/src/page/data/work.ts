@@ -35,7 +35,7 @@ export interface Work extends WorkReading {
 
 function linkOf({ kind, name }: ShownProblem, { groups }: WorkReading): string {
   if (name === null) {
-    return link([kind === "abandoned-groups" ? "groups" : "cluster"]);
+    return link([kind === "abandoned-groups" || kind === "lost-records" ? "groups" : "cluster"]);
   }
   if (kind === "dead-letters" || kind === "expiring-history" || kind === "exceeded-retention") {
     return link([kind === "dead-letters" ? kind : "topics", name]);

@@ -159,7 +159,7 @@ export function JobView({
             <StoredRecord {...stored} letter={letter} hasFailed={job.state === "failed"} />
           )}
         </>
-      )}{" "}
+      )}
     </>
   );
 }

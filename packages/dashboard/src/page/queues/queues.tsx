@@ -119,7 +119,7 @@ function AllQueues(): JSX.Element {
       <Pages of="queues" page={page} hasNext={hasNext} onPage={setPage} />
       <Schedules />
       <h2>Delayed records</h2>
-      <p class="quiet">{plural(total, "record")} waiting.</p>
+      <p class="quiet">{plural(total, "record")} waiting, for the topics that you may read.</p>
       {total > 0 && (
         <>
           <JobSearch />

@@ -57,7 +57,6 @@ const OFFSETS_TIMEOUT_MS = 6_000;
 
 export interface Stretch {
   readonly from: From;
-
   /** With "uncommitted", the ranges reach behind open transactions, for which their reader then waits. */
   readonly isolation?: "committed" | "uncommitted";
 }

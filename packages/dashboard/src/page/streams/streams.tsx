@@ -71,7 +71,7 @@ function Applications(): JSX.Element {
     <>
       <div class="head">
         <h1>Streams</h1>
-        <span class="fill">{plural(applications.length, "application")}</span>{" "}
+        <span class="fill">{plural(applications.length, "application")}</span>
       </div>
       {refusals.map((text) => (
         <p class="quiet" key={text}>

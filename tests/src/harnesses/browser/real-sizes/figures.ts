@@ -2,10 +2,13 @@
 
 import assert from "node:assert/strict";
 import { promises } from "node:fs";
+import { join } from "node:path";
 import { mock } from "node:test";
+import { pathToFileURL } from "node:url";
 import { Streams } from "@millrace/streams";
 import { defineQueue } from "millrace";
 import { until } from "../../../support/process/until.js";
+import { failJobs } from "./jobs.js";
 import { allow, type Cases, PASSWORD, times } from "./scene.js";
 
 const MB = 1_000_000;
@@ -48,6 +51,52 @@ export const figureCases: Cases = {
     await scene.sees("up to 2,500 records that export had not read");
     await scene.sees("At least 15 records behind");
     await scene.look("group-lost");
+    await scene.open("groups");
+    await admin.acls.add([allow("ada", "describe cluster")]);
+    await scene.sees("≥15");
+    await scene.open("");
+    await scene.sees("A group has lost records");
+    await scene.look("overview-lost");
+  },
+
+  async "a queue's delayed jobs are unknown to a user who may not read its topic"(scene) {
+    const root = await scene.startSecured();
+    const admin = root.admin();
+    await admin.createTopic("scans");
+    await root.producer().send({ topic: "scans", value: "x", delayMs: "1h" });
+    void root.consumer({ group: "ocr", topics: "scans", mode: "queue" }).run(() => undefined);
+    await until(
+      "the queue",
+      async () => (await admin.describeQueue("ocr").catch(() => [])).length > 0,
+    );
+    await admin.users.create("ada", PASSWORD);
+    await admin.acls.add(
+      ["describe topic:scans", "describe group:ocr"].map((it) => allow("ada", it)),
+    );
+    await scene.open("queues/ocr");
+    await scene.logIn("ada");
+    await scene.sees("Delayed unknown");
+    await admin.acls.add([allow("ada", "read topic:scans")]);
+    await scene.sees("Delayed 1");
+  },
+
+  async "a removed failed job is closed, and a restored topic is not called lost"(scene) {
+    const url = pathToFileURL(join(scene.directory, "backups")).href;
+    const client = await scene.start({ config: { "remote.storage.url": url } });
+    await failJobs(client, { jobs: 1 });
+    await scene.open("queues/mails/mails?id=mail-0");
+    await scene.press("Remove 1…");
+    await scene.press("Remove");
+    await scene.sees("failed, closed");
+    await scene.look("failed-closed");
+    const admin = client.admin();
+    await admin.createTopic("bills", { partitions: 1 });
+    await client.producer().send({ topic: "bills", value: "x" });
+    await admin.backups.create();
+    await admin.restoreTopic("bills", { as: "restored" });
+    await scene.open("topics/restored");
+    await scene.press(/^Delete/);
+    await scene.sees("unless it has just been restored");
   },
 
   async "a stream shows its failing operator, beside one that the user may not read"(scene) {

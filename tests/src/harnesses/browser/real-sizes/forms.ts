@@ -97,6 +97,7 @@ export const formCases: Cases = {
     await scene.open("queues/ocr?state=failed");
     await scene.follow("dead letters");
     await scene.sees("blurred");
+    await scene.look("letters-of-group");
   },
 
   async "the keyboard alone creates a topic, sends records and pauses a queue"(scene) {

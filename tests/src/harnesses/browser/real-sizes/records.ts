@@ -265,6 +265,12 @@ export const recordCases: Cases = {
     await scene.press("Send");
     await scene.follow("Show it");
     await scene.sees('"b": 5');
+    await scene.press("Send a copy…");
+    await scene.dialog.getByLabel("Value", { exact: true }).fill('{"b":6}');
+    await scene.press("Send");
+    await scene.dialog.waitFor({ state: "detached" });
+    await scene.open("topics/events/0/2");
+    await scene.sees('"b": 6');
     await using consumer = client.consumer({ topics: "events", from: "earliest" });
     const all = [];
     for await (const record of consumer.records({ until: "end" })) {

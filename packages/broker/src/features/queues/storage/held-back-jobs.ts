@@ -13,7 +13,7 @@ export interface JobCount {
 }
 
 /**
- * The count is an upper bound  beyond one read.
+ * The count is an upper bound beyond one read.
  * @throws MillraceError if the log cannot be read
  */
 export async function countHeldBack(partition: Partition): Promise<JobCount> {
