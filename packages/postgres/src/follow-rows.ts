@@ -76,6 +76,20 @@ export function unsentJobsOf(
     where sent_at is null and topic = any(${topics}) and ${JOB_ID} = any(${ids})`;
 }
 
+/** The `error` of a row that is marked as sent although its job never started. */
+export const NEVER_STARTED = "'removed before it was sent'";
+
+/** Selects a row of this id that was inserted after a time, and whose job never started. */
+export function neverStartedOf(
+  table: string,
+  { jobId, topic }: Pick<FollowRow, "jobId" | "topic">,
+  afterMs: number,
+): string {
+  const time = `to_timestamp(${afterMs} / 1000.0)`;
+  return `select from ${table} box where sent_at > ${time} and created_at > ${time} and error = ${NEVER_STARTED}
+    and topic = any(${textArray([topic])}) and ${JOB_ID} = any(${textArray([JSON.stringify(jobId)])}) limit 1`;
+}
+
 /** Selects the `position` of those of the rows that an unsent removal follows. A range makes the planner take the index. */
 export const removedAmong = (table: string, positions: string): string =>
   `with removal as materialized (

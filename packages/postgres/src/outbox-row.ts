@@ -59,7 +59,7 @@ export interface Row {
   readonly created: string;
 }
 
-export interface OutgoingRow extends Pick<Row, "id" | "key" | "position"> {
+export interface OutgoingRow extends Pick<Row, "created" | "id" | "key" | "position"> {
   readonly record: ProducerRecord;
   readonly queue: NewQueue | undefined;
   readonly isResent: boolean;
@@ -154,5 +154,5 @@ export function outgoingOf(row: Row, nowMs: number): OutgoingRow {
     ...(expiresAt !== undefined && { ttlMs: Math.max(1, expiresAt - startMs) }),
     ...(queue && { [JOB]: true }),
   };
-  return { id, position, key, record, queue, isResent: isResent(row) };
+  return { created, id, position, key, record, queue, isResent: isResent(row) };
 }

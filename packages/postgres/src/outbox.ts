@@ -32,13 +32,14 @@ import {
   type FollowRow,
   followValuesOf,
   IS_REMOVAL,
+  neverStartedOf,
   UNSENT_REMOVAL,
   unsentJobsOf,
 } from "./follow-rows.js";
 import { type NewQueue, newQueueOf, RESENT_ATTEMPTS, valuesOf } from "./outbox-row.js";
 import type { PgPool } from "./pg-types.js";
 import { type RelayOptions, relay } from "./relay.js";
-import { isMissingQueue } from "./row-jobs.js";
+import { isMissingTopic } from "./row-jobs.js";
 import { relayLockOf } from "./schema.js";
 import { insertOf, noteInsert, throwOfInsert, withTable } from "./tables.js";
 
@@ -180,10 +181,21 @@ export class Outbox {
     const queue = this.#client.queue(definition);
     // This checks the id.
     Queue.jobsOfId(queue as Queue<unknown>, jobId);
+    const job = { topic: queue.name, jobId };
     const timeout = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs);
     const { signal, unlink } = linkSignals([given, timeout]);
     try {
-      await this.#whenSent({ topic: queue.name, jobId }, signal);
+      await this.#whenSent(job, signal);
+      // An earlier job of the id must not answer for one that never started.
+      const last = await queue.job(jobId, { signal });
+      const hasEnded = last.state === "done" || last.state === "failed";
+      if (
+        hasEnded &&
+        (await this.#has((table) => neverStartedOf(table, job, last.timestamp), signal))
+      ) {
+        const message = `job ${JSON.stringify(jobId)} was removed before its row was sent`;
+        throw new MillraceError("UNKNOWN_JOB", message);
+      }
       return await queue.result(jobId, { signal });
     } catch (cause) {
       throwIfAborted(given);
@@ -215,7 +227,7 @@ export class Outbox {
       const results = await connection.run(
         ...connection.begin,
         `select pg_advisory_xact_lock(${relayLockOf(table)})`,
-        `update ${table} set sent_at = null, attempts = ${RESENT_ATTEMPTS}, retry_at = case when ${IS_REMOVAL} then ${UNSENT_REMOVAL}::timestamptz end
+        `update ${table} set sent_at = null, error = null, attempts = ${RESENT_ATTEMPTS}, retry_at = case when ${IS_REMOVAL} then ${UNSENT_REMOVAL}::timestamptz end
           where sent_at >= '${since.toISOString()}'`,
       );
       await connection.commit(`select ${DURABLY}`);
@@ -238,15 +250,18 @@ export class Outbox {
     };
   }
 
+  async #has(select: (table: string) => string, signal: AbortSignalLike): Promise<boolean> {
+    await using connection = await Connection.open(this.#pool, { signal });
+    const { rowCount } = await withTable(this.#pool, connection, "millrace_outbox", (table) =>
+      connection.transact(select(table)),
+    );
+    return rowCount !== 0;
+  }
+
   async #whenSent(job: Pick<FollowRow, "jobId" | "topic">, signal: AbortSignalLike): Promise<void> {
     const cluster = Client.clusterOf(this.#client);
-    const isUnsent = async (): Promise<boolean> => {
-      await using connection = await Connection.open(this.#pool, { signal });
-      const { rowCount } = await withTable(this.#pool, connection, "millrace_outbox", (table) =>
-        connection.transact(`${unsentJobsOf(table, [job])} limit 1`),
-      );
-      return rowCount !== 0;
-    };
+    const isUnsent = (): Promise<boolean> =>
+      this.#has((table) => `${unsentJobsOf(table, [job])} limit 1`, signal);
     for (let pauseMs = LOOK_MS.min; !this.#client.isClosed && (await isUnsent()); pauseMs *= 1.5) {
       await underSignal(sleep(Math.min(pauseMs, LOOK_MS.max)), signal);
     }
@@ -254,7 +269,7 @@ export class Outbox {
     await whenTransactionsEnded(cluster, job.topic, {
       signal,
       timeoutMs: cluster.requestTimeoutMs,
-    }).catch((error: unknown) => isMissingQueue(error) || Promise.reject(error));
+    }).catch((error: unknown) => isMissingTopic(error) || Promise.reject(error));
   }
 
   async #insertFollower(

@@ -27,7 +27,7 @@ import {
   textArray,
   WARNING_INTERVAL_MS,
 } from "./database.js";
-import { removedAmong, unsentJobsOf } from "./follow-rows.js";
+import { NEVER_STARTED, removedAmong, unsentJobsOf } from "./follow-rows.js";
 import { COLUMNS, RESENT_ATTEMPTS } from "./outbox-row.js";
 import type { PgPool } from "./pg-types.js";
 import { REFUSED_JOB, Round } from "./round.js";
@@ -91,11 +91,12 @@ const sweepOf = (table: string, keepMs: number): string =>
     select position from ${table} where sent_at < now() - interval '1ms' * ${keepMs}
     limit ${SWEPT_ROWS_MAX} for update skip locked))`;
 
-function marksOf(table: string, { failed, sent }: Round): string[] {
+function marksOf(table: string, { failed, sent }: Round, removed: Set<string>): string[] {
   const positionsOf = (positions: Iterable<string>): string =>
     `'{${[...positions].join()}}'::bigint[]`;
   const errors = textArray(failed.values().map((it) => it.replaceAll("\0", "")));
-  const ofSent = `update ${table} set sent_at = clock_timestamp(), error = null, attempts = 0, retry_at = null
+  const ofSent = `update ${table} set sent_at = clock_timestamp(), attempts = 0, retry_at = null,
+    error = case when position = any(${positionsOf(removed)}) then ${NEVER_STARTED} end
     where position = any(${positionsOf(sent)})`;
   const ofFailed = `update ${table} box
     set error = failed.error, attempts = attempts + 1, retry_at = clock_timestamp() + interval '1s' * 2 ^ least(attempts % ${RESENT_ATTEMPTS}, 4)
@@ -195,8 +196,9 @@ class Relay {
       unsentJobs: async (rows) => (await connection.run(unsentJobsOf(table, rows)))[0]?.rows ?? [],
       warn: (...report) => this.#warn(...report),
     });
-    await round.play(due.rows, new Set(removed?.rows.map(({ position }) => position)));
-    await connection.commit(...marksOf(table, round), `select ${DURABLY}`);
+    const cancelled = new Set<string>(removed?.rows.map(({ position }) => position));
+    await round.play(due.rows, cancelled);
+    await connection.commit(...marksOf(table, round, cancelled), `select ${DURABLY}`);
     if (time === ALL_DUE && round.failed.size > 0) {
       this.#othersFirstUntilMs = 2 * clock.monotonicMs() - startMs;
     }

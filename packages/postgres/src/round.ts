@@ -5,7 +5,7 @@ import type { Millrace } from "millrace";
 import { Client } from "millrace/internal";
 import { type FollowRow, followRowOf, isFollowRow } from "./follow-rows.js";
 import { type OutgoingRow, outgoingOf, type Row } from "./outbox-row.js";
-import { isMissingQueue, RowJobs } from "./row-jobs.js";
+import { isMissingGroup, isMissingTopic, RowJobs } from "./row-jobs.js";
 import { isRefusedJob, type RowSender } from "./row-sender.js";
 
 /** Begins the `error` of a row that holds back no other. */
@@ -56,7 +56,11 @@ export class Round {
           this.sent.add(position);
         }
       } catch (error) {
-        const open = isMissingQueue(error) ? [] : ofId.filter((it) => !this.sent.has(it.position));
+        // The workers, which create the group, wait for the resend. A job that is added twice keeps its origin.
+        const open =
+          isMissingTopic(error) || isMissingGroup(error)
+            ? []
+            : ofId.filter((it) => !this.sent.has(it.position));
         for (const { position, record } of open) {
           this.#fail(position, error, `cannot tell whether ${record.topic} still has a resent job`);
         }
@@ -89,7 +93,7 @@ export class Round {
     if (rows.length === 0) {
       return;
     }
-    const { client, unsentJobs, warn } = this.#parts;
+    const { client, unsentJobs } = this.#parts;
     const unsent = Map.groupBy(
       (await unsentJobs(rows)).filter(({ position }) => !this.sent.has(position)),
       ({ id, topic }) => `${topic} ${id}`,
@@ -101,14 +105,12 @@ export class Round {
       if (ahead !== undefined) {
         throw new Error(`the row of its job, at position ${ahead.position}, is unsent`);
       }
-      const refusal = await jobs
-        .follow(row)
-        .catch((error: unknown) =>
-          isMissingQueue(error) ? note && "its queue is missing" : Promise.reject(error),
-        );
-      if (refusal !== undefined && !row.isResent) {
+      const refusal = await jobs.follow(row);
+      if (refusal !== undefined) {
         const message = `the outbox's relay has dropped a notification that its job in ${topic} cannot get`;
-        warn(message, refusal, { position, jobId, name: note?.name });
+        // Unlike a failure, it does not come again, so each one is logged.
+        const { logger } = Client.clusterOf(client).runtime;
+        logger.warn({ position, jobId, name: note?.name, error: refusal }, message);
       }
     };
     const chains = Map.groupBy(rows, ({ jobId, topic }) => `${topic} ${JSON.stringify(jobId)}`);

@@ -7,9 +7,9 @@ import {
   parseDelayedJobId,
   parseJobRecord,
   type RecordHeader,
-  SEND_TIME_HEADER,
   sendIdIn,
   sendIdText,
+  sendTimeIn,
 } from "@millrace/protocol";
 import { defineQueue, type Millrace } from "millrace";
 import { Client, type JobsOfId, type KnownJob, Queue } from "millrace/internal";
@@ -18,32 +18,35 @@ import type { OutgoingRow } from "./outbox-row.js";
 
 /** The round's transaction stays open meanwhile, so an outage must end it. */
 const CALLS_MS = 20_000;
+/** A job is not older than its row, unless the clocks of the relay and the database differ. */
+const CLOCK_SKEW_MS = 600_000;
 const ROW_ID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/;
 
 const isUnfinished = ({ state }: KnownJob): boolean =>
   state !== "done" && state !== "failed" && state !== "removed";
 
-/** A queue that is missing has no jobs. */
-export const isMissingQueue = (error: unknown): boolean =>
-  isMillraceError(error) &&
-  ["GROUP_ID_NOT_FOUND", "UNKNOWN_TOPIC_OR_PARTITION"].includes(error.code);
+/** A topic that is missing has no jobs. A missing group says nothing about them. */
+export const isMissingTopic = (error: unknown): boolean =>
+  isMillraceError(error) && error.code === "UNKNOWN_TOPIC_OR_PARTITION";
+
+export const isMissingGroup = (error: unknown): boolean =>
+  isMillraceError(error) && error.code === "GROUP_ID_NOT_FOUND";
 
 function wasAddedBefore(row: FollowRow, job: KnownJob, headers: readonly RecordHeader[]): boolean {
   const { jobId, topic } = row;
-  const created = headers.findLast(({ key }) => key === SEND_TIME_HEADER)?.value;
-  if (created) {
-    return Number(Buffer.from(created).toString()) <= Number(row.created);
-  }
-  if (parseJobRecord(topic, jobId) ?? parseDelayedJobId(jobId)) {
-    return true;
-  }
-  if (job.state === "delayed") {
-    // The delay log does not tell when it has got a job. A row's id is never reused.
-    return !row.isResent || ROW_ID.test(jobId);
+  const isOfRow = ROW_ID.test(sendIdIn(headers, topic)?.replace(/^\w+:/, "") ?? "");
+  const sentAt = job.sentAt ?? sendTimeIn(headers);
+  if (sentAt !== undefined) {
+    return sentAt <= (isOfRow ? Number(row.created) : 1_000 * row.at);
   }
   // Without its time, a row's job has the row's id, or has come from a relay that knew no such calls.
-  const isOfRow = ROW_ID.test(sendIdIn(headers, topic)?.replace(/^\w+:/, "") ?? "");
-  return isOfRow || (firstRecordIn(headers, topic) ?? job).timestamp <= row.at;
+  if (isOfRow || (parseJobRecord(topic, jobId) ?? parseDelayedJobId(jobId))) {
+    return true;
+  }
+  // A delayed job without its time has its row's id, or has not come from this release's `add`.
+  return job.state === "delayed"
+    ? !row.isResent || ROW_ID.test(jobId)
+    : (firstRecordIn(headers, topic) ?? job).timestamp <= row.at;
 }
 
 /** The calls of one part of a round, which share a deadline. */
@@ -64,7 +67,8 @@ export class RowJobs {
     const { recordId = id, topic } = record;
     const jobs = await this.#jobsOf({ topic, jobId: recordId, queue });
     const left = new Map(rows.map((row) => [sendIdText(topic, row.id), row]));
-    for await (const job of jobs.all(this.#options)) {
+    const sinceMs = Math.min(...rows.map(({ created }) => Number(created))) / 1_000 - CLOCK_SKEW_MS;
+    for await (const job of jobs.all(this.#options, sinceMs)) {
       // A row's own id names no other job.
       const sendId =
         recordId === id
@@ -82,17 +86,38 @@ export class RowJobs {
 
   /** Makes the row's call. Resolves to why its job cannot get a notification, or to undefined. */
   async follow(row: FollowRow): Promise<string | undefined> {
-    const jobs = await this.#jobsOf(row);
+    let jobs: JobsOfId;
+    try {
+      jobs = await this.#jobsOf(row);
+    } catch (error) {
+      if (!isMissingTopic(error)) {
+        throw error;
+      }
+      return row.note && !row.isResent ? "its queue is missing" : undefined;
+    }
+    return await this.#call(row, jobs).catch(async (error: unknown) => {
+      if (!isMissingGroup(error)) {
+        throw error;
+      }
+      // The job's sender had no right to create the group, and no worker has started.
+      await Queue.create(this.#client.queue(defineQueue(row.topic, row.queue)));
+      return await this.#call(row, jobs);
+    });
+  }
+
+  /** A resent notification is expected to find its job ended or gone. */
+  async #call(row: FollowRow, jobs: JobsOfId): Promise<string | undefined> {
     if (row.note === undefined) {
       await this.#remove(row, jobs);
       return undefined;
     }
     for await (const job of jobs.all(this.#options)) {
       if (await this.#precedes(row, jobs, job)) {
-        return await jobs.notify(job, row.note, this.#options);
+        const refusal = await jobs.notify(job, { ...row.note, calledAt: row.at }, this.#options);
+        return row.isResent && !isUnfinished(job) ? undefined : refusal;
       }
     }
-    return "no job with its id was added before it";
+    return row.isResent ? undefined : "no job with its id was added before it";
   }
 
   /** A delayed job can reach its topic meanwhile, so each removal is followed by a new look. */

@@ -13,7 +13,10 @@ import type { QueueParts } from "./queue-parts.js";
 import type { DefinedSteps } from "./steps/defined-steps.js";
 import type { Notification } from "./steps/notifications.js";
 
-export type KnownJob = Exclude<JobStatus, { readonly state: "unknown" }>;
+export type KnownJob = Exclude<JobStatus, { readonly state: "unknown" }> & {
+  /** The header `__send.at` of a delayed job. */
+  readonly sentAt?: number | undefined;
+};
 
 export class JobsOfId {
   readonly #parts: QueueParts;
@@ -26,20 +29,21 @@ export class JobsOfId {
     this.#name = name;
   }
 
-  /** Yields an unfinished job or else the newest, and then each one in the topic, a partition's newest first. */
-  async *all(options: CallOptions): AsyncGenerator<KnownJob> {
+  /** Yields an unfinished job or else the newest, and then each one in the topic since that time, a partition's newest first. */
+  async *all(options: CallOptions, sinceMs = Number.NEGATIVE_INFINITY): AsyncGenerator<KnownJob> {
     const { jobId, topic } = this.#name;
     const query = this.#parts.queryOf(options);
-    const { status } = await findJob(query, this.#name);
+    const { sentAt, status } = await findJob(query, this.#name);
     if (status.state !== "unknown") {
-      yield status;
+      // A copy would not know its run.
+      yield Object.assign(status, { sentAt });
     }
     const { partitions } = await this.#parts.cluster.metadata.topic(topic, options);
     for (const partition of partitions.keys()) {
       const end = { topic, partition, offset: Number.MAX_SAFE_INTEGER, timestamp: 0 };
       for (
         let job = await jobBefore(query, jobId, end);
-        job;
+        job && job.timestamp >= sinceMs;
         job = await jobBefore(query, jobId, job)
       ) {
         yield job;

@@ -15,7 +15,7 @@ export const RECORD_MARK_HEADER = "__record.mark";
 
 /** Names one send of a record, in the topic for which it was issued (send-id.ts). */
 export const SEND_ID_HEADER = "__send.id";
-/** Holds when an outbox's row was inserted, as decimal microseconds of the database's clock. Only a row with an id of its sender's has it. */
+/** Holds when a job with an id of its sender's was added, in decimal microseconds, if it was delayed or an outbox's row. A row's is by the database's clock. */
 export const SEND_TIME_HEADER = "__send.at";
 
 // Appends

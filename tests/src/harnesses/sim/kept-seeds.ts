@@ -11,7 +11,7 @@ export const keptSeeds: Readonly<Record<string, readonly number[]>> = {
   liveness: [102, 28584115],
   raft: [1955, 5523, 25590721, 93035308],
   replication: [52167523, 97621575],
-  steps: [73],
+  steps: [1, 73],
   storage: [
     266, 361, 781, 1206, 1386, 1412, 2040, 30013, 30069, 30486, 31615, 41105, 41607, 87832302,
     88057543,

@@ -1,9 +1,11 @@
 // The calls that follow a job through the outbox, and the resend of jobs.
 
+import { randomUUID } from "node:crypto";
 import { once, outbox } from "@millrace/postgres";
 import createKnex from "knex";
 import { defineQueue, json } from "millrace";
-import { describe, expect, it } from "vitest";
+import { Client } from "millrace/internal";
+import { describe, expect, it, vi } from "vitest";
 import { lacksPostgres } from "../../harnesses/outbox/postgres.js";
 import {
   appliedIn,
@@ -97,6 +99,95 @@ describe.skipIf(lacksPostgres())("the jobs of an outbox", () => {
     await call("notify", "c", "approval", "for the second");
     await relay();
     expect(await box.result(docs, "c")).toEqual(["second", "for the second"]);
+  });
+
+  it("are removed by the time of their add, also if they were delayed", async () => {
+    const pool = await connect();
+    const { box, broker, call, queue, relay } = await open(pool);
+    const ids = ["delivered", "earlier", "later", randomUUID()];
+    const states = () => Promise.all(ids.map(async (id) => (await queue.job(id)).state));
+    await queue.add({}, { id: "delivered", delayMs: "1m" });
+    await queue.add({}, { id: "earlier", delayMs: "1h" });
+    for (const id of ids) {
+      await call("remove", id);
+    }
+    await broker.advance("2m");
+    for (const id of ids.slice(2)) {
+      await queue.add({}, { id, delayMs: "1h" });
+    }
+    // The first sends are lost, as in a restore.
+    await pool.query("update millrace_outbox set sent_at = now() where position = 2");
+    await box.resend(everything);
+    await relay();
+    expect(await states()).toEqual(["removed", "removed", "delayed", "delayed"]);
+  });
+
+  it("get a notification that was made in time, however late the relay is", async () => {
+    const pool = await connect();
+    const { box, broker, call, queue, relay, warnings } = await open(pool);
+    const handler = async (job) => (await job.waitFor("approval", { timeoutMs: "1h" })) ?? "late";
+    const worker = queue.worker();
+    void worker.run(handler);
+    const ids = ["a", "b", "c"];
+    await Promise.all(ids.map((id) => queue.add({}, { id })));
+    await expect.poll(() => queue.counts(), { timeout: 20_000 }).toMatchObject({ retrying: 3 });
+    await worker.close();
+    await call("notify", "a", "approval", "in time");
+    await broker.advance("2h");
+    // The client learns the brokers' time from a response.
+    await queue.counts();
+    await call("notify", "b", "approval", "too late");
+    await call("notify", "c", "approval", "too late");
+    await relay();
+    void queue.work(handler);
+    const results = await Promise.all(ids.map((id) => box.result(docs, id)));
+    const drops = warnings.filter((it) => it.includes("dropped a notification"));
+    expect([results, drops.length]).toEqual([["in time", "late", "late"], 2]);
+  });
+
+  it("are removed before any worker has created their group", async () => {
+    const pool = await connect();
+    const { broker, call, client, queue, relay } = await open(pool);
+    await broker.createTopic("docs", { partitions: 1 });
+    await client.producer().send({ topic: "docs", recordId: "a", value: "1" });
+    await call("remove", "a");
+    await relay();
+    expect(await queue.job("a")).toMatchObject({ state: "removed" });
+  });
+
+  it("give no earlier job's result for one that never started", async () => {
+    const pool = await connect();
+    const { box, call, queue, relay } = await open(pool);
+    void queue.work((job) => job.data);
+    const run = async (data) => {
+      await call("add", data, { id: "a" });
+      await (data === "cancelled" ? call("remove", "a") : undefined);
+      await relay();
+      return await box.result(docs, "a").catch(({ code }) => code);
+    };
+    expect([await run("first"), await run("cancelled"), await run("third")]).toEqual([
+      "first",
+      "UNKNOWN_JOB",
+      "third",
+    ]);
+  });
+
+  it("are resent without a search of their id's older jobs", async () => {
+    const pool = await connect();
+    const { box, broker, call, client, jobs, relay } = await open(pool);
+    await transaction(pool, (tx) =>
+      Promise.all(Array.from({ length: 30 }, () => box.add(tx, docs, "old", { id: "a" }))),
+    );
+    await relay();
+    await broker.advance("3h");
+    await call("add", "lost", { id: "a" });
+    await pool.query(`update millrace_outbox set sent_at = now() + interval '3h',
+      created_at = now() + interval '3h' where sent_at is null`);
+    await box.resend({ since: new Date(Date.now() + 3_600_000) });
+    const requests = vi.spyOn(Client.clusterOf(client), "request");
+    await relay();
+    const looks = requests.mock.calls.filter(([, api]) => api === "findJob").length;
+    expect([(await jobs()).at(-1), looks > 0 && looks < 10]).toEqual(["lost", true]);
   });
 
   it("get a notification that follows a transaction of the relay", async () => {

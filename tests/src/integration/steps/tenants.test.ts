@@ -76,6 +76,18 @@ it("starts the wake job of a small tenant before the backlog of a large one", ()
     await client.close();
   }));
 
+it("gives the wake job of a removed run the key of its other wake jobs", () =>
+  SimulatedQueue.run({}, async (scene) => {
+    const { client, docs } = await approved(scene, ["large"], {});
+    await docs.remove("0");
+    const keys = [];
+    const wakes = client.consumer({ group: "docs-wakes", topics: "docs-wakes", mode: "queue" });
+    void wakes.run(({ key }) => void keys.push(text(key)));
+    await scene.simulation.sleep(10_000);
+    expect(keys).toEqual([expect.any(String), keys[0]]);
+    await client.close();
+  }));
+
 it("looks at a paused tenant's woken run a few times in ten minutes, and starts it at once afterwards", () =>
   SimulatedQueue.run({}, async (scene) => {
     const keys = range(20).map(() => "large");

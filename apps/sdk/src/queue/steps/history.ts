@@ -43,7 +43,8 @@ export type OwnRecord =
   | { readonly type: "late"; readonly patienceMs: number };
 
 export type NoteRecord =
-  | { readonly type: "note"; readonly name: string }
+  /** An outbox's notification counts from `calledAt`, however late its relay is. */
+  | { readonly type: "note"; readonly name: string; readonly calledAt?: number | undefined }
   | {
       readonly type: "child";
       readonly name: string;
@@ -137,8 +138,9 @@ export class RunHistory {
     this.bytes += record.value?.length ?? 0;
     if (record.type === "note") {
       const isEarly = !this.calls.has(record.name);
+      const atMs = Math.min(record.atMs, record.calledAt ?? record.atMs);
       this.noteCount += 1;
-      this.notes.set(record.name, this.notes.get(record.name) ?? { ...record, isEarly });
+      this.notes.set(record.name, this.notes.get(record.name) ?? { ...record, atMs, isEarly });
     } else if (record.type === "child") {
       this.noteCount += 1;
       this.#addChild(record);

@@ -11,6 +11,8 @@ import { RUN_BYTES_MAX, RUN_ENTRIES_MAX, VALUE_BYTES_MAX } from "./run-log.js";
 export interface Notification {
   readonly name: string;
   readonly value: Uint8Array | null;
+  /** The time of an outbox's call, which counts in place of the stored one. */
+  readonly calledAt?: number;
 }
 
 /** The room that a notification leaves for the job's own steps, unless the job waits for it. */
@@ -87,7 +89,7 @@ export async function notify(
     !history.notes.has(note.name);
     { history, version = "any" } = await read()
   ) {
-    const refusal = refusalOfFirst(history, note, runs.nowMs());
+    const refusal = refusalOfFirst(history, note, note.calledAt ?? runs.nowMs());
     if (refusal !== undefined) {
       return refusal;
     }

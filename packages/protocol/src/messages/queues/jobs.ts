@@ -82,7 +82,7 @@ export const findJobResponse = /* @__PURE__ */ withOptional<"run" | "delayedValu
     job: nullable(listedJob),
     /** A job that waits in the delay log. */
     delayed: nullable(
-      withOptional<"key" | "priority">()(
+      withOptional<"key" | "priority" | "sentAt">()(
         map({
           partition: count,
           deliverAt: safeInteger,
@@ -92,6 +92,8 @@ export const findJobResponse = /* @__PURE__ */ withOptional<"run" | "delayedValu
           priority: sparse<number | undefined>(count, undefined),
           /** Its first 256 bytes. */
           key: sparse<Uint8Array | undefined>(bytes(256), undefined),
+          /** The header `__send.at`. */
+          sentAt: sparse<number | undefined>(integer(0), undefined),
         }),
       ),
     ),

@@ -97,7 +97,7 @@ const successor = /* @__PURE__ */ map({
 });
 
 export const findScheduledResponse = /* @__PURE__ */ withOptional<
-  "isNewVersion" | "successor" | "topicEnds" | "value"
+  "isNewVersion" | "sentAt" | "successor" | "topicEnds" | "value"
 >()(
   map({
     /** null: no record waits under this id. */
@@ -112,6 +112,8 @@ export const findScheduledResponse = /* @__PURE__ */ withOptional<
     successor: sparse<Infer<typeof successor> | undefined>(successor, undefined),
     /** The record is a replacement, and no successor. */
     isNewVersion: sparse<boolean | undefined>(boolean, undefined),
+    /** The header `__send.at`. */
+    sentAt: ifAny(integer(0)),
     /** The record's whole value. */
     value: sparse<Uint8Array | null | undefined>(nullable(bytes(0x7fffffff)), undefined),
   }),

@@ -45,6 +45,8 @@ export class Orders {
   #open = new Map<string, Order>();
   /** By name: the values of an order's parts, and the answer that `notify` has confirmed. */
   #results = new Map<string, readonly unknown[]>();
+  /** The results in the cluster that was lost. Those from before its cut are not given again. */
+  #formerResults = new Map<string, readonly unknown[]>();
   readonly #answers = new Map<string, string>();
   /** By order and step: the idempotency key that the provider has seen. */
   readonly #charges = new Map<string, string>();
@@ -69,7 +71,7 @@ export class Orders {
     const [open, results] = [this.#open, new Map(this.#results)];
     this.#open = new Map();
     return () => {
-      [this.#open, this.#results] = [open, results];
+      [this.#open, this.#results, this.#formerResults] = [open, results, this.#results];
     };
   }
 
@@ -212,8 +214,12 @@ export class Orders {
   }
 
   /** The operator does what the job's error advises. */
-  async #retry({ id }: Order): Promise<void> {
+  async #retry({ id, name }: Order): Promise<void> {
     const job = await this.#queue.job(id);
+    const former = this.#formerResults.get(name);
+    if (job.state === "done" && former !== undefined && !this.#results.has(name)) {
+      this.#results.set(name, former);
+    }
     const from = /from: "(.+?)"/.exec(("error" in job && job.error) || "")?.[1];
     if (job.state === "failed" && (await this.#queue.retry(id, from ? { from } : {})) && from) {
       this.#count("a retry from a step");

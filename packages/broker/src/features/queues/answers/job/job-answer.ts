@@ -167,14 +167,22 @@ async function answerForNewest(
   }
   const found = await newestOf(reader, ofId.jobs);
   if (delayed !== undefined) {
-    const { deliverAt, key, partition, priority, recordId, schedulePartition } = delayed;
+    const { deliverAt, key, partition, priority, recordId, schedulePartition, sentAt } = delayed;
     const scheduledId = delayedIdOf({ ...delayed, partition: schedulePartition });
     const record = found ? placeOf(found) : null;
     return {
       ...unknown,
       jobId: recordId || name,
       record,
-      delayed: { partition, deliverAt, recordId, scheduledId, priority, key: key ?? undefined },
+      delayed: {
+        partition,
+        deliverAt,
+        recordId,
+        scheduledId,
+        priority,
+        key: key ?? undefined,
+        sentAt,
+      },
       delayedValue: ofId.delayedValue,
     };
   }

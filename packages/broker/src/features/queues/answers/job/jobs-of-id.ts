@@ -29,7 +29,8 @@ import type { QueueReader } from "./queue-reader.js";
 
 type Scheduled = ResponseOf<"findScheduled"> & { readonly schedulePartition: number };
 
-export type DelayedJob = NonNullable<Scheduled["record"]> & { readonly schedulePartition: number };
+export type DelayedJob = NonNullable<Scheduled["record"]> &
+  Pick<Scheduled, "schedulePartition" | "sentAt">;
 
 export interface JobsOfId {
   /** The id in the form in which records carry it. */
@@ -125,10 +126,11 @@ async function byName(
   }
   const isLastRemoval =
     removedAt > 0 && jobs.every((it) => id === undefined && precedesRemoval(it, scheduled));
+  const { schedulePartition, sentAt } = scheduled;
   return {
     name,
     jobs,
-    delayed: isDelayed ? { ...record, schedulePartition: scheduled.schedulePartition } : undefined,
+    delayed: isDelayed ? { ...record, schedulePartition, sentAt } : undefined,
     delayedValue: scheduled.value,
     removedAt: isLastRemoval ? removedAt : undefined,
   };
