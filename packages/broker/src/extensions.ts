@@ -117,7 +117,7 @@ export interface Extensions extends PartitionExtensions {
     position: Position,
     endOffset: Offset,
   ) => Position;
-  /** Resolves to whether a restore could bring back a topic of this name. It may read every backup. */
+  /** Resolves to whether a restore could bring back a deleted topic of this name, which the present one does not continue. It may read every backup. */
   readonly hasBackupOf?: (topic: string) => Promise<boolean>;
   readonly holds?: Holds;
   readonly stepHolds?: StepHolds;

@@ -60,18 +60,27 @@ describe("a queue", () => {
       });
     }));
 
-  it("keeps steps for a deleted topic of letters only while a backup has it", () =>
-    scenario(async (scene) => {
-      await runSignups(scene);
-      await scene.admin.backups.create();
-      await scene.admin.deleteTopic("signups-dead");
-      await scene.days(2);
-      expect(await scene.startOf("signups-steps")).toBe(0);
-      await scene.days(40);
-      await scene.admin.backups.create();
-      await scene.sleep(120_000);
-      expect(await scene.startOf("signups-steps")).toBe(1);
-    }));
+  it.each([false, true])(
+    "keeps steps for a deleted topic of letters only while a backup has it (created again: %s)",
+    (isCreated) =>
+      scenario(async (scene) => {
+        await runSignups(scene);
+        await scene.admin.backups.create();
+        await scene.admin.deleteTopic("signups-dead");
+        if (isCreated) {
+          await scene
+            .connect()
+            .queue(defineQueue("signups", { steps: true }))
+            .ready();
+        }
+        await scene.days(2);
+        expect(await scene.startOf("signups-steps")).toBe(0);
+        await scene.days(40);
+        await scene.admin.backups.create();
+        await scene.sleep(120_000);
+        expect(await scene.startOf("signups-steps")).toBe(1);
+      }),
+  );
 
   it("takes an equal retention of its letters for a copy, but only once", () =>
     scenario(async (scene) => {

@@ -127,6 +127,20 @@ export async function chooseBackup(
 }
 
 export async function hasBackupOf(context: BackupContext, topic: string): Promise<boolean> {
-  const backups = backupsOf(await context.openArchive(), { topic, atMs: null }, []);
-  return (await backups.next()).value !== undefined;
+  const {
+    clusterId,
+    controller: { image },
+  } = context.broker;
+  const presentId = image.topicsByName.get(topic)?.topicId;
+  const same = presentId ? [presentId, ...historyOf({ clusterId, image }, presentId).topicIds] : [];
+  for await (const { source } of backupsOf(
+    await context.openArchive(),
+    { topic, atMs: null },
+    [],
+  )) {
+    if (!same.includes(source.topicId)) {
+      return true;
+    }
+  }
+  return false;
 }

@@ -193,7 +193,11 @@ export class OldSteps implements StepHolds {
     const nowMs = this.#nowMs;
     const all = recordsIn(log, [{ from: 0, to: log.bounds.end }], runtime.clock);
     const { bytes, end, runs } = await oldRunsIn(all, nowMs);
-    if (runs.length === 0 || (await this.#mayReturn(names))) {
+    // A worker creates a deleted topic of letters again, without the letters of the earlier runs.
+    const lettersSinceMs = letters && roleOf(controller.image, letters.topicId)?.sinceMs;
+    const areLettersNewer = (lettersSinceMs ?? 0) > (runs[0]?.newestMs ?? 0);
+    const doubted = names.filter((_, at) => (at === 0 ? !jobs : !letters || areLettersNewer));
+    if (runs.length === 0 || (await this.#mayReturn(doubted))) {
       this.#findings.delete(partition);
       return false;
     }
@@ -259,11 +263,10 @@ export class OldSteps implements StepHolds {
     return lasts;
   }
 
-  /** Resolves to whether one of the topics is missing, and a restore could bring it back. */
+  /** Resolves to whether a restore could bring back a deleted topic with one of the names. */
   async #mayReturn(names: readonly string[]): Promise<boolean> {
-    const { controller, extensions } = this.#broker;
     for (const name of names) {
-      if (!controller.image.topicsByName.has(name) && (await extensions.hasBackupOf?.(name))) {
+      if (await this.#broker.extensions.hasBackupOf?.(name)) {
         return true;
       }
     }
