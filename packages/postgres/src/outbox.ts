@@ -144,7 +144,6 @@ export class Outbox {
    * `queue.notify` would. It logs and drops one that the job cannot get.
    * @throws MillraceError `INVALID_RECORD` for a value that is no JSON of up to 1 MiB, and as `send`
    */
-  // biome-ignore lint/complexity/useMaxParams: the arguments are those of `queue.notify`, behind those of `add`.
   async notify<In, Out, ResultIn, ResultOut>(
     tx: OutboxTransaction,
     definition: QueueDefinition<In, Out, ResultIn, ResultOut>,

@@ -241,6 +241,11 @@ export class RunHistory {
       case "late":
         this.patienceMs = record.patienceMs;
         break;
+      // A broker writes these, and they belong to no call.
+      case "lost":
+      case "restart":
+      case "resume":
+        break;
     }
   }
 
