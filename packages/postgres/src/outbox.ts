@@ -16,7 +16,7 @@ import {
   warnerOf,
   whenTransactionsEnded,
 } from "@millrace/client-core";
-import { asJobRowId, MillraceError } from "@millrace/protocol";
+import { asJobRowId, MillraceError, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type {
   AddOptions,
@@ -26,7 +26,7 @@ import type {
   ResultOptions,
 } from "millrace";
 import { Client, Queue } from "millrace/internal";
-import { Connection, DURABLY } from "./connection.js";
+import { Connection, DURABLY, isOutage } from "./connection.js";
 import { aPool, aTransaction, type OutboxTransaction, refuseUnknown } from "./database.js";
 import {
   type FollowRow,
@@ -183,8 +183,11 @@ export class Outbox {
     const job = { topic: queue.name, jobId };
     const timeout = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs);
     const { signal, unlink } = linkSignals([given, timeout]);
+    let isUnsent = false;
     try {
-      await this.#whenSent(job, signal);
+      await this.#whenSent(job, signal, (it) => {
+        isUnsent = it;
+      });
       // An earlier job of the id must not answer for one that never started.
       const last = await queue.job(jobId, { signal });
       const hasEnded = last.state === "done" || last.state === "failed";
@@ -198,7 +201,10 @@ export class Outbox {
       return await queue.result(jobId, { signal });
     } catch (cause) {
       throwIfAborted(given);
-      const message = `job ${JSON.stringify(jobId)} has not ended within timeoutMs: ${timeoutMs} ms; it goes on, and result can be called again`;
+      const state = isUnsent
+        ? "its row is unsent, so check that a relay runs and that box.backlog() has no error; the row stays"
+        : "it goes on";
+      const message = `job ${JSON.stringify(jobId)} has not ended within timeoutMs: ${timeoutMs} ms; ${state}, and result can be called again`;
       throw timeout?.aborted ? new MillraceError("REQUEST_TIMED_OUT", message, { cause }) : cause;
     } finally {
       unlink();
@@ -249,19 +255,41 @@ export class Outbox {
     };
   }
 
+  /** Waits through an outage of the database, as `queue.result` does through one of the brokers. */
   async #has(select: (table: string) => string, signal: AbortSignalLike): Promise<boolean> {
-    await using connection = await Connection.open(this.#pool, { signal });
-    const { rowCount } = await withTable(this.#pool, connection, "millrace_outbox", (table) =>
-      connection.transact(select(table)),
-    );
-    return rowCount !== 0;
+    for (;;) {
+      try {
+        await using connection = await Connection.open(this.#pool, { signal });
+        const { rowCount } = await withTable(this.#pool, connection, "millrace_outbox", (table) =>
+          connection.transact(select(table)),
+        );
+        return rowCount !== 0;
+      } catch (error) {
+        if (!isOutage(error) || signal.aborted || this.#pool.ending || this.#client.isClosed) {
+          throw error;
+        }
+        const { logger } = Client.clusterOf(this.#client).runtime;
+        warnerOf(logger)(
+          `box.result cannot use its database: ${reasonOf(error)}`,
+          "it tries again",
+        );
+      }
+      await underSignal(sleep(LOOK_MS.max), signal);
+    }
   }
 
-  async #whenSent(job: Pick<FollowRow, "jobId" | "topic">, signal: AbortSignalLike): Promise<void> {
+  async #whenSent(
+    job: Pick<FollowRow, "jobId" | "topic">,
+    signal: AbortSignalLike,
+    onLook: (isUnsent: boolean) => void,
+  ): Promise<void> {
     const cluster = Client.clusterOf(this.#client);
-    const isUnsent = (): Promise<boolean> =>
-      this.#has((table) => `${unsentJobsOf(table, [job])} limit 1`, signal);
-    for (let pauseMs = LOOK_MS.min; !this.#client.isClosed && (await isUnsent()); pauseMs *= 1.5) {
+    for (let pauseMs = LOOK_MS.min; !this.#client.isClosed; pauseMs *= 1.5) {
+      const isUnsent = await this.#has((table) => `${unsentJobsOf(table, [job])} limit 1`, signal);
+      onLook(isUnsent);
+      if (!isUnsent) {
+        break;
+      }
       await underSignal(sleep(Math.min(pauseMs, LOOK_MS.max)), signal);
     }
     // The relay may have sent the job in a transaction.

@@ -5,8 +5,10 @@ import { once, outbox } from "@millrace/postgres";
 import createKnex from "knex";
 import { defineQueue, json } from "millrace";
 import { Client } from "millrace/internal";
+import pg from "pg";
 import { describe, expect, it, vi } from "vitest";
 import { lacksPostgres } from "../../harnesses/outbox/postgres.js";
+import { networkTo } from "./network.js";
 import {
   appliedIn,
   apply,
@@ -69,6 +71,46 @@ describe.skipIf(lacksPostgres())("the jobs of an outbox", () => {
       }
     },
   );
+
+  it("give their result after an outage of the database", async () => {
+    const pool = await connect();
+    const { call, client, relay, warnings, work } = await open(pool);
+    const network = await networkTo(pool);
+    const { jobId } = await call("add", "data");
+    await call("notify", jobId, "approval", true);
+    network.state = "refused";
+    const result = outbox(client, network.pool).result(docs, jobId);
+    const logged = () => expect(warnings.join()).toContain("box.result cannot use its database");
+    await Promise.race([result, vi.waitFor(logged, 20_000)]);
+    network.state = "open";
+    work();
+    await relay();
+    expect(await result).toEqual(["data", true]);
+  });
+
+  it("end a wait for their result in an outage by its timeout, its pool or its client", async () => {
+    const pool = await connect();
+    const { client } = await open(pool);
+    const network = await networkTo(pool);
+    network.state = "refused";
+    const box = outbox(client, network.pool);
+    await expect(box.result(docs, "a", { timeoutMs: 100 })).rejects.toMatchObject({
+      code: "REQUEST_TIMED_OUT",
+    });
+    const ended = new pg.Pool();
+    await ended.end();
+    await expect(outbox(client, ended).result(docs, "a")).rejects.toThrow("after calling end");
+    await Promise.all([expect(box.result(docs, "a")).rejects.toThrow(), client.close()]);
+  });
+
+  it("say at a timeout whether their row is unsent", async () => {
+    const { box, call, relay } = await open(await connect());
+    const { jobId } = await call("add", "data");
+    const wait = () => box.result(docs, jobId, { timeoutMs: 1_500 });
+    await expect(wait()).rejects.toThrow("its row is unsent, so check that a relay runs");
+    await relay();
+    await expect(wait()).rejects.toThrow("it goes on");
+  });
 
   it("meet only the calls that were made after their add", async () => {
     const pool = await connect();
