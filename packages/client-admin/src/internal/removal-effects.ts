@@ -28,7 +28,7 @@ export async function planGroupDeletion(
   const lags = all.filter(({ topic }) => topic === (only ?? topic));
   const lines = [...new Set(lags.map(({ topic }) => topic))].map((name) => {
     const lag = sumOf(lags.filter(({ topic }) => topic === name).map((each) => each.lag ?? 0));
-    return `The group loses its place in ${name}, where it is ${counted(lag, "record")} behind.`;
+    return `The group ${group} loses its place in ${name}, where it is ${counted(lag, "record")} behind.`;
   });
   return { ...release, lines: [...shortened(lines, "topic"), ...release.lines] };
 }

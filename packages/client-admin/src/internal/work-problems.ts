@@ -1,6 +1,6 @@
 // Describes what the checks on groups, dead letters and histories have found, with the remedies.
 
-import { pasteable } from "@millrace/protocol";
+import { pasteable, wakesQueueOf } from "@millrace/protocol";
 import { counted } from "@millrace/runtime";
 import type { TopicStats } from "../cluster/stats.js";
 import type { ClusterTraffic } from "../cluster-watch.js";
@@ -19,6 +19,10 @@ export interface WorkProblem {
 
 /** `queues delete` takes the topic along, so it is advised only if no other group reads that. */
 function deletionAdvice({ groupId, topics }: GroupHealth, all: readonly GroupHealth[]): string {
+  const owner = all.find((it) => it.isQueue && wakesQueueOf(it.groupId) === groupId);
+  if (owner !== undefined) {
+    return `The workers of the queue ${owner.groupId} also run its wake jobs.`;
+  }
   if (!topics.includes(groupId)) {
     return `If the queue is no longer needed: ${pasteable`millrace groups delete ${groupId}`}`;
   }

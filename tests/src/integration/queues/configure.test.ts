@@ -32,6 +32,7 @@ it.each([
   [{ maxRunning: -1 }, /maxRunning: expected a whole number/],
   [{ prioritized: "true" }, /prioritized: expected true or false/],
   [{ rateLimit: { max: 5 } }, /rateLimit: expected/],
+  [{ limitPerKey: "5/1000" }, /limitPerKey: expected null, or \{ max, perMs \}/],
   [{ rateLimit: [] }, /rateLimit: expected/],
   [{ lockMs: 5 }, /lockMs: expected a whole number from 1000/],
 ])("refuses %j, and changes nothing", async (wrong, message) => {

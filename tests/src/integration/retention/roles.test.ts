@@ -178,3 +178,60 @@ it("refuses a queue's role for a topic that its clients would not find", () =>
       text: expect.stringContaining("NAME-steps"),
     });
   }));
+
+describe("a queue with a waiting job and no worker", () => {
+  async function withWake({ client, sleep }: Scene): Promise<void> {
+    const queue = client.queue(signups);
+    const worker = queue.worker();
+    void worker.run((job) => job.waitFor("confirmed"));
+    await queue.add({}, { id: "ada" });
+    await sleep(5_000);
+    await worker.close();
+    await queue.notify("ada", "confirmed", true);
+    await sleep(120_000);
+  }
+
+  it("keeps its wake jobs: health advises no deletion of them, and the command refuses it", () =>
+    scenario(async (scene) => {
+      await withWake(scene);
+      const { text } = await scene.cli("cluster health");
+      expect.soft(text).toContain("Queue signups-wakes has no workers");
+      expect.soft(text).not.toContain("delete signups-wakes");
+      expect(await scene.cli("queues delete signups-wakes --yes")).toMatchObject({
+        isSuccess: false,
+        text: expect.stringMatching(/millrace queues delete signups$/m),
+      });
+      expect(await rolesOf(scene)).toHaveProperty("signups-wakes");
+    }));
+
+  it("is deleted with a word on its children, and on the wake jobs that stay with its steps", () =>
+    scenario(async (scene) => {
+      await withWake(scene);
+      const cleared = await scene.notes("topics role signups-steps --clear");
+      expect.soft(cleared).toContain("topics role signups-steps --set steps --owner signups");
+      const notes = await scene.notes("queues delete signups --yes");
+      expect.soft(notes).toContain("Any children of its unfinished jobs go on");
+      expect(notes).toMatch(/signups-steps stays.*\n.*signups-wakes stays/);
+      expect(await scene.cli("queues delete signups-wakes --yes")).toMatchObject({
+        isSuccess: true,
+      });
+    }));
+});
+
+it("tells a script how many letters a cleared role would release, and names an unknown role", () =>
+  scenario(async (scene) => {
+    await withOrder(scene);
+    await failOrders(scene, "failed");
+    expect.soft(await scene.notes("topics role failed --clear")).toContain("1 open dead letter");
+    expect((await scene.cli("topics role failed --set letter")).text).toContain('no role "letter"');
+  }));
+
+it("names each group that a deletion concerns, and those that a refusal leaves", () =>
+  scenario(async (scene) => {
+    await withOrder(scene);
+    await failOrders(scene, "failed");
+    await failOrders(scene, "failed", "audit");
+    const notes = await scene.notes("groups delete billing missing audit --yes");
+    expect.soft(notes).toContain("The group audit loses its place");
+    expect(notes).toContain("The command stops at missing, and does not change audit.");
+  }));

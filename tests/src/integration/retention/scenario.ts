@@ -25,6 +25,8 @@ function sceneOf(scene: Parameters<Simulated[0]>[0]) {
     admin: prod.admin,
     days: (count: number) => passDays(simulation, prod, count, ["app-0", "bucket", "desk"]),
     cli: (command: string) => shell.run(command, target),
+    /** Runs a command, and resolves to its standard error. */
+    notes: (command: string) => shell.run(command, target).then(() => shell.stderr),
     startOf: async (topic = "orders") => (await stateOf(scene.world, topic)).logStartOffset,
   };
 }

@@ -93,7 +93,7 @@ it.each([" --yes", " --now"])("a planned promotion names what is missing, unlike
     expect((await cli("mirrors promote orders")).text).toContain("Add --yes");
     const { body } = await site.client.request("any", "checkPromotion", { name: "orders" });
     expect(body.missing.join("\n")).toMatch(
-      /orders-results, .* no copy.*\n.*promote orders-dead\n.*children in the queue parcels/,
+      /orders-results, .* no copy.*\n.*promote orders-dead\n.*children in the queue parcels, which is not copied. Give it a mirror/,
     );
     expect(await cli(`mirrors promote orders${option}`)).toMatchObject({ isSuccess: true });
   }),

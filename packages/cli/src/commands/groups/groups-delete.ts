@@ -97,9 +97,19 @@ async function deleteGroups(
       return;
     }
     for (const [groupId, report] of reports) {
-      await (topic === undefined
-        ? admin.deleteGroup(groupId, { keepTopic, signal })
-        : admin.deleteGroupOffsets(groupId, topic, { signal }));
+      try {
+        await (topic === undefined
+          ? admin.deleteGroup(groupId, { keepTopic, signal })
+          : admin.deleteGroupOffsets(groupId, topic, { signal }));
+      } catch (error) {
+        const rest = names.slice(names.indexOf(groupId) + 1).join(", ");
+        if (rest !== "") {
+          terminal.note(
+            escapeControls(`The command stops at ${groupId}, and does not change ${rest}.`),
+          );
+        }
+        throw error;
+      }
       terminal.out(options.json ? jsonText({ groupId, topic }) : report);
     }
   });

@@ -1,7 +1,7 @@
 // `millrace queues delete NAME`: deletes a defined queue, which is a group and a topic of one name,
 // with its results, its dead letters and its settings. Deleting only the group would make a later worker run all finished jobs again.
 
-import { deleteDefinedQueue } from "@millrace/client-admin";
+import { type Admin, deleteDefinedQueue } from "@millrace/client-admin";
 import { pasteable, stepsTopicOf, wakesQueueOf } from "@millrace/protocol";
 import { counted } from "@millrace/runtime";
 import { CliError } from "../../cli-error.js";
@@ -18,6 +18,31 @@ import { dependentsOf, describeLosses, describeReaders } from "./topic-dependent
 interface DeleteOptions extends ClientOptions {
   readonly yes?: boolean;
   readonly keepDeadLetters?: boolean;
+}
+
+/** Refuses a queue with workers, or with the wake jobs of another queue, which would miss its notifications. */
+async function assertUnused(
+  admin: Admin,
+  name: string,
+  existing: ReadonlySet<string>,
+  signal: AbortSignal,
+): Promise<void> {
+  const role = existing.has(name) ? (await admin.describeTopic(name, { signal })).role : null;
+  if (role?.role === "wakes" && existing.has(role.owner)) {
+    const message = `${name} has the wake jobs of the queue ${role.owner}, whose workers run them.`;
+    throw new CliError(escapeControls(message), {
+      hint: `To delete both: ${pasteable`millrace queues delete ${role.owner}`}`,
+    });
+  }
+  const { members } = await admin.describeGroup(name, { signal });
+  if (members.length > 0) {
+    throw new CliError(
+      `The queue ${escapeControls(name)} has ${counted(members.length, "worker")}.`,
+      {
+        hint: "Stop its workers first.",
+      },
+    );
+  }
 }
 
 async function deleteQueue(
@@ -37,12 +62,7 @@ async function deleteQueue(
         hint: `Delete its topics by name, and then its group: ${pasteable`millrace groups delete ${name}`}`,
       });
     }
-    const { members } = await admin.describeGroup(name, { signal });
-    if (members.length > 0) {
-      throw new CliError(`The queue ${shown} has ${counted(members.length, "worker")}.`, {
-        hint: "Stop its workers first.",
-      });
-    }
+    await assertUnused(admin, name, existing, signal);
     const jobs = partitions.reduce((sum, it) => sum + it.waiting + it.running + it.delayed, 0);
     const dependents = hasTopic
       ? await dependentsOf(admin, name, signal)
@@ -53,12 +73,19 @@ async function deleteQueue(
       existing,
       keepsDeadLetters,
     });
-    const wakes = [wakesQueueOf(name)].filter(
-      (it) => existing.has(it) && own.includes(stepsTopicOf(name)),
-    );
+    // The wake jobs go or stay with the steps.
+    const wakesBeside = (topics: readonly string[]): string[] =>
+      [wakesQueueOf(name)].filter((it) => existing.has(it) && topics.includes(stepsTopicOf(name)));
+    const wakes = wakesBeside(own);
+    const kept = [...foreign, ...wakesBeside(foreign)];
     const readers = `${describeSideTopics([...own, ...wakes])}${describeReaders(dependents)}`;
     const topics = hasTopic ? [name, ...own] : own;
     await showRemoval(context, client, { kind: "deleteTopics", topics: [...topics, ...wakes] });
+    if (jobs > 0 && existing.has(wakesQueueOf(name))) {
+      terminal.note(
+        "Any children of its unfinished jobs go on. To end them too, clear the queue first, while a worker runs.",
+      );
+    }
     const question = `Permanently delete the queue ${shown} and its topic?${readers}`;
     if (!(await isConfirmed(context, options, question, "deleted"))) {
       return;
@@ -73,11 +100,11 @@ async function deleteQueue(
             queue: name,
             ...dependents,
             deletedTopics: [...own, ...wakes],
-            keptTopics: foreign,
+            keptTopics: kept,
           })
         : `Deleted queue ${shown}, with ${losses}.${readers}`,
     );
-    for (const topic of foreign) {
+    for (const topic of kept) {
       terminal.note(
         `The topic ${topic} stays, because it may have another purpose, or cannot be read. To delete it: ${pasteable`millrace topics delete ${topic}`}`,
       );

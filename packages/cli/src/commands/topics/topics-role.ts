@@ -1,7 +1,8 @@
 // `millrace topics role NAME`: shows, sets or clears what a topic is for.
 
-import { alterTopicRole } from "@millrace/client-admin";
-import { type TopicRole, type TopicRoleName, topicRoleNames } from "@millrace/protocol";
+import { alterTopicRole, type TopicDescription } from "@millrace/client-admin";
+import type { ClusterClient } from "@millrace/client-core";
+import { pasteable, type TopicRole, type TopicRoleName, topicRoleNames } from "@millrace/protocol";
 import { counted } from "@millrace/runtime";
 import { usageError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
@@ -25,11 +26,44 @@ function wantedRole({ clear, owner, set }: RoleOptions): TopicRoleName | "none" 
   const role = topicRoleNames.find((it) => it === set);
   if (set === undefined ? owner !== undefined : role === undefined || clear) {
     throw usageError(
-      "Give either --set ROLE, with or without --owner, or --clear.",
+      set !== undefined && role === undefined
+        ? `There is no role ${escapeControls(JSON.stringify(set))}.`
+        : "Give either --set ROLE, with or without --owner, or --clear.",
       `The roles are ${topicRoleNames.join(", ")}.`,
     );
   }
   return clear ? "none" : role;
+}
+
+const hasHeldLetters = ({ partitions, role }: TopicDescription): boolean =>
+  role?.role === "letters" || partitions.some(({ hold }) => hold?.kind === "letters");
+
+async function isReleaseAccepted(
+  context: CommandContext,
+  client: ClusterClient,
+  topic: string,
+  options: RoleOptions,
+): Promise<boolean> {
+  const { signal, terminal } = context;
+  const { open } = (await client.request("any", "countLetters", { topic }, { signal })).body;
+  if (open === 0) {
+    return true;
+  }
+  terminal.note(
+    `This lets retention delete up to ${counted(open, "open dead letter")} of ${topic}.`,
+  );
+  return await isConfirmed(context, options, "Continue?", "changed");
+}
+
+function noteFormerRole(
+  { terminal }: CommandContext,
+  { name, role }: TopicDescription,
+  wanted: string,
+): void {
+  if (role?.owner && role.role !== wanted) {
+    const command = pasteable`millrace topics role ${name} --set ${role.role} --owner ${role.owner}`;
+    terminal.note(`Its role was ${roleText(role)}. To set that again: ${command}`);
+  }
 }
 
 async function role(context: CommandContext, topic: string, options: RoleOptions): Promise<void> {
@@ -38,18 +72,13 @@ async function role(context: CommandContext, topic: string, options: RoleOptions
   await withAdmin(context, options, async (admin, client) => {
     let described = await admin.describeTopic(topic, { signal });
     if (wanted !== undefined) {
-      const hasHeldLetters =
-        described.role?.role === "letters" ||
-        described.partitions.some(({ hold }) => hold?.kind === "letters");
-      if (hasHeldLetters && wanted !== "letters") {
-        const { open } = (await client.request("any", "countLetters", { topic }, { signal })).body;
-        const question = `Let retention delete up to ${counted(open, "open dead letter")} of ${topic}?`;
-        if (open > 0 && !(await isConfirmed(context, options, question, "changed"))) {
-          return;
-        }
+      const releases = wanted !== "letters" && hasHeldLetters(described);
+      if (releases && !(await isReleaseAccepted(context, client, topic, options))) {
+        return;
       }
       const owner = options.owner ?? (wanted === described.role?.role ? described.role.owner : "");
       await alterTopicRole(client, { topic, role: wanted, owner }, { signal });
+      noteFormerRole(context, described, wanted);
       described = await admin.describeTopic(topic, { signal });
     }
     const { role: shown = null } = described;

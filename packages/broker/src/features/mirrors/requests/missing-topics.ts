@@ -110,12 +110,12 @@ export async function missingTopics(
     return undefined;
   });
   const { image } = controller;
-  const faultOf = (topic: string): string[] => {
+  const faultOf = (topic: string, remedy: string): string[] => {
     const here = image.topicsByName.get(topic);
     const entry = here && mirroredTopics(image).get(here.topicId);
     if (here === undefined) {
       return [
-        `which is not copied. Let the mirror's login read it, or give it a mirror: ${pasteable`millrace mirrors create ${topic} --from ${mirror.address}`}`,
+        `which is not copied. ${remedy}: ${pasteable`millrace mirrors create ${topic} --from ${mirror.address}`}`,
       ];
     }
     if (entry?.phase === "copying") {
@@ -145,10 +145,12 @@ export async function missingTopics(
     }
     missing.push(
       ...others.flatMap((topic) =>
-        faultOf(topic).map((fault) => `The queue ${queue} also has the topic ${topic}, ${fault}`),
+        faultOf(topic, "Let the mirror's login read it, or give it a mirror").map(
+          (fault) => `The queue ${queue} also has the topic ${topic}, ${fault}`,
+        ),
       ),
       ...[...children].flatMap((topic) =>
-        faultOf(topic).map(
+        faultOf(topic, "Give it a mirror, with a login that may read it").map(
           (fault) => `The queue ${queue} has children in the queue ${topic}, ${fault}`,
         ),
       ),

@@ -43,8 +43,13 @@ export function checkedEntries(change: QueueSettingsChange): SettingEntry[] {
       change[name] !== null && (typeof change[name] === "string" || !setting.accepts(value)),
   );
   if (wrong !== undefined) {
-    const { name, setting } = wrong;
-    const message = `${name}: expected ${setting.expected}, not ${JSON.stringify(change[name]).slice(0, SHOWN_MAX)}`;
+    const { name, setting, value } = wrong;
+    // A setting describes its stored text, but a request has an object for a rate.
+    const isRate = name === "rateLimit" || name === "limitPerKey";
+    const hasWrongForm = typeof change[name] !== "object" || !/^\d+\/\d+$/.test(value);
+    const expected =
+      isRate && hasWrongForm ? "null, or { max, perMs } with whole numbers" : setting.expected;
+    const message = `${name}: expected ${expected}, not ${JSON.stringify(change[name]).slice(0, SHOWN_MAX)}`;
     throw new MillraceError("INVALID_CONFIG", message);
   }
   return entries;
