@@ -26,6 +26,8 @@ function withCluster(play) {
 
 it("creates a queue with results and settings in one request", () =>
   withCluster(async ({ client, machines, runtime }) => {
+    // A new cluster may refuse the first request, until the group's coordinator has been elected.
+    await client.admin().listGroupOffsets("reports");
     const apis = [];
     const channel = () => ({ hasSubscribers: true, publish: ({ api }) => api && apis.push(api) });
     const bootstrap = machines.map(({ url }) => url);
