@@ -1,6 +1,7 @@
 // The plans of the actions that remove something other than a topic's oldest records.
 
 import { counted } from "@millrace/runtime";
+import { delaysOf } from "./job-waits.js";
 import { planRelease } from "./removal-holds.js";
 import {
   NO_LOSS,
@@ -45,6 +46,12 @@ export async function planClear(
     jobs > 0
       ? [`This removes ${counted(jobs, "waiting or retrying job")} of the queue ${queue}.`]
       : [];
+  const { suspended, unreported } = delaysOf(partitions);
+  if (unreported > 0 || suspended > 0) {
+    lines.push(
+      `That includes ${unreported > 0 ? "any suspended jobs" : counted(suspended, "suspended job")}.`,
+    );
+  }
   // A delayed record belongs to its topic, which only a defined queue owns.
   if (partitions.every((each) => each.topic === queue)) {
     const listed = await admin.scheduled

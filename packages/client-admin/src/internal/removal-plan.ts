@@ -86,20 +86,38 @@ async function countSchedules(
   return new Map(await Promise.all(counts));
 }
 
+/** A count is undefined if the user may not read the topic. Only a request by name shows that. */
+async function countDelayed(
+  { admin, options }: Planner,
+  topics: readonly { readonly name: string }[],
+): Promise<Map<string, number | undefined>> {
+  const query = { ...options, limit: 0 };
+  const all = await admin.scheduled.list(query);
+  const counts = topics.map(async ({ name }) => {
+    const listed = all.counts.has(name)
+      ? all
+      : await admin.scheduled.list({ ...query, topic: name }).catch(() => undefined);
+    return [name, listed && (listed.counts.get(name) ?? 0)] as const;
+  });
+  return new Map(await Promise.all(counts));
+}
+
 async function planDeletion(planner: Planner, names: readonly string[]): Promise<RemovalPlan> {
-  const { admin, options } = planner;
   const topics = await visibleTopics(planner, names);
   const [plan, delayed, schedules] = await Promise.all([
     describeLosses(
       planner,
       topics.map((topic) => ({ ...lossOf(topic), isDeleted: true })),
     ),
-    admin.scheduled.list({ limit: 0, ...options }).catch(() => undefined),
+    countDelayed(planner, topics).catch(() => undefined),
     countSchedules(planner, topics).catch(() => undefined),
   ]);
   const pending = topics.flatMap(({ name }) => {
-    const records = delayed?.counts.get(name) ?? 0;
-    const { count = 0, hasMore = false } = schedules?.get(name) ?? {};
+    const records = delayed?.get(name);
+    if (records === undefined || schedules === undefined) {
+      return `This deletes any delayed records and schedules for ${name}, which could not be counted.`;
+    }
+    const { count = 0, hasMore = false } = schedules.get(name) ?? {};
     const lost = `${hasMore ? "more than " : ""}${counted(count, "schedule")}`;
     return [
       ...(records > 0

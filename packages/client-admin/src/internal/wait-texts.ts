@@ -133,7 +133,12 @@ const texts: Record<WaitReason, string | Line> = {
     `${name} has a job that has waited for a worker for ${time}.`,
     "If that is too long, add workers, or raise their concurrency.",
   ],
+  "no-worker-for-unreported": ({ groupId, name }) => [
+    `${name} has no workers, and its leader cannot tell whether its jobs are suspended or wait for retries.`,
+    `Start its workers. See which jobs have failed: ${listJobs(groupId, "retrying")}`,
+  ],
   "backing-off": "Jobs wait for their retries.",
+  unreported: "Jobs are suspended or wait for retries. The leader learns which when they run next.",
   postponed: "Jobs were postponed, or wait for a notification, a time or their children.",
   gathering: "The consumer is gathering a list.",
   "awaiting-turn": "The consumer is at work on its other partitions.",
@@ -172,6 +177,7 @@ const startReasons: readonly WaitReason[] = [
   "limited",
   "awaiting-worker",
   "backing-off",
+  "unreported",
   "postponed",
   "gathering",
 ];

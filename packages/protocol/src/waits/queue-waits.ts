@@ -66,6 +66,8 @@ export function queueWaits(partitions: readonly LedPartition[], workers: Workers
       waits.push({ reason: "no-worker", forMs: forMs ?? 0 });
     } else if (workers.count === 0 && find("backing-off") && !find("paused")) {
       waits.push({ reason: "no-worker-for-retry", forMs: 0 });
+    } else if (workers.count === 0 && find("unreported") && !find("paused")) {
+      waits.push({ reason: "no-worker-for-unreported", forMs: 0 });
     } else if (activeCount === 0 && forMs !== undefined) {
       waits.push({ reason: "workers-paused", forMs });
     }

@@ -46,8 +46,12 @@ const rules = {
   limited: "intended",
   /** A job could start, and no worker has asked for it. */
   "awaiting-worker": ["notice", STARVING_AFTER_MS],
+  /** Jobs may wait for their retries, and the queue has no worker. */
+  "no-worker-for-unreported": ["notice", 0],
   /** Jobs wait for the end of a backoff. */
   "backing-off": "intended",
+  /** Jobs with steps wait out a delay whose cause no worker has told this leader. */
+  unreported: "intended",
   /** Jobs were postponed, or wait for a notification, a time or their children. */
   postponed: "intended",
   /** A list of `runBatches` lingers. */

@@ -81,18 +81,50 @@ describe("a queue with steps", () => {
       await scene.sleep(2_000);
       await worker.close();
       const deadline = new Date(scene.runtime.clock.nowMs() + 7 * 86_400_000).toISOString();
-      const check = async () => {
+      const check = async (work: object[]) => {
         await scene.sleep(70_000);
-        expect(await scene.work()).toEqual([]);
+        expect(await scene.work()).toMatchObject(work);
         expect(await idsOf("--waiting-for approval")).toEqual(["job-2", "job-3"]);
         const jobs = await scene.run("queues jobs orders --state suspended");
         expect(jobs).toMatch(new RegExp(`job-1 +suspended .*"payment" +${deadline.slice(0, 7)}`));
       };
-      await check();
+      await check([]);
       await scene.start(0);
-      await check();
+      await check([{ kind: "waiting-jobs", message: expect.stringContaining("cannot tell") }]);
+      await scene.run("cluster health --strict");
       expect(await counts()).toEqual(["≤3", "orders", "0", "0", "unknown"]);
       expect(await scene.metrics()).not.toContain('queue_suspended_jobs{group="orders",');
+    }));
+
+  it("does not take a retry for a postponement after a restart", () =>
+    withCluster(async (scene) => {
+      const retry = { attempts: 5, backoffMs: "30min", backoffMaxMs: "30min" };
+      const { worker } = await startQueue(scene, 1, { steps: true, retry }, (job) =>
+        job.step("charge", fail),
+      );
+      await scene.sleep(2_000);
+      await scene.start(0);
+      await scene.sleep(70_000);
+      expect(await scene.run("groups list")).toMatch(/orders .* unreported/);
+      expect(await scene.work()).toEqual([]);
+      await worker.close();
+      await scene.sleep(2_000);
+      expect(await scene.run("cluster health")).toMatch(/orders has no workers.*--state retrying/);
+    }));
+
+  it("says what a filter, a retry and a clearing mean for suspended jobs", () =>
+    withCluster(async (scene) => {
+      await startQueue(scene, 2, patient, (job) => job.waitFor("approval"));
+      await scene.sleep(2_000);
+      for (const [command, words] of Object.entries({
+        "jobs orders --waiting-for aproval": "No suspended job matches.",
+        "jobs orders --state suspended --key acme": "No suspended job matches.",
+        "retry orders job-0": "job-0 is suspended, and a retry does not end its wait.",
+        "clear orders --yes": "That includes 2 suspended jobs.",
+      })) {
+        expect.soft((await scene.run(`queues ${command}`)) + scene.shell.stderr).toContain(words);
+        await scene.sleep(2_000);
+      }
     }));
 
   it("lists a job's children, and shows no waiting step of a removed job", () =>
@@ -117,6 +149,24 @@ it("calls no queue failing for its only job's one retry, also after a restart", 
     await scene.start(0);
     await scene.sleep(120_000);
     expect(await scene.work()).toEqual([]);
+  }));
+
+it("gives no count of a paused key's jobs before the leader has seen them", () =>
+  withCluster(async (scene) => {
+    const queue = scene.client.queue(defineQueue("hooks"));
+    await Promise.all(range(3).map((at) => queue.add(at, { key: "acme" })));
+    await queue.pause({ key: "acme" });
+    expect(await scene.run("queues keys hooks")).toMatch(/acme +0 +unknown +paused/);
+    void queue.work(() => undefined);
+    await scene.sleep(2_000);
+    expect(await scene.run("queues keys hooks")).toMatch(/acme +0 +3 +paused/);
+  }));
+
+it("says that a range of time ends before its start", () =>
+  withCluster(async (scene) => {
+    await scene.client.admin().createTopic("rows");
+    const text = await scene.run("consume rows --from 2020-01-02 --until 2020-01-01");
+    expect(text + scene.shell.stderr).toContain("The range is empty");
   }));
 
 it("names the records that were deleted before a group had read them", () =>
@@ -191,6 +241,16 @@ describe("a user who may only describe a topic", () => {
       expect(JSON.parse(text)).toMatchObject([{ queue: "ocr", delayed }, { delayed }]);
     }),
   );
+
+  it("learns that a deletion's plan could not count the delayed records", () =>
+    withCluster(async (scene) => {
+      await scene.client.admin().createTopics([{ name: "later" }, { name: "open" }]);
+      await scene.client.producer().send({ topic: "later", value: "1", delayMs: "1h" });
+      await denyReads(scene, "later");
+      expect((await scene.run("topics delete later open --yes")) + scene.shell.stderr).toContain(
+        "This deletes any delayed records and schedules for later, which could not be counted.",
+      );
+    }));
 
   it("lists retrying jobs without their steps, and learns that suspended ones may be missing", () =>
     withCluster(async (scene) => {

@@ -87,7 +87,10 @@ function noteTimes({ terminal }: CommandContext, options: ConsumeOptions): void 
   if (terminal.showsProgress && typeof from === "object" && "timestamp" in from) {
     terminal.note(dim(`From ${formatMoment(from.timestamp)} on.`));
   }
-  if (terminal.showsProgress && isRange(options)) {
+  const fromMs = typeof from === "object" && "timestamp" in from ? Number(from.timestamp) : -1;
+  if (isRange(options) && options.until <= fromMs) {
+    terminal.note("The range is empty, because --until is not later than --from.");
+  } else if (terminal.showsProgress && isRange(options)) {
     terminal.note(dim("Timestamps may be out of order, so this reads on to the end of the topic."));
   }
 }

@@ -1,6 +1,6 @@
 // `millrace queues retry`, `remove` and `clear`.
 
-import type { Admin, JobIdentifier } from "@millrace/client-admin";
+import { type Admin, type JobIdentifier, shownStateOf } from "@millrace/client-admin";
 import { countOf, settleFailedJobs } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
 import { deadLetterTopicOf, isMillraceError } from "@millrace/protocol";
@@ -131,7 +131,14 @@ async function retryByIds(
   let due = 0;
   let failed = 0;
   const unchanged = await changeByIds(context, admin, jobs, options, async (job) => {
+    // Only a note depends on this look, so its failure must not prevent the retry.
+    const before = await queues.job(queue, job, { signal }).catch(() => undefined);
     if (await queues.retryNow(queue, job, { signal })) {
+      if (before !== undefined && shownStateOf(before) === "suspended") {
+        terminal.note(
+          `${escapeControls(job.jobId)} is suspended, and a retry does not end its wait. \`millrace queues notify\` ends a wait for a notification.`,
+        );
+      }
       due += 1;
       return true;
     }

@@ -221,7 +221,8 @@ async function showJobs(
     );
     terminal.out(jsonText(rows));
   } else if (jobs.length === 0) {
-    terminal.note(`No job is ${state}.`);
+    const isFiltered = (waitingFor ?? options.key ?? options.topic) !== undefined;
+    terminal.note(isFiltered ? `No ${state} job matches.` : `No job is ${state}.`);
   } else if (state === "delayed") {
     printTable(terminal, shown, delayedColumns(shown));
   } else {

@@ -16,12 +16,17 @@ interface Row {
   readonly reason: string;
 }
 
-const columns: readonly Column<Row>[] = [
+const lowerBound = (count: number): string => (count === 0 ? "unknown" : `≥${formatCount(count)}`);
+
+const columnsOf = (waitingText: (count: number) => string): readonly Column<Row>[] => [
   { title: "Key", value: ({ key }) => escapeControls(shownName(key)), isFlexible: true },
   { title: "Running", value: ({ running }) => formatCount(running), align: "right" },
-  { title: "Waiting", value: ({ waiting }) => formatCount(waiting), align: "right" },
+  { title: "Waiting", value: ({ waiting }) => waitingText(waiting), align: "right" },
   { title: "Reason", value: ({ reason }) => reason },
 ];
+
+const waitingIn = (parts: readonly Pick<Row, "waiting">[]): number =>
+  parts.reduce((sum, { waiting }) => sum + waiting, 0);
 
 async function listKeys(
   context: CommandContext,
@@ -29,11 +34,15 @@ async function listKeys(
   options: ClientOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
-  const [keys, { limitPerKey, maxRunningPerKey, pausedKeys = [] }] = await withAdmin(
+  const [keys, { limitPerKey, maxRunningPerKey, pausedKeys = [] }, partitions] = await withAdmin(
     context,
     options,
-    ({ queues }) =>
-      Promise.all([queues.limitedKeys(queue, { signal }), queues.settings(queue, { signal })]),
+    (admin) =>
+      Promise.all([
+        admin.queues.limitedKeys(queue, { signal }),
+        admin.queues.settings(queue, { signal }),
+        admin.describeQueue(queue, { signal }).catch(() => undefined),
+      ]),
   );
   const rows = keys.map((each) => ({ ...each, key: Buffer.from(each.key).toString() }));
   const listed = new Set(rows.map(({ key }) => key));
@@ -47,7 +56,9 @@ async function listKeys(
     (maxRunningPerKey ?? limitPerKey) === undefined
       ? "The queue has no limit per key."
       : "No key is at its limit.";
-  printList(terminal, options, rows, columns, none);
+  // A leader learns a job's key only when the job's turn comes, so any other waiting job may have one of these.
+  const isExact = partitions !== undefined && waitingIn(partitions) <= waitingIn(rows);
+  printList(terminal, options, rows, columnsOf(isExact ? formatCount : lowerBound), none);
 }
 
 export const queuesKeysCommand: Definition = (command) =>

@@ -35,13 +35,16 @@ const queueColumns: readonly Column<QueueRow>[] = [
   {
     title: "Name",
     class: "name wide",
-    cell: ({ groupId, paused, pausedKeys }) => (
+    cell: ({ groupId, paused, pausedKeys, suspended, unreported }) => (
       <>
         <a href={link(["queues", groupId])}>{groupId}</a>{" "}
         {paused && <State tone="warn">paused</State>}
         {!paused && pausedKeys && (
           <State tone="warn">{plural(pausedKeys.length, "paused key")}</State>
         )}
+        {suspended ? (
+          <span class="suspended-count">{`${unreported ? "≥" : ""}${count(suspended)} suspended`}</span>
+        ) : null}
       </>
     ),
   },

@@ -116,6 +116,7 @@ export const stepCases: Cases = {
     await until("the waits", async () => (await orders.counts()).retrying === 62);
     await scene.open("queues");
     assert.deepEqual(await scene.column("Queues", "Suspended"), ["60", "0"]);
+    await scene.sees(/^60( suspended)?$/);
     await scene.look("queues");
     await scene.open("queues/orders?state=suspended");
     await scene.sees("in 6 d 23 h");

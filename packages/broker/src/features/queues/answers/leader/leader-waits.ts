@@ -40,7 +40,8 @@ export async function stateWaits(
     holder ? Math.max(0, nowMs - startedAt) : [],
   );
   const history = broker.queues.attempts.find(groupId, partition);
-  const delay = delayed.hasFailed ? "backing-off" : "postponed";
+  const withoutFailure = delayed.unreported ? "unreported" : "postponed";
+  const delay = delayed.hasFailed ? "backing-off" : withoutFailure;
   const waits: Wait[] = counts.delayed > 0 ? [{ reason: delay, forMs: 0 }] : [];
   if (new QueueSettings(groupId, broker).values.paused) {
     waits.push({ reason: "paused", forMs });
