@@ -56,14 +56,17 @@ function JobPages<J extends Job>({ groupId, label, source }: JobListProps<J>): J
   const [ends, setEnds] = useEntryState<readonly J[]>(`${label} ${filterName()}`, []);
   const [change, setChange] = useState<DelayedChange>();
   const [removed, setRemoved] = useState<QueueJob>();
-  const [progress, setProgress] = useState<Matches<J>>();
+  const [partial, setPartial] = useState<{ readonly page: number; readonly found: Matches<J> }>();
+  const onProgress = (found: Matches<J>): void => setPartial({ page: ends.length, found });
   // One job more than a page shows that another page follows.
-  const search = { ...filter, after: ends.at(-1), most: PAGE_JOBS + 1, onProgress: setProgress };
+  const search = { ...filter, after: ends.at(-1), most: PAGE_JOBS + 1, onProgress };
   const { data, error } = usePolling(
-    (signal) => readMatches(source, { ...search, signal }).finally(() => setProgress(undefined)),
+    (signal) => readMatches(source, { ...search, signal }),
     isFiltering(filter) ? 15_000 : 2_000,
     ends.length,
   );
+  // The partial result stays until the whole one replaces it, so that the table keeps its focus.
+  const progress = !error && partial?.page === ends.length ? partial.found : undefined;
   const found = data ?? progress;
   const jobs = found?.jobs.slice(0, PAGE_JOBS) ?? [];
   const actionsOf = (job: Job): JSX.Element | false =>
