@@ -59,6 +59,10 @@ export function Bottleneck({
   );
   const { oldestTimestamp, verdict, waiting } = queue;
   const isOld = oldestTimestamp !== null && Date.now() - oldestTimestamp >= NOTED_WAIT_MS;
+  // A leader learns a job's key only when the job's turn comes, so any other waiting job may have one of these.
+  const isExact = waiting <= keys.reduce((sum, key) => sum + key.waiting, 0);
+  const waitingText = (known: number): string =>
+    `${isExact ? count(known) : known === 0 ? "an unknown number" : `≥${count(known)}`} waiting`;
   if (verdict?.reason === "failing" && queue.retrying > queue.suspended) {
     const retrying = link(["queues", groupId], { state: "retrying" });
     return (
@@ -100,7 +104,7 @@ export function Bottleneck({
               >
                 <KeyPreview bytes={key} length={40} />
               </a>
-              : {count(running)} running, {count(heldBack)} waiting
+              : {count(running)} running, {waitingText(heldBack)}
             </li>
           ))}
           {keys.length > SHOWN_KEYS_MAX && (
