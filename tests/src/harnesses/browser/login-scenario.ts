@@ -99,7 +99,7 @@ export async function loginScenario(options: DashboardOptions): Promise<void> {
     await dialog.getByRole("button", { name: "Set it" }).click();
     await page.getByRole("button", { name: "Change the quota for billing" }).click();
     await dialog.getByLabel("Writes, MB/s").fill("5");
-    const connections = dialog.getByLabel("Connections", { exact: true });
+    const connections = dialog.getByLabel(/^Connections/);
     report.check("a quota refuses a count with a point", await refusesPoint(connections));
     await connections.fill("10");
     await dialog.getByRole("button", { name: "Set it" }).click();

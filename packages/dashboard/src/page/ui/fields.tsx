@@ -1,7 +1,7 @@
 // The fields for names and for numbers. Each kind has one rule, in every form.
 
 import type { JSX } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { type NumberRule, typedNumber } from "../data/typed-number.js";
 import { TextField, type TextFieldProps } from "./dialog.js";
 
@@ -33,7 +33,7 @@ export function NumberField({
   const expected = hasFraction ? "a number above 0, such as 0.5" : `a whole number from ${least}`;
   const problem = isValid ? "" : `Expected ${expected}.`;
   const input = useRef<HTMLInputElement>(null);
-  useEffect(() => input.current?.setCustomValidity(problem), [problem]);
+  useLayoutEffect(() => input.current?.setCustomValidity(problem), [problem]);
   return (
     <TextField
       {...field}
