@@ -3,7 +3,6 @@
 // The shapes of a Node application, beside Kafka with its Node clients and beside NATS JetStream: the records a
 // second that reach a group's handler. All servers keep running, and the clients take turns.
 
-import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -11,6 +10,7 @@ import { peakBytes } from "@millrace/tests/proc";
 import { buildConfluent, fetchKafka, fetchNats } from "./fetch.js";
 import { optionsOrExit, say } from "./flags.js";
 import { Medians } from "./medians.js";
+import { PAGES_NOTE, preparePages } from "./pages.js";
 import { builtDirectory } from "./places.js";
 import type { RunningServer } from "./servers/server.js";
 import { startServer } from "./servers/start.js";
@@ -26,6 +26,8 @@ const CONFLUENT_SETTINGS = [
 ];
 /** Many small requests make a server compile its code soonest. */
 const WARM_UP: Shape = { clients: 4, callersPerClient: 4, recordsPerCall: 1 };
+/** No cluster writes more to its logs in these shapes. */
+const BYTES_PER_SECOND_MAX = 256 * 1024 ** 2;
 
 interface Subject extends Contender {
   readonly load: LoadProcess<Stretch, Outcome>;
@@ -38,8 +40,7 @@ process.setMaxListeners(0);
 process.on("exit", () => rmSync(scratch, { recursive: true, force: true, maxRetries: 3 }));
 
 function runStretch({ load }: Subject, stretch: Stretch): Promise<Outcome> {
-  // Another server's unsynced data must not reach the disk during this turn.
-  spawnSync("sync");
+  preparePages(scratch, stretch.seconds * BYTES_PER_SECOND_MAX);
   return load.run(stretch);
 }
 
@@ -132,6 +133,7 @@ for (const [needed, fetch] of Object.entries({
   }
 }
 say(`Millrace and all clients run on Node ${process.version}`);
+say(PAGES_NOTE);
 for (const brokers of options.brokers) {
   await measure(brokers);
 }

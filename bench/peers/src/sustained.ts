@@ -8,6 +8,7 @@ import { diskMegabytesPerSecond, exitBeforeFullDisk } from "./disk.js";
 import { fetchKafka, fetchNats } from "./fetch.js";
 import { optionsOrExit, say } from "./flags.js";
 import { Medians } from "./medians.js";
+import { PAGES_NOTE } from "./pages.js";
 import type { Contender } from "./sustained/contenders.js";
 import { parseOptions, usage } from "./sustained/options.js";
 import { ratesAtLimit } from "./sustained/rate-at-limit.js";
@@ -122,6 +123,7 @@ if (options.contenders.some(({ load }) => load === "java")) {
 if (options.contenders.some(({ load }) => load === "nats")) {
   fetchNats(say);
 }
+say(PAGES_NOTE);
 const groups =
   options.turns === undefined ? options.contenders.map((one) => [one]) : [options.contenders];
 for (let round = 1; round <= options.rounds; round++) {

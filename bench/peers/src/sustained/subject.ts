@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { cpuSeconds, deviceWrittenBytes, peakBytes } from "@millrace/tests/proc";
 import { kafkaClassPath } from "../fetch.js";
+import { preparePages } from "../pages.js";
 import { createPayloads } from "../payload.js";
 import { builtDirectory, checkout } from "../places.js";
 import { clientJvm } from "../run-process.js";
@@ -134,8 +135,7 @@ export class Subject {
 
   /** Returns the p99 of one paced stretch, in milliseconds. */
   async p99(stretch: Stretch): Promise<number> {
-    // The writes of an earlier turn, also another server's, must not reach the disk during this one.
-    spawnSync("sync");
+    this.#preparePages(stretch);
     return (await this.parts.load.run(stretch)).p99 ?? Number.POSITIVE_INFINITY;
   }
 
@@ -155,11 +155,18 @@ export class Subject {
     return this.#figuresOf({ rate: 0, seconds: this.parts.options.seconds, alone });
   }
 
+  #preparePages({ rate, seconds }: Stretch): void {
+    const { directory, server } = this.parts;
+    // Small rounds are written twice.
+    const pacedBytes = 2 * rate * shape.recordBytes * server.pids.length;
+    preparePages(directory, seconds * (pacedBytes || BYTES_PER_SECOND_MAX));
+  }
+
   async #figuresOf(stretch: Stretch): Promise<Record<string, number>> {
     const { load, options, server } = this.parts;
     const { pids } = server;
     // Bytes count for the stretch that wrote them, whenever they reach the disk.
-    spawnSync("sync");
+    this.#preparePages(stretch);
     const before = {
       cpu: cpuSeconds(pids),
       client: cpuSeconds([load.pid]),
