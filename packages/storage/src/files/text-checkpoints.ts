@@ -181,25 +181,13 @@ function wholeNumber(text: string | undefined): number | undefined {
   return Number.isSafeInteger(number) ? number : undefined;
 }
 
-const base64Digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-
 /** Kafka writes UUIDs as 22 characters of base64url. */
 export function uuidToBase64(uuid: string): string {
-  // 128 bits and 4 of padding are 22 digits of 6.
-  let bits = BigInt(`0x${uuid.replaceAll("-", "")}`) << 4n;
-  let text = "";
-  for (let digit = 0; digit < 22; digit++) {
-    text = base64Digits.charAt(Number(bits & 63n)) + text;
-    bits >>= 6n;
-  }
-  return text;
+  const bytes = Uint8Array.fromHex(uuid.replaceAll("-", ""));
+  return bytes.toBase64({ alphabet: "base64url", omitPadding: true });
 }
 
 export function base64ToUuid(text: string): string {
-  let bits = 0n;
-  for (const character of text) {
-    bits = (bits << 6n) | BigInt(base64Digits.indexOf(character));
-  }
-  const hex = (bits >> 4n).toString(16).padStart(32, "0");
+  const hex = Uint8Array.fromBase64(text, { alphabet: "base64url" }).toHex();
   return hex.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, "$1-$2-$3-$4-$5");
 }
