@@ -14,7 +14,7 @@ import {
 import { type Clock, type Logger, type Random, randomUuid } from "@millrace/runtime";
 import { AssignmentRunner } from "./assignment/assignment-runner.js";
 import { shareAssignment } from "./assignment/share-assignment.js";
-import { type GroupTopic, reads } from "./assignment/topics.js";
+import { type GroupTopic, topicsRead } from "./assignment/topics.js";
 import type {
   ClassicJoin,
   ClassicJoined,
@@ -163,10 +163,8 @@ export class GroupCoordinator {
   partitionCountsFor(
     settings: NonNullable<HeartbeatRequest["settings"]>,
   ): readonly { readonly topicId: TopicId; readonly partitions: number }[] {
-    return this.#options.topics
-      .all()
-      .filter((topic) => reads({ settings }, topic))
-      .map(({ partitionCount, topicId }) => ({ topicId, partitions: partitionCount }));
+    const topics = topicsRead({ settings }, this.#options.topics.all());
+    return topics.map(({ partitionCount, topicId }) => ({ topicId, partitions: partitionCount }));
   }
 
   /** @internal Creates a share group without members, unless it exists. */

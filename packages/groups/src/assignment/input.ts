@@ -5,7 +5,7 @@ import type { AssignorInput, AssignorMember } from "../assignors/assignor.js";
 import { ASSIGNOR_DEFAULT } from "../assignors/index.js";
 import { PartitionMap, type TopicPartitions, without } from "../partitions.js";
 import type { Group, Member } from "../state/group-state.js";
-import { type GroupTopic, reads } from "./topics.js";
+import { type GroupTopic, topicsRead } from "./topics.js";
 
 /** The assignor that most members ask for. */
 export function chosenAssignor({ members }: Group): string {
@@ -42,7 +42,7 @@ export function* assignorInput(
 }
 
 const wantedTopics = (member: Member, topics: readonly GroupTopic[]): ReadonlySet<TopicId> =>
-  new Set(topics.filter((topic) => reads(member, topic)).map(({ topicId }) => topicId));
+  new Set(topicsRead(member, topics).map(({ topicId }) => topicId));
 
 /** Every partition that some member shall have; undefined when members have nothing else anyway. */
 function* claimedPartitions(group: Group): Generator<void, PartitionMap<true> | undefined, void> {

@@ -22,3 +22,22 @@ it.each([
   }
   expect(new Set(sharers)).toEqual(new Set([expected.sharers]));
 });
+
+it("visits only the topics that a member names, and keeps the cluster's order", () => {
+  let visits = 0;
+  const all = Array.from({ length: 1_000 }, (_, index) => ({
+    ...topic,
+    topicId: `id-${index}`,
+    get name() {
+      visits++;
+      return `t${index}`;
+    },
+  }));
+  const settings = { topics: ["t20", "missing", "t3", "t20"], pattern: null };
+  const members = new Map([["member", { settings }]]);
+  for (let heartbeat = 0; heartbeat < 100; heartbeat++) {
+    const shares = shareAssignment({ members }, "member", all);
+    expect(shares.map(({ topicId }) => topicId)).toEqual(["id-3", "id-20"]);
+  }
+  expect(visits).toBe(all.length);
+});

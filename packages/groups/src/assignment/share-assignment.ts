@@ -3,7 +3,7 @@
 
 import type { TopicPartitions } from "../partitions.js";
 import type { Group } from "../state/group-state.js";
-import { type GroupTopic, reads } from "./topics.js";
+import { type GroupTopic, reads, topicsRead } from "./topics.js";
 
 /** Up to this many pairs of a member and a partition, every member gets every partition. */
 const PAIRS_MAX = 10_000;
@@ -14,7 +14,7 @@ export function shareAssignment(
   allTopics: readonly GroupTopic[],
 ): TopicPartitions[] {
   const member = members.get(memberId);
-  const topics = allTopics.filter((topic) => member !== undefined && reads(member, topic));
+  const topics = member === undefined ? [] : topicsRead(member, allTopics);
   return topics.map((topic) => {
     const { partitionCount, topicId } = topic;
     const all = Array.from({ length: partitionCount }, (_, partition) => partition);

@@ -37,3 +37,21 @@ export function reads(
     (pattern !== null && !isInternal && matchesTopicPattern(pattern, name))
   );
 }
+
+const placesByName = new WeakMap<readonly GroupTopic[], ReadonlyMap<string, number>>();
+
+/** Returns the topics that the member reads, in their order. Only a pattern visits the others. */
+export function topicsRead(member: Member, all: readonly GroupTopic[]): GroupTopic[] {
+  const { pattern, topics } = member.settings;
+  if (pattern !== null) {
+    return all.filter((topic) => reads(member, topic));
+  }
+  const places = placesByName.getOrInsertComputed(
+    all,
+    () => new Map(all.map(({ name }, place) => [name, place])),
+  );
+  return [...new Set(topics)]
+    .flatMap((name) => places.get(name) ?? [])
+    .sort((one, other) => one - other)
+    .flatMap((place) => all[place] ?? []);
+}
