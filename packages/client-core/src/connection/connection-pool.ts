@@ -37,8 +37,8 @@ export interface ConnectionPoolOptions {
   onSilent(nodeId: NodeId): void;
 }
 
-/** The maximum number of idle channels; further ones are dropped. */
-const UNUSED_CHANNELS_MAX = 64;
+/** Idle channels are dropped when a client has this many channels, and again whenever they have doubled. */
+const FORGETS_FROM_CHANNELS = 64;
 
 /** The idle polls of a client end at this many moments within one wait, and at more if it has many channels. */
 const IDLE_STEPS_MIN = 2;
@@ -55,8 +55,10 @@ export class ConnectionPool {
   };
   readonly #options: ConnectionPoolOptions;
   readonly #log: ConnectionLog;
-  /** A client has few, so a search costs less than building a key for each request. */
-  #channels: NodeChannel[] = [];
+  readonly #channels = new Set<NodeChannel>();
+  /** Each worker has a name of its own, and a name has one channel for each node. */
+  readonly #byName = new Map<string, NodeChannel[]>();
+  #forgetsFromSize = FORGETS_FROM_CHANNELS;
   readonly #searches = new Map<string, NodeSearch>();
   readonly #quietPings = new Map<NodeId, QuietPings>();
   readonly #dials: SharedDials;
@@ -70,7 +72,7 @@ export class ConnectionPool {
 
   /** Shortens a wait so that it ends with others. They then share one wake-up of client and broker. */
   #inStep(waitMs: number): number {
-    const steps = Math.max(IDLE_STEPS_MIN, Math.ceil(this.#channels.length / CHANNELS_PER_STEP));
+    const steps = Math.max(IDLE_STEPS_MIN, Math.ceil(this.#channels.size / CHANNELS_PER_STEP));
     const nowMs = this.#options.settings.runtime.clock.monotonicMs();
     return Math.ceil(waitMs - (nowMs % (waitMs / steps)));
   }
@@ -85,12 +87,8 @@ export class ConnectionPool {
    * @param isPreferred whether an open connection to a node may be used. Default: to any node.
    */
   toAny(request: PendingRequest, isPreferred = (_nodeId: NodeId): boolean => true): void {
-    for (const channel of this.#channels) {
-      if (
-        channel.name === request.channel &&
-        channel.connection !== undefined &&
-        isPreferred(channel.nodeId)
-      ) {
+    for (const channel of this.#byName.get(request.channel) ?? []) {
+      if (channel.connection !== undefined && isPreferred(channel.nodeId)) {
         this.#enqueue(channel, request);
         return;
       }
@@ -161,7 +159,7 @@ export class ConnectionPool {
   }
 
   #find(nodeId: NodeId, name: string): NodeChannel | undefined {
-    return this.#channels.find((each) => each.nodeId === nodeId && each.name === name);
+    return this.#byName.get(name)?.find((each) => each.nodeId === nodeId);
   }
 
   #channel(nodeId: NodeId, name: string): NodeChannel {
@@ -181,14 +179,26 @@ export class ConnectionPool {
       log: this.#log,
       ...this.#options,
     });
-    this.#channels.push(channel);
+    this.#add(channel);
     return channel;
   }
 
+  #add(channel: NodeChannel): void {
+    this.#channels.add(channel);
+    this.#byName.set(channel.name, [...(this.#byName.get(channel.name) ?? []), channel]);
+  }
+
   #forgetUnused(): void {
-    if (this.#channels.length >= UNUSED_CHANNELS_MAX) {
-      this.#channels = this.#channels.filter(({ isUnused }) => !isUnused);
+    if (this.#channels.size < this.#forgetsFromSize) {
+      return;
     }
+    const used = [...this.#channels].filter(({ isUnused }) => !isUnused);
+    this.#channels.clear();
+    this.#byName.clear();
+    for (const channel of used) {
+      this.#add(channel);
+    }
+    this.#forgetsFromSize = Math.max(FORGETS_FROM_CHANNELS, 2 * used.length);
   }
 
   #search(name: string): NodeSearch {

@@ -1,4 +1,4 @@
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { codeOf, inWorld, type World } from "../test-support/world.js";
 import { DIALS_AT_ONCE } from "./shared-dials.js";
 
@@ -77,4 +77,20 @@ it("ends the channels that wait for a dial when the client closes", () =>
     const { total } = dials;
     await world.simulation.sleep(5_000);
     expect(dials.total).toBe(total);
+  }));
+
+it("asks for no metadata while its channels wait for their turn at a broker that answers", () =>
+  inWorld(async (world) => {
+    await world.broker("broker");
+    const { network } = world.runtime();
+    const dial = (...given) => world.simulation.sleep(700).then(() => network.dial(...given));
+    const client = world.client({ runtime: world.runtime({ network: { ...network, dial } }) });
+    await client.metadata.refresh([]);
+    const refresh = vi.spyOn(client.metadata, "refresh");
+    await Promise.all(
+      Array.from({ length: WORKERS }, (_, index) =>
+        client.request({ nodeId: 1 }, "describeCluster", {}, { channel: `queue-${index}` }),
+      ),
+    );
+    expect(refresh).not.toHaveBeenCalled();
   }));

@@ -20,6 +20,8 @@ interface Address {
   isDown: boolean;
   /** The end of the backoff after that dial. */
   notBeforeMs: number | undefined;
+  /** The monotonic time at which a dial last succeeded. */
+  answeredAtMs: number;
 }
 
 export class SharedDials {
@@ -47,6 +49,7 @@ export class SharedDials {
       running: 0,
       isDown: false,
       notBeforeMs: undefined,
+      answeredAtMs: Number.NEGATIVE_INFINITY,
     };
     this.#addresses.set(url, address);
     return new Promise((resolve, reject) => {
@@ -54,6 +57,12 @@ export class SharedDials {
       address.waiters.splice(isUrgent ? 0 : address.waiters.length, 0, waiter);
       this.#advance(url, address);
     });
+  }
+
+  /** Whether another of the dials that are under way has succeeded within this time. */
+  hasAnswered(url: string, withinMs: number): boolean {
+    const answeredAtMs = this.#addresses.get(url)?.answeredAtMs ?? Number.NEGATIVE_INFINITY;
+    return this.#clock.monotonicMs() - answeredAtMs < withinMs;
   }
 
   /** Makes a channel's backoff that of the address, unless another channel has set one since the failure. */
@@ -88,6 +97,7 @@ export class SharedDials {
       }
       await waiter.dial();
       address.isDown = false;
+      address.answeredAtMs = this.#clock.monotonicMs();
     } catch (error) {
       address.isDown = true;
       address.notBeforeMs = undefined;

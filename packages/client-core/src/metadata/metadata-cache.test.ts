@@ -1,11 +1,12 @@
 import type { ResponseOf } from "@millrace/protocol";
 import { MillraceError } from "@millrace/protocol";
 import { silentLogger } from "@millrace/runtime";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { AbortSource } from "../abort.js";
 import { topicId } from "../test-support/fake-broker.js";
 import { codeOf } from "../test-support/world.js";
 import { MetadataCache } from "./metadata-cache.js";
+import { TopicDirectory } from "./topic-directory.js";
 
 type Metadata = ResponseOf<"metadata">;
 
@@ -115,6 +116,24 @@ describe("MetadataCache", () => {
     await cluster.settle();
     await wanted;
     expect(cluster.asked).toEqual([["a"], ["b", "c", "d"]]);
+  });
+
+  it("lists the topics in use once a round, however many callers refresh them all", async () => {
+    const cluster = new Cluster();
+    for (const name of ["a", "b", "c"]) {
+      cluster.create(name);
+    }
+    const known = Promise.all(["a", "b"].map((name) => cluster.cache.topic(name)));
+    await cluster.settle();
+    await known;
+    cluster.asked.length = 0;
+    using listed = vi.spyOn(TopicDirectory.prototype, "namesInUse");
+    const first = cluster.cache.topic("c");
+    const all = Promise.all(Array.from({ length: 100 }, () => cluster.cache.refresh()));
+    await cluster.settle();
+    await Promise.all([first, all]);
+    expect(cluster.asked).toEqual([["c"], ["a", "b", "c"]]);
+    expect(listed).toHaveBeenCalledTimes(1);
   });
 
   it("asks again when a topic is older than the maximum age", async () => {

@@ -29,11 +29,18 @@ const REFRESH_MS_MIN = 1000;
 
 type TopicErrors = ReadonlyMap<string, MillraceError>;
 
-interface Round {
+/** The topics of a request: these, or all that are in use when it is sent. */
+type Wanted = readonly string[] | "all";
+
+interface NextRound {
   readonly names: Set<string>;
+  hasAll: boolean;
+  readonly errors: Promise<TopicErrors>;
+}
+
+interface Round extends Readonly<NextRound> {
   /** The directory's version when the request was sent. */
   readonly version: number;
-  readonly errors: Promise<TopicErrors>;
 }
 
 export class MetadataCache {
@@ -41,7 +48,7 @@ export class MetadataCache {
   readonly #directory: TopicDirectory;
   #running: Round | undefined;
   /** Waits for the running one to end. */
-  #next: { readonly names: Set<string>; readonly errors: Promise<TopicErrors> } | undefined;
+  #next: NextRound | undefined;
 
   #ageTimer: Timer | undefined;
   #isClosed = false;
@@ -120,8 +127,7 @@ export class MetadataCache {
    */
   async refresh(names?: readonly string[], options: WaitOptions = {}): Promise<void> {
     throwIfAborted(options.signal);
-    const wanted = names ?? this.#directory.namesInUse(this.#options.clock.monotonicMs());
-    await underSignal(this.#ask(wanted), options.signal);
+    await underSignal(this.#ask(names ?? "all"), options.signal);
   }
 
   /** Stops asking by itself. */
@@ -149,40 +155,49 @@ export class MetadataCache {
   }
 
   /**
-   * The round that will know about `names`: the running one if it asked after the last doubt, else
-   * the next.
+   * The round that will know about the topics: the running one if it asked after the last doubt, else
+   * the next. Thousands of workers may ask for all topics at once, so those are listed once a round.
    */
-  #ask(names: readonly string[]): Promise<TopicErrors> {
+  #ask(wanted: Wanted): Promise<TopicErrors> {
     const running = this.#running;
+    const [names, hasAll] = wanted === "all" ? [[], true] : [wanted, false];
     if (running === undefined) {
-      return this.#start(new Set(names)).errors;
+      return this.#start({ names: new Set(names), hasAll }).errors;
     }
-    const isCurrent = running.version === this.#directory.version;
-    if (isCurrent && names.every((name) => running.names.has(name))) {
+    const isCovered = hasAll ? running.hasAll : names.every((name) => running.names.has(name));
+    if (isCovered && running.version === this.#directory.version) {
       return running.errors;
     }
     this.#next ??= this.#queueNext(running);
+    this.#next.hasAll ||= hasAll;
     for (const name of names) {
       this.#next.names.add(name);
     }
     return this.#next.errors;
   }
 
-  #queueNext(running: Round): { names: Set<string>; errors: Promise<TopicErrors> } {
-    const names = new Set<string>();
+  #queueNext(running: Round): NextRound {
     const ignoreOutcome = (): void => {};
-    const errors = running.errors.then(ignoreOutcome, ignoreOutcome).then(() => {
-      this.#next = undefined;
-      return this.#start(names).errors;
-    });
+    const errors: Promise<TopicErrors> = running.errors
+      .then(ignoreOutcome, ignoreOutcome)
+      .then(() => {
+        this.#next = undefined;
+        return this.#start(next).errors;
+      });
+    const next: NextRound = { names: new Set(), hasAll: false, errors };
     // Each waiter handles the failure, but all of them may have given up.
     errors.catch(ignoreOutcome);
-    return { names, errors };
+    return next;
   }
 
-  #start(names: Set<string>): Round {
+  #start({ hasAll, names }: Omit<NextRound, "errors">): Round {
+    const nowMs = this.#options.clock.monotonicMs();
+    for (const name of hasAll ? this.#directory.namesInUse(nowMs) : []) {
+      names.add(name);
+    }
     const round: Round = {
       names,
+      hasAll: this.#directory.isWithin(names),
       version: this.#directory.version,
       errors: this.#fetch(names, this.#directory.version).finally(() => {
         if (this.#running === round) {

@@ -120,6 +120,11 @@ export class TopicDirectory {
     return [...this.#byName.keys()];
   }
 
+  /** Whether `names` has every cached topic. */
+  isWithin(names: ReadonlySet<string>): boolean {
+    return this.#byName.size <= names.size && [...this.#byName.keys()].every((it) => names.has(it));
+  }
+
   /** Takes a response in. Returns the errors of single topics, by name. */
   apply(
     response: MetadataResponse,
