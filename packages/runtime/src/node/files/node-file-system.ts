@@ -15,7 +15,7 @@ import { errnoOf, toFileError } from "../file-errors.js";
 import { setTimeout } from "../real-time.js";
 import { lockDirectory } from "./directory-lock.js";
 import { closeDescriptor, NodeFile } from "./node-file.js";
-import { duringStartUp } from "./start-up-calls.js";
+import { startUpCalls } from "./start-up-calls.js";
 
 const { constants, promises } = fs;
 
@@ -53,7 +53,8 @@ async function attempt<Value>(
 const [open, fsync] = [promisify(fs.open), promisify(fs.fsync)];
 
 const openDescriptor = async (path: string, how: number, permissions?: number): Promise<number> =>
-  duringStartUp(() => fs.openSync(path, how, permissions)) ?? (await open(path, how, permissions));
+  startUpCalls()?.attempt(0, () => fs.openSync(path, how, permissions)) ??
+  (await open(path, how, permissions));
 
 async function syncDirectory(path: string): Promise<void> {
   if (process.platform === "win32") {
@@ -126,7 +127,7 @@ async function areTwoDirectories(...paths: [string, string]): Promise<boolean> {
 }
 
 async function statusOf(path: string): Promise<FileStatus> {
-  const status = duringStartUp(() => fs.statSync(path)) ?? (await promises.stat(path));
+  const status = startUpCalls()?.attempt(0, () => fs.statSync(path)) ?? (await promises.stat(path));
   return { kind: kindOf(status), size: status.size, modifiedMs: status.mtimeMs };
 }
 
@@ -140,7 +141,7 @@ const plainFileSystem: FileSystem = {
     attempt("read", path, async () => {
       // A small result lies in Node's shared pool, so it is copied.
       const readNow = (): Uint8Array => new Uint8Array(fs.readFileSync(path));
-      const content = duringStartUp(readNow) ?? (await promises.readFile(path));
+      const content = startUpCalls()?.attempt(0, readNow) ?? (await promises.readFile(path));
       return new Uint8Array(content.buffer, content.byteOffset, content.length);
     }),
   status: (path) => attempt("stat", path, () => statusOf(path)),
@@ -149,7 +150,7 @@ const plainFileSystem: FileSystem = {
     attempt("list", path, async () => {
       const options = { withFileTypes: true } as const;
       const entries =
-        duringStartUp(() => fs.readdirSync(path, options)) ??
+        startUpCalls()?.attempt(0, () => fs.readdirSync(path, options)) ??
         (await promises.readdir(path, options));
       return entries.map((entry) => ({ name: entry.name, kind: kindOf(entry) }));
     }),

@@ -8,7 +8,7 @@ import { totalBytes } from "../../chunks.js";
 import { FileError, type FileHandle } from "../../file-system.js";
 import { toFileError } from "../file-errors.js";
 import { InlineReads } from "./inline-reads.js";
-import { duringStartUp } from "./start-up-calls.js";
+import { startUpCalls } from "./start-up-calls.js";
 
 type Callback<Value> = (error: Error | null, value: Value) => void;
 
@@ -22,7 +22,7 @@ export async function closeDescriptor(descriptor: number): Promise<void> {
     fs.closeSync(descriptor);
     return true;
   };
-  await (duringStartUp(closeNow) ?? close(descriptor));
+  await (startUpCalls()?.attempt(0, closeNow) ?? close(descriptor));
 }
 
 export class NodeFile implements FileHandle {
@@ -42,7 +42,8 @@ export class NodeFile implements FileHandle {
     position: number,
     options?: { readonly mayBlock: boolean },
   ): Promise<number> {
-    let count = options?.mayBlock === true ? this.#readInline(target, position) : 0;
+    const inline = startUpCalls() ?? (options?.mayBlock === true ? inlineReads : undefined);
+    let count = 0;
     // The kernel may return less than asked before the end (a signal, a network file system).
     while (count < target.length) {
       const start = count;
@@ -54,7 +55,7 @@ export class NodeFile implements FileHandle {
         position + start,
       ] as const;
       const more =
-        this.#atStartUp("read", () => fs.readSync(...range), target.length) ??
+        inline?.attempt(target.length, () => this.#now("read", () => fs.readSync(...range))) ??
         (await this.#run<number>("read", (done) => fs.read(...range, done)));
       if (more === 0) {
         break;
@@ -67,22 +68,13 @@ export class NodeFile implements FileHandle {
     return count;
   }
 
-  /** Returns 0 if it leaves the read to the thread pool. */
-  #readInline(target: Uint8Array, position: number): number {
-    this.#assertOpen("read");
-    const read = (): number => fs.readSync(this.#descriptor, target, 0, target.length, position);
-    try {
-      return inlineReads.attempt(target.length, read) ?? 0;
-    } catch (error) {
-      throw toFileError(error, "read", this.path);
-    }
-  }
-
   async write(chunks: readonly Uint8Array[], position: number): Promise<number> {
     const bytes = totalBytes(chunks);
-    const write = (): number => this.writeSync(chunks, position);
+    if (bytes === 0) {
+      return this.writeSync(chunks, position);
+    }
     return (
-      (bytes === 0 ? write() : duringStartUp(write, bytes)) ??
+      startUpCalls()?.attempt(bytes, () => this.writeSync(chunks, position)) ??
       (await this.#run<number>("write", (done) =>
         fs.writev(this.#descriptor, chunks, position, done),
       ))
@@ -90,12 +82,9 @@ export class NodeFile implements FileHandle {
   }
 
   writeSync(chunks: readonly Uint8Array[], position: number): number {
-    this.#assertOpen("write");
-    try {
-      return totalBytes(chunks) === 0 ? 0 : fs.writevSync(this.#descriptor, chunks, position);
-    } catch (error) {
-      throw toFileError(error, "write", this.path);
-    }
+    return this.#now("write", () =>
+      totalBytes(chunks) === 0 ? 0 : fs.writevSync(this.#descriptor, chunks, position),
+    );
   }
 
   sync(options?: { readonly mayBlock: boolean }): Promise<void> {
@@ -122,7 +111,7 @@ export class NodeFile implements FileHandle {
 
   async size(): Promise<number> {
     const status =
-      this.#atStartUp("stat", () => fs.fstatSync(this.#descriptor)) ??
+      startUpCalls()?.attempt(0, () => this.#now("stat", () => fs.fstatSync(this.#descriptor))) ??
       (await this.#run<fs.Stats>("stat", (done) => fs.fstat(this.#descriptor, done)));
     return status.size;
   }
@@ -147,10 +136,11 @@ export class NodeFile implements FileHandle {
     });
   }
 
-  #atStartUp<Value>(operation: string, call: () => Value, bytes = 0): Value | undefined {
+  /** Makes a call that blocks the event loop. */
+  #now<Value>(operation: string, call: () => Value): Value {
     this.#assertOpen(operation);
     try {
-      return duringStartUp(call, bytes);
+      return call();
     } catch (error) {
       throw toFileError(error, operation, this.path);
     }

@@ -20,6 +20,5 @@ export async function asStartUp<Result>(start: () => Promise<Result>): Promise<R
   }
 }
 
-/** Returns the call's result; undefined if the pool must make the call. */
-export const duringStartUp = <Result>(call: () => Result, bytes = 0): Result | undefined =>
-  startCount > 0 ? calls.attempt(bytes, call) : undefined;
+/** Returns the gate for file calls in the event loop while a broker starts, and undefined afterwards. */
+export const startUpCalls = (): InlineReads | undefined => (startCount > 0 ? calls : undefined);
