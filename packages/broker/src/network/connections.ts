@@ -117,6 +117,7 @@ export class Connections {
   ): ConnectionEvents {
     const { broker, isStopping, logger, operations } = this.#options;
     broker.figures.openedConnections += 1;
+    this.#turns.noteArrival();
     const { path, remoteAddress } = connection;
     const seatProblem = this.seatProblem(path);
     const hasSeat = seatProblem === undefined;

@@ -85,6 +85,21 @@ describe("FairScheduler", () => {
     expect(loop.served.filter((name) => name !== "modest")).toHaveLength(1_500);
   });
 
+  it("keep rounds short while connections arrive, because each round accepts only one", () => {
+    const loop = new Loop();
+    loop.client("busy", 0.25).send(10_000);
+    const msOfRounds = (count: number, before: () => void): number => {
+      const startMs = loop.nowMs;
+      for (let round = 0; round < count; round++) {
+        before();
+        loop.round();
+      }
+      return loop.nowMs - startMs;
+    };
+    expect(msOfRounds(100, () => loop.turns.noteArrival())).toBe(100);
+    expect(msOfRounds(10, () => {})).toBe(100);
+  });
+
   it("share the time by work, not by requests", () => {
     const loop = new Loop();
     loop.client("dear", 5).send(100);

@@ -9,6 +9,8 @@ import type { Steps } from "../requests/caller.js";
 
 /** How long the loop works before it looks at its sockets again. */
 const TURN_MS = 10;
+/** The same while connections arrive. Node accepts one in each round, and all others wait behind it. */
+const ARRIVALS_TURN_MS = 1;
 /** Less work than this needs no new round to be forgotten. */
 const UNCOUNTED_MS = 1;
 
@@ -55,6 +57,8 @@ export class FairScheduler {
    */
   #leastMs = 0;
   #isRoundAhead = false;
+  #turnMs = TURN_MS;
+  #hasArrival = false;
 
   constructor(clock: Pick<Clock, "monotonicMs" | "defer">) {
     this.#clock = clock;
@@ -62,7 +66,7 @@ export class FairScheduler {
 
   /** Whether a request must wait for its turn. */
   get areBusy(): boolean {
-    return this.#waiting.size > 0 || this.#usedMs >= TURN_MS;
+    return this.#waiting.size > 0 || this.#usedMs >= this.#turnMs;
   }
 
   /** A request was served at once, and took this long. */
@@ -71,6 +75,11 @@ export class FairScheduler {
     if (this.#usedMs >= UNCOUNTED_MS) {
       this.#awaitRound();
     }
+  }
+
+  /** A connection has been accepted, so the next round is short. */
+  noteArrival(): void {
+    this.#hasArrival = true;
   }
 
   /** The worker has something to serve. */
@@ -113,6 +122,8 @@ export class FairScheduler {
       this.#clock.defer(() => {
         this.#isRoundAhead = false;
         this.#usedMs = 0;
+        this.#turnMs = this.#hasArrival ? ARRIVALS_TURN_MS : TURN_MS;
+        this.#hasArrival = false;
         this.#serve();
       });
     }
@@ -120,7 +131,7 @@ export class FairScheduler {
 
   #serve(): void {
     let nowMs = this.#clock.monotonicMs();
-    const endMs = nowMs + TURN_MS;
+    const endMs = nowMs + this.#turnMs;
     while (nowMs < endMs) {
       const next = this.#next();
       if (next === undefined) {
