@@ -147,6 +147,7 @@ export class FetchSessions {
   readonly #limits: FetchSessionLimits;
   /** In order of use, the longest unused first. */
   readonly #sessions = new YoungMap<number, FetchSession>();
+  readonly #byOwner = new WeakMap<object, Set<FetchSession>>();
   /** The partitions of all sessions together. */
   #partitionCount = 0;
 
@@ -198,10 +199,8 @@ export class FetchSessions {
 
   /** A connection closed: its sessions go with it. */
   endAllOf(owner: object): void {
-    for (const session of this.#sessions.values()) {
-      if (session.owner === owner) {
-        this.#end(session);
-      }
+    for (const session of this.#byOwner.get(owner) ?? []) {
+      this.#end(session);
     }
   }
 
@@ -219,6 +218,7 @@ export class FetchSessions {
     const session = new FetchSession({ id, owner: call.owner, nowMs: call.nowMs });
     this.#update(session, request);
     this.#sessions.set(id, session);
+    this.#byOwner.getOrInsertComputed(call.owner, () => new Set()).add(session);
     return { ok: true, session, isNew: true };
   }
 
@@ -250,6 +250,7 @@ export class FetchSessions {
   #end(session: FetchSession | undefined): void {
     if (session !== undefined) {
       this.#sessions.delete(session.id);
+      this.#byOwner.get(session.owner)?.delete(session);
       this.#partitionCount -= session.size;
       session.idle.clear();
       session.supersede?.();

@@ -70,8 +70,8 @@ export const nodeKeys = {
     "The maximum wait of a Kafka client's fetch, whatever the client requests. Such a client must read that response before it can stop.",
   ),
   "max.incremental.fetch.session.cache.slots": number(
-    { default: 1000, min: 0, max: 1_000_000, example: 10_000 },
-    "How many incremental fetch sessions the broker keeps. Without a free slot a fetch gets a full response.",
+    { default: 20_000, min: 0, max: 1_000_000, example: 100_000 },
+    "How many incremental fetch sessions the broker keeps. A consumer has one at each leader. Without a free slot it gets full responses, and polls twice a second while it is idle.",
   ),
   "min.incremental.fetch.session.eviction.ms": number(
     { default: 120_000, min: 0, unit: "ms", example: 60_000 },

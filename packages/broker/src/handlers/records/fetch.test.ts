@@ -253,6 +253,16 @@ describe("an incremental fetch", () => {
       expect(world.simulation.nowMs - startedMs).toBeLessThan(5000);
     }));
 
+  it("has a slot for each of 5,000 consumers, which could otherwise not wait long", () =>
+    World.run(async ({ client }) => {
+      const request = fetchRequest([wanted(await createTopic(client, "t"))], { sessionEpoch: 0 });
+      const sessionIds = new Set();
+      for (let consumer = 0; consumer < 5_000; consumer++) {
+        sessionIds.add((await client.request("fetch", request)).body.sessionId);
+      }
+      expect(sessionIds.size).toBe(5_000);
+    }));
+
   it("is answered in full when there is no slot", () =>
     World.run(
       async ({ client }) => {
