@@ -48,6 +48,7 @@ import { Subscription } from "./partitions/subscription.js";
 import type { RunWait } from "./processing/group-journal.js";
 import type { Run } from "./processing/run.js";
 import type { RunContext } from "./processing/run-context.js";
+import { ReaderNumber } from "./reader-number.js";
 import { Readiness } from "./readiness.js";
 import { BatchReader } from "./reading/batch-reader.js";
 import { Delivery, signalOption } from "./reading/delivery.js";
@@ -68,6 +69,7 @@ export class ConsumerCore {
   readonly owner: object;
   readonly client: ClusterPort;
   readonly #ownsClient: boolean;
+  readonly #number: ReaderNumber;
   readonly config: ConsumerConfig;
   readonly events: EventListeners;
   /** Undefined: expired records are delivered. */
@@ -108,6 +110,7 @@ export class ConsumerCore {
     const { client, ownsClient, config } = readConsumerOptions(options);
     this.client = client;
     this.#ownsClient = ownsClient;
+    this.#number = new ReaderNumber(client);
     this.config = config;
     const { runtime } = this.client;
     this.#supervisor = new Supervisor(runtime, {
@@ -169,6 +172,7 @@ export class ConsumerCore {
     this.transactions = new TransactionWatch(client, config, () => this.subscription.states());
     this.#fetcher = new Fetcher({
       client: this.client,
+      number: this.#number,
       config: this.config,
       buffer: this.#buffer,
       partitions: () => this.subscription.states(),
@@ -321,6 +325,7 @@ export class ConsumerCore {
     });
     await supervisor.awaitLastRequests(requests).finally(() => release.cancel());
     this.subscription.close();
+    this.#number.release();
     if (this.#ownsClient) {
       await this.client.close();
     }
@@ -406,6 +411,7 @@ export class ConsumerCore {
       group &&
       new Group({
         client: this.client,
+        number: this.#number,
         config: { ...this.config, group },
         onChanged: () => this.subscription.update(),
         onHeld: () => {

@@ -10,25 +10,28 @@ import {
   type ResponseOf,
 } from "@millrace/protocol";
 import type { ClusterPort } from "../cluster-port.js";
-
-/**
- * Heartbeats and commits of all groups of a client share one connection to each node, apart from
- * records.
- */
-const CHANNEL = "heartbeat";
+import type { ReaderNumber } from "../reader-number.js";
 
 export class CoordinatorLink {
   readonly #client: Pick<ClusterPort, "idlePolls" | "request">;
   readonly #groupId: string;
-  readonly #channel: string;
+  readonly #reader: ReaderNumber;
   #nodeId: NodeId | undefined;
   #search: Promise<NodeId> | undefined;
 
-  /** @param slot links with different slots use different connections */
-  constructor(client: Pick<ClusterPort, "idlePolls" | "request">, groupId: string, slot = 0) {
+  constructor(
+    client: Pick<ClusterPort, "idlePolls" | "request">,
+    groupId: string,
+    reader: ReaderNumber,
+  ) {
     this.#client = client;
     this.#groupId = groupId;
-    this.#channel = slot === 0 ? CHANNEL : `${CHANNEL}-${slot}`;
+    this.#reader = reader;
+  }
+
+  /** Heartbeats and commits of several groups share a connection to each node, apart from records. */
+  get #channel(): string {
+    return this.#reader.channel("heartbeat");
   }
 
   /** False while requests wait for the search, so that none of them has been sent. */

@@ -12,6 +12,7 @@ import type { Assignment, PartitionSource } from "../partitions/assignment.js";
 import { type PartitionHealth, paused, stalled } from "../partitions/consumer-health.js";
 import { MissingTopics } from "../partitions/missing-topics.js";
 import type { PartitionState } from "../partitions/partition-state.js";
+import type { ReaderNumber } from "../reader-number.js";
 import type { Delivery } from "../reading/delivery.js";
 import { CoordinatorLink } from "./coordinator-link.js";
 import { Handover } from "./handover.js";
@@ -31,6 +32,7 @@ export interface GroupOptions
   extends Pick<PositionsOptions, "run" | "states">,
     Pick<Reader, "activity" | "pausedFor"> {
   readonly client: ClusterPort;
+  readonly number: ReaderNumber;
   readonly config: ConsumerConfig & { readonly group: GroupConfig };
   readonly supervisor: Supervisor;
   /** Other partitions are to be read now. */
@@ -79,7 +81,7 @@ export class Group implements PartitionSource {
     });
     this.#news = new RebalanceNotifier(group, client.runtime, options.delivery);
     this.#missing = new MissingTopics(client, group.id, options.onTopicDeleted);
-    this.#link = new CoordinatorLink(client, group.id);
+    this.#link = new CoordinatorLink(client, group.id, options.number);
     this.#member = new Member({
       groupId: group.id,
       memberId: randomUuid(client.runtime.random),

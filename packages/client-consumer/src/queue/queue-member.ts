@@ -14,8 +14,6 @@ import type { QueuePartition } from "./queue-record.js";
 /** A heartbeat waits this long for news, unless the connection allows an idle poll. */
 const SHORT_WAIT_MS = 2_000;
 const LEAVE_TIMEOUT_MS = 2_000;
-/** Each waiting heartbeat takes a credit of its connection, so many workers need several. */
-const WORKERS_PER_CONNECTION = 64;
 
 export interface MemberListener {
   onAssigned(assignedPartitions: readonly QueuePartition[]): void;
@@ -40,8 +38,7 @@ export class QueueMember {
 
   constructor(link: QueueLink, listener: MemberListener) {
     this.#link = link;
-    const slot = Math.floor(link.number / WORKERS_PER_CONNECTION);
-    this.#coordinator = new CoordinatorLink(link.client, link.name.groupId, slot);
+    this.#coordinator = new CoordinatorLink(link.client, link.name.groupId, link.number);
     this.#listener = listener;
   }
 

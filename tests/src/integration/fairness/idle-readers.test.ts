@@ -208,6 +208,18 @@ it("costs each of 150 idle workers a fetch and a heartbeat in ten seconds", () =
     expect(await requestsPerMinute()).toBeLessThanOrEqual(150 * 12 + 30);
   }));
 
+it("serves 300 groups of one client at once, with more long polls than a connection has credits", () =>
+  withCluster({ nodes: 1 }, async ({ client, msUntil, requestsPerMinute, site }) => {
+    await site.write(topic, ["first"]);
+    let arrived = 0;
+    for (let index = 0; index < 300; index++) {
+      const consumer = client.consumer({ group: `g${index}`, topics: topic, from: "earliest" });
+      void consumer.run(() => void arrived++);
+    }
+    expect(await msUntil(() => arrived === 300)).toBeLessThan(3_000);
+    expect(await requestsPerMinute()).toBeLessThanOrEqual(300 * 13);
+  }));
+
 it("lets tables and waits for results share the pings", () =>
   withCluster({ nodes: 1 }, async ({ client, requestsPerMinute }) => {
     for (let count = 0; count < 5; count++) {
