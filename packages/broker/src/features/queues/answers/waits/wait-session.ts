@@ -94,8 +94,9 @@ export class WaitSession implements FeedListener {
     return this.#waits.size === 0;
   }
 
+  /** A full page of found records is worth a response: with them, the client's next session needs no searches. */
   get hasResponse(): boolean {
-    return this.#ended.length > 0 || this.isEmpty;
+    return this.#ended.length > 0 || this.#updated.size >= JOB_WAITS_MAX || this.isEmpty;
   }
 
   change({ added, dropped }: RequestOf<"awaitJobs">): void {
@@ -308,6 +309,9 @@ export class WaitSession implements FeedListener {
   #keep(wait: Wait, isUpdated: boolean): void {
     if (isUpdated) {
       this.#updated.add(wait);
+      if (this.hasResponse) {
+        this.wake?.();
+      }
     }
     if (wait.listedAs !== wait.jobId) {
       // The feed may have shown the result under the job's own id meanwhile.
@@ -333,7 +337,7 @@ export class WaitSession implements FeedListener {
   #tick(): void {
     this.#timer = undefined;
     this.#endAfterTakeOver();
-    for (const wait of [...this.#unwatched].slice(0, CHECKS_PER_TICK)) {
+    for (const wait of this.#unwatched.values().take(CHECKS_PER_TICK).toArray()) {
       this.#checkSoon(wait);
     }
     this.#toWatch = this.#toWatch.length > 0 ? this.#toWatch : [...this.#waits.values()];
