@@ -100,6 +100,19 @@ describe("FairScheduler", () => {
     expect(msOfRounds(10, () => {})).toBe(100);
   });
 
+  it("serve an established connection although new ones never cease", () => {
+    const loop = new Loop();
+    loop.client("old", 1).send(1_000);
+    for (let round = 0; round < 100; round++) {
+      for (let count = 0; count < 10; count++) {
+        loop.client("new", 1).send(1);
+      }
+      loop.round();
+    }
+    // Ten at once are served at the start, and then it is one among about ten.
+    expect(loop.served.filter((name) => name === "old").length).toBeGreaterThan(30);
+  });
+
   it("share the time by work, not by requests", () => {
     const loop = new Loop();
     loop.client("dear", 5).send(100);

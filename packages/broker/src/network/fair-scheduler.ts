@@ -138,7 +138,8 @@ export class FairScheduler {
         return;
       }
       this.#leastMs = next.workMs;
-      if (!next.serveNext()) {
+      const isDone = !next.serveNext();
+      if (isDone) {
         this.#waiting.delete(next);
       }
       if (next instanceof Step) {
@@ -148,6 +149,10 @@ export class FairScheduler {
       const startMs = nowMs;
       nowMs = this.#clock.monotonicMs();
       next.workMs += nowMs - startMs;
+      if (isDone) {
+        // Otherwise a stream of new connections would all start here, ahead of those that wait.
+        this.#leastMs += Math.min(nowMs - startMs, TURN_MS);
+      }
     }
     if (this.#waiting.size > 0) {
       this.#awaitRound();
