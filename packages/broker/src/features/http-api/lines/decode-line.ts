@@ -21,51 +21,51 @@ type Fields = Readonly<Record<string, unknown>>;
 const isObject = (json: unknown): json is Fields =>
   typeof json === "object" && json !== null && !Array.isArray(json);
 
-/** Yields the strings and the punctuation of valid JSON. A pattern for strings would recurse. */
-function* tokensOf(json: string): Generator<{ readonly token: string; readonly index: number }> {
-  const starts = /["{}[\],:]/g;
-  for (let match = starts.exec(json); match !== null; match = starts.exec(json)) {
-    const { index } = match;
-    let last = index;
-    if (match[0] === '"') {
-      for (last++; json[last] !== '"'; last++) {
-        last += Number(json[last] === "\\");
-      }
-    }
-    starts.lastIndex = last + 1;
-    yield { token: json.slice(index, last + 1), index };
+/** Returns the index of the quote that ends a string of valid JSON. A pattern would recurse. */
+function stringEnd(json: string, start: number): number {
+  let last = start + 1;
+  while (json[last] !== '"') {
+    last += json[last] === "\\" ? 2 : 1;
   }
+  return last;
 }
 
-/** Returns the source text of each member of a valid JSON object. */
+/**
+ * Returns the source text of each member of a valid JSON object. A line is read in one turn of the
+ * event loop, so nothing is allocated for its nested values.
+ */
 function memberTexts(object: string): Map<string, string> {
   const texts = new Map<string, string>();
   let depth = 0;
   let name = "";
   let valueAt = -1;
-  for (const { token, index } of tokensOf(object)) {
-    if (depth === 1 && valueAt < 0 && token.startsWith('"')) {
-      name = JSON.parse(token);
-    } else if (depth === 1 && token === ":") {
+  for (let index = 0; index < object.length; index++) {
+    const character = object[index];
+    if (character === '"') {
+      const start = index;
+      index = stringEnd(object, start);
+      name = depth === 1 && valueAt < 0 ? JSON.parse(object.slice(start, index + 1)) : name;
+    } else if (depth === 1 && character === ":") {
       valueAt = index + 1;
-    } else if (depth === 1 && valueAt >= 0 && (token === "," || token === "}")) {
+    } else if (depth === 1 && valueAt >= 0 && (character === "," || character === "}")) {
       if (texts.has(name)) {
         throw new InputError("ambiguous", `The field ${JSON.stringify(name)} appears twice.`);
       }
       texts.set(name, object.slice(valueAt, index).trim());
       valueAt = -1;
     }
-    depth += Number(token === "{" || token === "[") - Number(token === "}" || token === "]");
+    depth += Number(character === "{" || character === "[");
+    depth -= Number(character === "}" || character === "]");
   }
   return texts;
 }
 
 /** Converts `nameBase64` to the form of `millrace consume --json`. */
 function withBytes(fields: Fields, name: string): Fields {
-  const { [`${name}Base64`]: base64, ...others } = fields;
-  if (base64 === undefined) {
+  if (fields[`${name}Base64`] === undefined) {
     return fields;
   }
+  const { [`${name}Base64`]: base64, ...others } = fields;
   if (name in fields) {
     throw new InputError("ambiguous", `Give either "${name}" or "${name}Base64".`);
   }
