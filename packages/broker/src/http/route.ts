@@ -6,8 +6,10 @@ import type { HttpRequest, HttpResponse } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
 import type { Health } from "../monitoring/health.js";
 import type { Caller } from "../requests/caller.js";
-import { execute, type PipelineServices } from "../requests/execute.js";
+import { execute } from "../requests/execute.js";
 import { type Call, createCall, type Operation } from "../requests/operation.js";
+import type { PipelineServices } from "../requests/respond.js";
+import { isLongBody } from "../requests/slices.js";
 import type { User } from "../security/login.js";
 
 /** The broker as one request sees it. All of it is available while the broker starts. */
@@ -135,6 +137,7 @@ export function executeRoute<
     ...exchange,
     call: createCall(broker, caller),
     requestBytes: body.length,
+    isLong: isLongBody(body.length),
     sizeOf: (reply) => reply.body.length,
   });
 }

@@ -62,8 +62,6 @@ export class KafkaConnection extends BaseConnection {
   readonly #inService: Received[] = [];
   /** Closes the connection of a client that does not log in. */
   readonly #loginTimer: Timer | undefined;
-  /** The pauses of a throttled client that have yet to end. */
-  #pauses = 0;
   #isClosing = false;
   #hasLoggedRefusal = false;
   #expectsBareTokens = false;
@@ -160,7 +158,7 @@ export class KafkaConnection extends BaseConnection {
   /** Whether there is a request whose turn it is. */
   get #canServe(): boolean {
     const [next] = this.#waiting;
-    const isHeld = this.#pauses > 0 || this.output.isFull || this.output.isCrowded;
+    const isHeld = this.pauses > 0 || this.output.isFull || this.output.isCrowded;
     if (next === undefined || this.#isClosing || isHeld || this.awaitsClock()) {
       return false;
     }
@@ -186,7 +184,7 @@ export class KafkaConnection extends BaseConnection {
     const finish = (answer: ServedRequest): void => {
       received.answer = answer;
       if (answer.pause !== undefined) {
-        void this.#pauseFor(answer.pause);
+        void this.pauseFor(answer.pause);
       }
       this.#sendAnswers();
     };
@@ -212,13 +210,6 @@ export class KafkaConnection extends BaseConnection {
       const request = `malformed request (${name}, version ${header.apiVersion})`;
       this.#refuse(`${request}: ${wireErrorOf(error).message}; try a newer client`, name);
     }
-  }
-
-  async #pauseFor(pause: Promise<unknown>): Promise<void> {
-    this.#pauses++;
-    await pause;
-    this.#pauses--;
-    this.awaitTurn();
   }
 
   /** A bare token has no room for an error: a failed login closes the connection, as in Kafka. */

@@ -25,8 +25,8 @@ export interface ServedRequest {
   readonly pause?: Promise<unknown> | undefined;
 }
 
-/** Kafka's responses list topics, and in each of them partitions. */
-const NESTED = 1;
+/** Kafka's messages list groups, in each of them topics, and in each of those partitions. */
+const NESTED = 2;
 
 const isInRange = (name: ApiName, version: number): boolean =>
   version >= apis[name].versions.min && version <= apis[name].versions.max;
@@ -53,7 +53,7 @@ export interface KafkaRequest<N extends ApiName> {
 }
 
 /**
- * Runs the handler up to its first wait, synchronously, unless a topic's id is unknown.
+ * Runs the handler up to its first wait, synchronously, unless the request is long or a topic's id is unknown.
  * @throws ProtocolError `INVALID_REQUEST`, only before it returns: the message is malformed
  */
 export function serve<N extends ApiName>(
@@ -107,6 +107,7 @@ export function serve<N extends ApiName>(
     sizeOf,
     requestBytes: message.length,
     isInOrder: true,
+    isLong: hasLongList(request as object, NESTED),
   });
 }
 

@@ -51,6 +51,11 @@ export abstract class BaseConnection implements ConnectionEvents, CallConnection
   protected readonly socket: AcceptedConnection;
   protected readonly output: OutputGate;
   protected readonly outstanding: Outstanding;
+  /**
+   * The pauses during which no further request is served, so that requests start in the order of
+   * their arrival, and unsent responses cannot pile up.
+   */
+  protected pauses = 0;
   readonly #closeCallbacks = new Set<() => void>();
   #lastActivityMs: number;
 
@@ -143,6 +148,25 @@ export abstract class BaseConnection implements ConnectionEvents, CallConnection
 
   steps(): Steps {
     return this.options.turns.steps(this);
+  }
+
+  exclusiveSteps(): Steps {
+    const steps = this.steps();
+    return {
+      next: (mustWait) => {
+        const turn = steps.next(mustWait);
+        return turn && this.pauseFor(turn);
+      },
+    };
+  }
+
+  /** Serves no further request until `wait` has resolved. */
+  protected async pauseFor(wait: Promise<unknown>): Promise<void> {
+    this.pauses++;
+    await wait;
+    this.pauses--;
+    // The turn comes in a later round of the event loop, after the paused request's next slice.
+    this.awaitTurn();
   }
 
   whenClosed(callback: () => void): () => void {

@@ -12,7 +12,6 @@ import {
 } from "@millrace/protocol";
 import { type CloseReason, type Logger, printable, type Timer } from "@millrace/runtime";
 import type { Introduction } from "../handlers/base/handler.js";
-import type { Steps } from "../requests/caller.js";
 import { wireErrorOf } from "../util/wire-error.js";
 import { refusalOf } from "./admission.js";
 import { BaseConnection, type ConnectionOptions } from "./base-connection.js";
@@ -37,11 +36,6 @@ export class ClientConnection extends BaseConnection {
   #state: "new" | "open" | "closing" | "closed" = "new";
   /** Requests that wait for their turn, or for the client to take its responses. */
   readonly #queue: NativeCall[] = [];
-  /**
-   * The long messages whose decoding or encoding is paused. Later requests wait meanwhile, so that
-   * requests start in the order of their arrival, and unsent responses cannot pile up.
-   */
-  #pausedMessages = 0;
 
   constructor(options: ConnectionOptions) {
     const { broker } = options;
@@ -58,7 +52,6 @@ export class ClientConnection extends BaseConnection {
       output: this.output,
       outstanding: this.outstanding,
       logger: () => this.#logger,
-      exclusiveSteps: this.#exclusiveSteps,
       onLoginFailed: (reason) => this.#refuse(CLOSE_POLICY_VIOLATION, reason),
       cut: (reason) => this.cut(reason),
     };
@@ -175,26 +168,9 @@ export class ClientConnection extends BaseConnection {
 
   /** Whether the client takes its responses, and no long message is in the way. */
   get #canServe(): boolean {
-    const isHeld = this.#pausedMessages > 0 || this.output.isFull || this.output.isCrowded;
+    const isHeld = this.pauses > 0 || this.output.isFull || this.output.isCrowded;
     return this.#state !== "closed" && !isHeld && !this.awaitsClock();
   }
-
-  /** Returns steps between which other connections are served, but no request of this one. */
-  readonly #exclusiveSteps = (): Steps => {
-    const steps = this.steps();
-    const resume = (): void => {
-      this.#pausedMessages--;
-      // The turn comes in a later round of the event loop, after the next slice.
-      this.awaitTurn();
-    };
-    return {
-      next: (mustWait) => {
-        const turn = steps.next(mustWait);
-        this.#pausedMessages += turn === undefined ? 0 : 1;
-        return turn?.then(resume);
-      },
-    };
-  };
 
   protected awaitTurn(): void {
     if (this.#queue.length > 0 && this.#canServe) {

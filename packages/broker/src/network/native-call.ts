@@ -25,17 +25,15 @@ import type {
 } from "../handlers/base/handler.js";
 import type { NativeOperations } from "../handlers/native-operations.js";
 import { noRoom } from "../requests/byte-budget.js";
-import { assertOpen, type Steps } from "../requests/caller.js";
+import { assertOpen } from "../requests/caller.js";
 import { execute } from "../requests/execute.js";
-import { hasLongList, runSliced } from "../requests/slices.js";
+import { hasLongList, isLongBody, runSliced } from "../requests/slices.js";
 import type { Access } from "../security/access.js";
 import { wireErrorOf } from "../util/wire-error.js";
 import type { OutputGate } from "./output-gate.js";
 import type { Held, Outstanding } from "./outstanding.js";
 import { type Reply, sizeOf } from "./reply.js";
 
-/** A request with a larger body is decoded in slices, and its response is encoded in slices. */
-const LONG_BODY_BYTES = 32 * 1024;
 const noBytes = new Uint8Array(0);
 
 /** The parts of a connection that all its requests share. */
@@ -46,8 +44,6 @@ export interface CallHost {
   readonly output: OutputGate;
   readonly outstanding: Outstanding;
   logger(): Logger;
-  /** Returns steps between which other connections are served, but no request of this one. */
-  exclusiveSteps(): Steps;
   onLoginFailed(reason: string): void;
   /** Ends the connection at once. */
   cut(reason: string): void;
@@ -100,7 +96,7 @@ export class NativeCall implements Held, Omit<ConnectionCall, "access"> {
   /** Runs the handler synchronously up to its first wait. Every outcome becomes a response. */
   serve({ apiKey, body, correlationId, records }: RequestFrame): void {
     this.#api = apiName(apiKey) as ApiName;
-    this.#isLong = this.message.length - records.length > LONG_BODY_BYTES;
+    this.#isLong = isLongBody(this.message.length - records.length);
     this.correlationId = correlationId;
     this.records = records;
     try {
@@ -127,7 +123,7 @@ export class NativeCall implements Held, Omit<ConnectionCall, "access"> {
   }
 
   #executeLong(body: RequestFrame["body"]): Reply | Promise<Reply> {
-    const request = runSliced(readRequestSliced(this.#api, body), this.#host.exclusiveSteps());
+    const request = runSliced(readRequestSliced(this.#api, body), this.caller.exclusiveSteps());
     if (!(request instanceof Promise)) {
       return this.#execute(request);
     }
@@ -144,7 +140,8 @@ export class NativeCall implements Held, Omit<ConnectionCall, "access"> {
     const operation = operations[name] as ConnectionOperation<ApiName, BrokerServices>;
     const isAnsweredEarly = name === "produce" && (request as RequestOf<"produce">).acks === 0;
     const encode = this.#encode.bind(this);
-    const exchange = { name, request, call: this, encode, sizeOf, isAnsweredEarly };
+    const isLong = this.#isLong;
+    const exchange = { name, request, call: this, encode, sizeOf, isAnsweredEarly, isLong };
     return execute(broker, operation, exchange);
   }
 
@@ -165,7 +162,7 @@ export class NativeCall implements Held, Omit<ConnectionCall, "access"> {
   #encodeLong({ body, records, release }: HandlerResponse<ApiName>): Reply | Promise<Reply> {
     const isBounded = records !== undefined;
     const work = encodeResponseSliced(this.#api, this.correlationId, body, records);
-    const encoded = runSliced(work, this.#host.exclusiveSteps());
+    const encoded = runSliced(work, this.caller.exclusiveSteps());
     return encoded instanceof Promise
       ? encoded.then((chunks) => ({ chunks, release, isBounded }))
       : { chunks: encoded, release, isBounded };

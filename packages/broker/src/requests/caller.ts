@@ -53,6 +53,8 @@ export interface Caller {
    */
   inTurn<T>(work: () => T | Promise<T>): T | Promise<T>;
   steps(): Steps;
+  /** Returns steps between which other callers are served, but no further request of this one. */
+  exclusiveSteps(): Steps;
 }
 
 /** Ends a request whose client disconnected during a wait, so that nothing is read or written. */
@@ -91,6 +93,7 @@ export function createCaller(
   };
   signal?.addEventListener("abort", close, { once: true });
   let sender: Sender | undefined;
+  const steps = (): Steps => ({ next: timeSlices(runtime.clock, STEP_MS) });
   return {
     credentials: { user, listenerName, mustAuthenticate: logins.isRequired && user === undefined },
     isNode: false,
@@ -112,6 +115,7 @@ export function createCaller(
     },
     responses,
     inTurn: (work) => work(),
-    steps: () => ({ next: timeSlices(runtime.clock, STEP_MS) }),
+    steps,
+    exclusiveSteps: steps,
   };
 }

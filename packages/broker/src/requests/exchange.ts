@@ -7,6 +7,8 @@ export interface Exchange<Request, Response, Reply, Context extends Call = Call>
   readonly name: string;
   readonly request: Request;
   readonly call: Omit<Context, "access">;
+  /** The request has many entries, so its checks and its handler get turns of their own. */
+  readonly isLong?: boolean;
   /** Converts the operation's response to the protocol's reply. */
   readonly encode: (response: Response) => Reply | Promise<Reply>;
   /** Returns the bytes that the reply to a fetch counts against the quota. */

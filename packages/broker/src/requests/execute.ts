@@ -1,18 +1,17 @@
-// The request pipeline of every protocol: login, quota, audit log, authorization, handler.
+// The request pipeline of every protocol: login, quota, audit log, authorization, handler. A long
+// request passes the last three in slices, between which other callers are served.
 
 import { MillraceError } from "@millrace/protocol";
-import type { Needs } from "../broker-services.js";
-import { resolveTopicIds } from "./authorization.js";
 import type { Exchange } from "./exchange.js";
+import { respondToLong } from "./long-request.js";
 import { type Call, createCall, type Operation } from "./operation.js";
+import { isWaiting } from "./request-order.js";
+import { type PipelineServices, respond } from "./respond.js";
+import { needsSlices } from "./sliced-handler.js";
 import { throttled } from "./throttled.js";
 
-export type PipelineServices = Needs<
-  "audit" | "callers" | "controller" | "freshMetadata" | "quotas" | "runtime"
->;
-
 /**
- * Serves a request. Unless a quota applies or its topic's id is unknown, the handler runs
+ * Serves a request. Unless it is long, a quota applies or its topic's id is unknown, the handler runs
  * synchronously up to its first wait, and one that does not wait yields its reply without a promise.
  * @throws MillraceError (also as a rejection) the error to answer with, unless `exchange.refuse`
  *   converts it
@@ -97,19 +96,13 @@ function reply<Request, Response, Reply, Context extends Call, Services extends 
   operation: Operation<Request, Response, Context, Services>,
   exchange: Exchange<Request, Response, Reply, Context>,
 ): Reply | Promise<Reply> {
-  const { encode, refuse } = exchange;
+  const { call, encode, isLong, refuse, request } = exchange;
   try {
-    const { audit, auditResponse } = operation;
+    const isBehindLong = operation.quota === "produce" && isWaiting(call.caller);
     const response =
-      audit === "none"
-        ? authorized(broker, operation, exchange)
-        : broker.audit.watch(() => authorized(broker, operation, exchange), {
-            name: exchange.name,
-            asking: exchange.call.caller,
-            changes: () => audit(exchange.request, broker.controller.image),
-            changesIn: auditResponse && ((answer) => auditResponse(answer, exchange.request)),
-            bodyOf,
-          });
+      isLong === true || isBehindLong || needsSlices(operation.sliced, request)
+        ? respondToLong(broker, operation, exchange)
+        : respond(broker, operation, exchange);
     if (!(response instanceof Promise)) {
       return encode(response);
     }
@@ -119,29 +112,3 @@ function reply<Request, Response, Reply, Context extends Call, Services extends 
     return fail(error, refuse);
   }
 }
-
-function authorized<Request, Response, Context extends Call, Services extends PipelineServices>(
-  broker: Services,
-  operation: Operation<Request, Response, Context, Services>,
-  exchange: Pick<Exchange<Request, Response, unknown, Context>, "call" | "request">,
-  hasCaughtUp = false,
-): Response | Promise<Response> {
-  const { authorize, handle } = operation;
-  const { call, request } = exchange;
-  const resources = authorize.whole?.(request);
-  const catchingUp = hasCaughtUp ? undefined : resources && resolveTopicIds(broker, resources);
-  if (catchingUp !== undefined) {
-    return catchingUp.then(() => authorized(broker, operation, exchange, true));
-  }
-  const access = broker.callers.access(call.caller, authorize);
-  if (resources !== undefined) {
-    access.demand(resources);
-  }
-  // The same object, because the adapter reads what the handler sets in it.
-  (call as { access?: Call["access"] }).access = access;
-  return handle(broker, request, call as Context);
-}
-
-/** Returns the part with the error codes. Native responses wrap it, beside their records. */
-const bodyOf = (response: unknown): unknown =>
-  (response as { readonly body?: unknown } | undefined)?.body ?? response;

@@ -6,6 +6,7 @@ import type { Needs } from "../broker-services.js";
 import type { Access } from "../security/access.js";
 import type { Authorization } from "./authorization.js";
 import type { Caller } from "./caller.js";
+import type { SlicedList } from "./division.js";
 
 /** The state of one request. */
 export interface Call<C extends Caller = Caller> {
@@ -57,6 +58,19 @@ export type ChangesOf<Request> = (request: Request, image: MetadataImage) => rea
  */
 export type QuotaClass = "produce" | "fetch" | "time" | "exempt";
 
+/**
+ * Says that a request's entries are independent. The handler then gets a long request in slices, and
+ * each slice is authorized and audited as a request of its own.
+ */
+export interface Slicing<Request> {
+  readonly lists: readonly SlicedList<Request>[];
+  /**
+   * A slice starts without waiting for the response to the one before, because entries wait for
+   * replicas. Otherwise the request's `timeoutMs` also limits all slices together.
+   */
+  readonly overlaps?: boolean;
+}
+
 export interface Operation<Request, Response, Context = Call, Services = unknown> {
   readonly authorize: Authorization<Request>;
   /** `"none"`: the operation changes nothing but records, offsets and group membership. */
@@ -64,6 +78,13 @@ export interface Operation<Request, Response, Context = Call, Services = unknown
   /** Replaces the texts of `audit` if the handler responds. Use it if only the response names the changes. */
   readonly auditResponse?: (response: Response, request: Request) => readonly string[];
   readonly quota: QuotaClass;
+  /**
+   * Throws if the whole request is invalid, such as by a repeat that no slice would show. It runs
+   * after `authorize`, and for a long request in another turn than the handler.
+   */
+  readonly check?: (request: Request, access: Access) => void;
+  /** Without it the request is atomic: the handler gets all of it, in a turn of its own if it is long. */
+  readonly sliced?: Slicing<Request>;
   /** Decodes nothing and sends nothing. A thrown MillraceError becomes the response's error. */
   readonly handle: (
     broker: Services,

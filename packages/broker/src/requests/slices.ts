@@ -6,32 +6,46 @@
 
 import type { Sliced } from "@millrace/protocol";
 import { Budget } from "@millrace/runtime";
+import type { Access } from "../security/access.js";
 import type { Caller, Steps } from "./caller.js";
 
-/** The list entries between two looks at the clock. */
-const SLICE_ENTRIES = new Budget("request.slice.entries", 200);
-/** A response with a longer list is encoded in slices. */
-const LONG_LIST_ENTRIES = 1_000;
+/** The list entries between two looks at the clock, and those that a sliced handler gets at once. */
+export const SLICE_ENTRIES = new Budget("request.slice.entries", 100);
+const SLICES_OF_LONG_LIST = 10;
+/** The size of a usual entry, such as a partition of a fetch. */
+const ENTRY_BYTES = 32;
+
+/** A message with more entries than this is long. */
+export const longListEntries = (): number => SLICES_OF_LONG_LIST * SLICE_ENTRIES.limit;
+
+/** Returns whether a body, without its record batches, is as large as a long list. */
+export const isLongBody = (bytes: number): boolean => bytes > ENTRY_BYTES * longListEntries();
 
 /**
- * Returns whether a message should be encoded in slices.
- * @param depth how many levels of lists within lists are searched too
+ * Returns whether a message's lists together are long.
+ * @param depth how many levels of lists within lists count too
  */
 export function hasLongList(body: object, depth = 0): boolean {
-  for (const name in body) {
-    const field: unknown = body[name as keyof typeof body];
-    if (!Array.isArray(field)) {
-      continue;
-    }
-    if (field.length > LONG_LIST_ENTRIES || (depth > 0 && holdsLongList(field, depth - 1))) {
-      return true;
-    }
-  }
-  return false;
+  return roomAfter(body, depth, longListEntries()) < 0;
 }
 
-const holdsLongList = (entries: readonly unknown[], depth: number): boolean =>
-  entries.some((entry) => typeof entry === "object" && entry !== null && hasLongList(entry, depth));
+/** Subtracts the entries of the lists from `room`, until none is left. */
+function roomAfter(body: unknown, depth: number, room: number): number {
+  if (typeof body !== "object" || ArrayBuffer.isView(body)) {
+    return room;
+  }
+  let left = room;
+  for (const name in body) {
+    const field: unknown = body[name as keyof typeof body];
+    if (Array.isArray(field)) {
+      left -= field.length;
+      for (let index = 0; depth > 0 && left >= 0 && index < field.length; index++) {
+        left = roomAfter(field[index], depth - 1, left);
+      }
+    }
+  }
+  return left;
+}
 
 /** Runs the work to its end. At its pauses, other callers are served if it has used up its turn. */
 export function runSliced<T>(work: Sliced<T>, steps: Steps): T | Promise<T> {
@@ -70,8 +84,9 @@ export function mapSliced<Entry, Result>(
     : runSliced(convertEach(entries, convert), caller.steps());
 }
 
-function* convertEach<Entry, Result>(
-  entries: readonly Entry[],
+/** Converts each entry, and pauses after each slice. */
+export function* convertEach<Entry, Result>(
+  entries: Iterable<Entry>,
   convert: (entry: Entry) => Result,
 ): Sliced<Result[]> {
   const results: Result[] = [];
@@ -96,4 +111,15 @@ export function allSliced<Entry, Result>(
   return started instanceof Promise
     ? started.then((all) => Promise.all(all))
     : Promise.all(started);
+}
+
+/** Runs a check of the caller's rights, and runs it again if they have changed during its pauses. */
+export function* withStableRights<T>(access: Access, check: () => Sliced<T>): Sliced<T> {
+  for (;;) {
+    const { rules } = access;
+    const result = yield* check();
+    if (access.rules === rules) {
+      return result;
+    }
+  }
 }

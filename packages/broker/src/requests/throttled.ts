@@ -5,7 +5,7 @@
 
 import type { Needs } from "../broker-services.js";
 import type { Allowance } from "../security/quotas.js";
-import { assertOpen } from "./caller.js";
+import { assertOpen, type Caller } from "./caller.js";
 import type { Exchange } from "./exchange.js";
 import type { QuotaClass } from "./operation.js";
 
@@ -33,6 +33,18 @@ function charge(
       meter?.use(bytes, nowMs);
     }
   }
+}
+
+/** Runs work of a request's later turn, and counts its time against `request_percentage`. */
+export function timed<T>(
+  { quotas, runtime: { clock } }: Services,
+  caller: Caller,
+  work: () => T,
+): T {
+  const startMs = clock.monotonicMs();
+  const result = work();
+  quotas.of(caller)?.request_percentage?.use(clock.monotonicMs() - startMs, startMs);
+  return result;
 }
 
 /** Runs the request, at once unless it reads records, and waits as the caller's quotas require. */

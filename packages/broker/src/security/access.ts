@@ -73,22 +73,57 @@ export interface Subject {
   readonly isRestrained?: boolean | undefined;
 }
 
+/** The refusals that one request explains. A list can have 100,000, and each explanation reads the ACLs. */
+const EXPLAINED_MAX = 100;
+const UNEXPLAINED = `a permission is missing. A request explains only ${EXPLAINED_MAX} refusals, so ask for this name alone`;
+
+/** The metadata as requests see it. */
+interface Metadata {
+  readonly image: MetadataImage;
+  /** Counts the changes of the image. */
+  readonly version: number;
+}
+
 export class Access {
   readonly #lookUp: () => Subject;
   readonly #operations: Operations;
-  readonly #image: MetadataImage;
-  #caller: Subject;
+  readonly #metadata: Metadata;
+  #subject: Subject;
+  #version: number;
+  /** The errors that were built, so that a repeated refusal builds none. */
+  #refusals: Map<string, MillraceError> | undefined;
 
-  constructor(lookUp: () => Subject, operations: Operations, image: MetadataImage) {
+  constructor(lookUp: () => Subject, operations: Operations, metadata: Metadata) {
     this.#lookUp = lookUp;
     this.#operations = operations;
-    this.#image = image;
-    this.#caller = lookUp();
+    this.#metadata = metadata;
+    this.#subject = lookUp();
+    this.#version = metadata.version;
   }
 
-  /** To be called after a long wait: rules may have changed meanwhile. */
+  /** To be called after a long wait: the caller may have renewed its login meanwhile. */
   refresh(): void {
-    this.#caller = this.#lookUp();
+    this.#subject = this.#lookUp();
+    this.#version = this.#metadata.version;
+    this.#refusals = undefined;
+  }
+
+  /** The caller with its current permissions, so that no check after a pause uses revoked ones. */
+  get #caller(): Subject {
+    if (this.#version !== this.#metadata.version) {
+      this.refresh();
+    }
+    return this.#subject;
+  }
+
+  get #image(): MetadataImage {
+    return this.#metadata.image;
+  }
+
+  /** A value that stays the same as long as the caller's ACLs do. */
+  get rules(): unknown {
+    const { ownerPermissions, permissions, rights } = this.#caller;
+    return rights === undefined ? permissions : ownerPermissions;
   }
 
   get principal(): string {
@@ -125,10 +160,29 @@ export class Access {
         return problem;
       }
     }
+    return this.may(operation, type, name) ? undefined : this.#refusal(operation, type, name);
+  }
+
+  #refusal(operation: AclOperation, type: ResourceType, name: string): MillraceError {
+    const key = `${operation} ${type} ${name}`;
+    return (this.#refusals?.size ?? 0) < EXPLAINED_MAX || this.#refusals?.has(key) === true
+      ? this.#once(key, () => this.#explain(operation, type, name))
+      : this.#once(errors[type], () => new MillraceError(errors[type], UNEXPLAINED));
+  }
+
+  #once(key: string, build: () => MillraceError): MillraceError {
+    this.#refusals ??= new Map();
+    const refusal = this.#refusals.get(key) ?? build();
+    this.#refusals.set(key, refusal);
+    return refusal;
+  }
+
+  #unknownId(): MillraceError {
+    return this.#once("UNKNOWN_TOPIC_ID", () => new MillraceError("UNKNOWN_TOPIC_ID"));
+  }
+
+  #explain(operation: AclOperation, type: ResourceType, name: string): MillraceError {
     const { permissions, principal, rights } = this.#caller;
-    if (permissions === undefined || permissions.may(operation, type, name)) {
-      return undefined;
-    }
     if (type === "topic" && operation === "read" && this.#readsOnlyKeys(name)) {
       return this.#onlyKeys(name, "name them with the option keys, or use client.key");
     }
@@ -138,7 +192,11 @@ export class Access {
       return new MillraceError(errors[type], message);
     }
     const lacking = isOfToken === undefined ? "user" : isOfToken ? "token" : "owner";
-    const reasons = (this.#caller.ownerPermissions ?? permissions).reasons?.(operation, type, name);
+    const reasons = (this.#caller.ownerPermissions ?? permissions)?.reasons?.(
+      operation,
+      type,
+      name,
+    );
     const denial = reasons?.find(({ effect }) => effect === "deny");
     return new MillraceError(
       errors[type],
@@ -214,7 +272,7 @@ export class Access {
     const problem = name === undefined ? undefined : this.problemOf(operation, "topic", name);
     return problem === undefined || this.shows("topic", name as string)
       ? problem
-      : new MillraceError("UNKNOWN_TOPIC_ID");
+      : this.#unknownId();
   }
 
   /**
@@ -224,7 +282,7 @@ export class Access {
   knownTopicProblem(topicId: TopicId): MillraceError | undefined {
     return this.isUnbound || this.#image.topicsById.has(topicId)
       ? this.topicProblem(topicId)
-      : new MillraceError("UNKNOWN_TOPIC_ID");
+      : this.#unknownId();
   }
 
   /**
@@ -235,7 +293,7 @@ export class Access {
     const { linkKeys, ownerPermissions, principal, rights = [] } = this.#caller;
     const topic = this.#image.topicsById.get(topicId);
     if (topic === undefined || this.isUnbound) {
-      return this.isUnbound ? undefined : new MillraceError("UNKNOWN_TOPIC_ID");
+      return this.isUnbound ? undefined : this.#unknownId();
     }
     const { isInternal, name } = topic;
     if (isInternal || !this.#readsOnlyKeys(name) || !this.shows("topic", name)) {
@@ -426,13 +484,22 @@ const node: Subject = { principal: NODE_PRINCIPAL, permissions: undefined };
 
 /** Knows the permissions of each principal, as the committed metadata have them now. */
 export class Callers {
+  /** Counts the changes of the image. */
+  version = 0;
   readonly #controller: Pick<ClusterMetadata, "image">;
   readonly #requiresLogin: boolean;
   readonly #known = new Map<string, Known>();
 
-  constructor(controller: Pick<ClusterMetadata, "image">, requiresLogin = false) {
+  constructor(controller: Pick<ClusterMetadata, "image" | "subscribe">, requiresLogin = false) {
     this.#controller = controller;
     this.#requiresLogin = requiresLogin;
+    controller.subscribe(() => {
+      this.version++;
+    });
+  }
+
+  get image(): MetadataImage {
+    return this.#controller.image;
   }
 
   get counted(): CountedAcls {
@@ -446,13 +513,13 @@ export class Callers {
   /** For one request. */
   access(identity: Identity, operations: Operations): Access {
     const { image } = this.#controller;
-    return new Access(() => this.#callerOf(image, identity), operations, image);
+    return new Access(() => this.#callerOf(image, identity), operations, this);
   }
 
   /** Returns the access of a principal who has logged in without a token. */
   accessOf(principal: string): Access {
     const { image } = this.#controller;
-    return new Access(() => this.#principalOf(image, principal), {}, image);
+    return new Access(() => this.#principalOf(image, principal), {}, this);
   }
 
   permissionsOf(principal: string): Permissions {

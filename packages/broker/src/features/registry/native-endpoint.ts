@@ -7,7 +7,7 @@ import { decodeParams, parseQuery, splitAt } from "../../http/query.js";
 import { executeRoute } from "../../http/route.js";
 import { Router } from "../../http/router.js";
 import type { Caller } from "../../requests/caller.js";
-import type { PipelineServices } from "../../requests/execute.js";
+import type { PipelineServices } from "../../requests/respond.js";
 import type { RegistryAdapter } from "./registry-routes.js";
 
 export type RegistryEndpoint = (

@@ -7,11 +7,11 @@ import type { Needs } from "../../broker-services.js";
 import { inParallel } from "../../partitions/in-parallel.js";
 import { topicText } from "../../requests/audit-texts.js";
 import { namedTopic } from "../../requests/authorization.js";
+import { byName } from "../../requests/division.js";
 import type { Access } from "../../security/access.js";
 import { itemError } from "../../util/wire-error.js";
 import { within } from "../../util/within.js";
 import { type NativeOperation, wireResult } from "../base/handler.js";
-import { inParts } from "../base/in-parts.js";
 import { logsReady } from "./metadata-waits.js";
 
 type Services = Needs<"config" | "controller" | "extensions" | "partitions" | "runtime">;
@@ -29,16 +29,12 @@ export const createPartitions: NativeOperation<"createPartitions", Services> = {
   audit: ({ topics, validateOnly }) =>
     validateOnly ? [] : topics.map(({ name, totalCount }) => `${topicText(name)} to ${totalCount}`),
   quota: "time",
-  async handle(broker, request: Request, { access, caller }) {
+  sliced: { lists: [{ list: "topics", nameOf: byName }] },
+  async handle(broker, request: Request, { access }) {
     const queues = new Set(
       request.topics.map(({ name }) => name).filter((name) => isSingleQueue(broker, name)),
     );
-    const work = inParts(
-      request.topics,
-      caller,
-      (topics) => extend(broker, { ...request, topics }, access),
-      ({ name }) => name,
-    );
+    const work = extend(broker, request, access);
     const topics = await within(broker.runtime.clock, request.timeoutMs, work);
     const warnings = topics
       .filter(({ errorCode, name }) => errorCode === 0 && queues.has(name))

@@ -6,9 +6,9 @@ import type { RequestOf } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { settingsText, topicText } from "../../requests/audit-texts.js";
 import { namedTopic } from "../../requests/authorization.js";
+import { byName } from "../../requests/division.js";
 import { within } from "../../util/within.js";
 import { type NativeOperation, wireResult } from "../base/handler.js";
-import { inParts } from "../base/in-parts.js";
 import { warnOfRetention } from "./history-retention.js";
 import { brokersJoined, logsReady } from "./metadata-waits.js";
 
@@ -29,14 +29,9 @@ export const createTopics: NativeOperation<"createTopics", Services> = {
           ),
         ),
   quota: "time",
-  async handle(broker, request: Request, { caller }) {
-    const work = inParts(
-      request.topics,
-      caller,
-      (topics) => create(broker, { ...request, topics }),
-      ({ name }) => name,
-    );
-    const topics = await within(broker.runtime.clock, request.timeoutMs, work);
+  sliced: { lists: [{ list: "topics", nameOf: byName }] },
+  async handle(broker, request: Request) {
+    const topics = await within(broker.runtime.clock, request.timeoutMs, create(broker, request));
     return {
       body: {
         topics: topics.map((topic) => ({

@@ -4,9 +4,9 @@
 import type { Needs } from "../../broker-services.js";
 import { topicIdText, topicText } from "../../requests/audit-texts.js";
 import { topicResource } from "../../requests/authorization.js";
+import { byItself } from "../../requests/division.js";
 import { within } from "../../util/within.js";
 import { type NativeOperation, wireResult } from "../base/handler.js";
-import { inParts } from "../base/in-parts.js";
 
 type Services = Needs<"controller" | "partitions" | "runtime">;
 
@@ -23,10 +23,16 @@ export const deleteTopics: NativeOperation<"deleteTopics", Services> = {
     ...topicIds.map((topicId) => topicIdText(image, topicId)),
   ],
   quota: "time",
-  async handle(broker, { timeoutMs, topicIds, topics: names }, { caller }) {
+  sliced: {
+    lists: [
+      { list: "topics", nameOf: byItself },
+      { list: "topicIds", answers: "topics", nameOf: byItself },
+    ],
+  },
+  async handle(broker, { timeoutMs, topicIds, topics: names }) {
     const work = async () => [
-      ...(await inParts(names, caller, (part) => remove(broker, { names: part, topicIds: [] }))),
-      ...(await inParts(topicIds, caller, (part) => remove(broker, { names: [], topicIds: part }))),
+      ...(await remove(broker, { names, topicIds: [] })),
+      ...(await remove(broker, { names: [], topicIds })),
     ];
     return { body: { topics: await within(broker.runtime.clock, timeoutMs, work()) } };
   },
@@ -36,7 +42,8 @@ async function remove(
   broker: Services,
   wanted: { readonly names: readonly string[]; readonly topicIds: readonly string[] },
 ) {
-  const deleted = await broker.controller.submit("deleteTopics", wanted);
+  const isEmpty = wanted.names.length + wanted.topicIds.length === 0;
+  const deleted = isEmpty ? [] : await broker.controller.submit("deleteTopics", wanted);
   return Promise.all(
     deleted.map(async (topic) => {
       const { name, topicId } = topic;

@@ -13,7 +13,6 @@ import { type BrokerConfigKey, brokerConfigKeys, configText } from "../../config
 import { remoteStorageUrlKey } from "../../config/remote-storage-url.js";
 import { settingNames, settingValues } from "../../config/setting-values.js";
 import { topicConfigValues } from "../../partitions/topic-config-values.js";
-import { mapSliced } from "../../requests/slices.js";
 import type { NativeOperation } from "../base/handler.js";
 import { configResource } from "./alter-configs.js";
 
@@ -31,14 +30,15 @@ export const describeConfigs: NativeOperation<"describeConfigs", Services> = {
   },
   audit: "none",
   quota: "time",
-  async handle(broker, request, { caller }) {
-    const names = new Set(request.resources.map(({ type, name }) => `${type} ${name}`));
-    if (names.size < request.resources.length) {
+  check({ resources }) {
+    if (new Set(resources.map(({ type, name }) => `${type} ${name}`)).size < resources.length) {
       throw new MillraceError("INVALID_REQUEST", "a resource stands twice in the request");
     }
-    const resources = await mapSliced(request.resources, caller, (it) => describe(broker, it));
-    return { body: { resources } };
   },
+  sliced: { lists: [{ list: "resources" }] },
+  handle: (broker, { resources }) => ({
+    body: { resources: resources.map((resource) => describe(broker, resource)) },
+  }),
 };
 
 function describe(broker: Services, resource: Resource): Described {

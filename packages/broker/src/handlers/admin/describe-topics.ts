@@ -17,6 +17,7 @@ import { topicConfigValues } from "../../partitions/topic-config-values.js";
 import { topicResource } from "../../requests/authorization.js";
 import type { Access } from "../../security/access.js";
 import { shownRoleOf } from "../../security/shown-role.js";
+import { distinct } from "../../util/distinct.js";
 import type { NativeOperation } from "../base/handler.js";
 import { heldPartitionsOf, outlookOf, shownHold } from "./topic-retention.js";
 
@@ -39,7 +40,7 @@ export const describeTopics: NativeOperation<"describeTopics", Services> = {
     const wanted: Iterable<TopicImage | string> =
       request.topics === null
         ? [...topicsById.values()].filter(({ name }) => call.access.shows("topic", name))
-        : new Set(request.topics);
+        : distinct(request.topics);
     const items: Uint8Array[] = [];
     const steps = call.caller.steps();
     for (const given of wanted) {

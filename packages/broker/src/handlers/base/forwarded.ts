@@ -3,8 +3,9 @@
 import type { ApiName, ForwardedUser, RequestOf, ResponseOf } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { createCaller } from "../../requests/caller.js";
-import { execute, type PipelineServices } from "../../requests/execute.js";
+import { execute } from "../../requests/execute.js";
 import { type Call, createCall, type Operation } from "../../requests/operation.js";
+import type { PipelineServices } from "../../requests/respond.js";
 import type { NativeOperation } from "./handler.js";
 
 export type ForwardServices = PipelineServices & Needs<"logins" | "responses">;

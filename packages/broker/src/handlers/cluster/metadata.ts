@@ -24,7 +24,9 @@ import type { Needs } from "../../broker-services.js";
 import { stampText } from "../../history/stamp.js";
 import { stampsOf } from "../../history/topic-history.js";
 import type { Call } from "../../requests/operation.js";
+import { convertEach, runSliced } from "../../requests/slices.js";
 import type { Access } from "../../security/access.js";
+import { distinct } from "../../util/distinct.js";
 import { itemError } from "../../util/wire-error.js";
 import type { HandlerResponse, NativeOperation } from "../base/handler.js";
 
@@ -115,13 +117,8 @@ async function withUnknown(
   }
   const steps = call.caller.steps();
   await steps.next(true);
-  const items: Uint8Array[] = [];
-  for (const item of itemsOf(broker, request, call.access)) {
-    items.push(item);
-    if (items.length % 100 === 0) {
-      await steps.next();
-    }
-  }
+  const encoding = convertEach(itemsOf(broker, request, call.access), (item) => item);
+  const items = await runSliced(encoding, steps);
   return answerOf(broker, items, call);
 }
 
@@ -140,14 +137,14 @@ function* itemsOf(
   }
   // Each once, however often it is named: the response is as large as the cluster, not as the
   // question.
-  for (const name of new Set(topics)) {
+  for (const name of distinct(topics ?? [])) {
     const topic = visibleTopic(image, name);
     const forbidden = problemOf(topic, name, access);
     yield topic === undefined || forbidden !== undefined
       ? encodeTopic(forbidden ? refused(name, forbidden) : unknownName(name, image))
       : broker.encodedTopics.of(topic);
   }
-  for (const topicId of new Set(topicIds)) {
+  for (const topicId of distinct(topicIds)) {
     const topic = image.topicsById.get(topicId);
     yield topic === undefined || !access.shows("topic", topic.name)
       ? encodeTopic(unknownId(topicId))

@@ -8,28 +8,6 @@ import { type PartitionName, partitionKey } from "../../util/partition-map.js";
 /** For each connection and partition: settles when the last waiting batch has had its turn. */
 const lastInLine = new WeakMap<Sender, Map<string, Promise<unknown>>>();
 
-/** For each connection: settles when its last long request has started all its batches. */
-const lastLongRequest = new WeakMap<Sender, Promise<unknown>>();
-
-/**
- * Runs `start` after the connection's earlier requests have started all their batches. `start`
- * returns a promise if it works in slices, and later requests then wait for that promise.
- */
-export function inRequestOrder<T>(sender: Sender, start: () => T | Promise<T>): T | Promise<T> {
-  const before = lastLongRequest.get(sender);
-  const started = before === undefined ? start() : before.then(start);
-  if (started instanceof Promise) {
-    const leave = (): void => {
-      if (lastLongRequest.get(sender) === turn) {
-        lastLongRequest.delete(sender);
-      }
-    };
-    const turn: Promise<void> = started.then(leave, leave);
-    lastLongRequest.set(sender, turn);
-  }
-  return started;
-}
-
 /**
  * Runs `append(batch)` after all earlier appends to the batch's target. If none is waiting, it runs
  * synchronously and allocates nothing.

@@ -33,12 +33,13 @@ import type { Acks, Appended, AppendRequest } from "../../partitions/appending/a
 import type { Durability, Partition } from "../../partitions/partition.js";
 import type { IdSender } from "../../partitions/record-ids/id-sender.js";
 import type { Call } from "../../requests/operation.js";
+import { inRequestOrder } from "../../requests/request-order.js";
 import { mapSliced } from "../../requests/slices.js";
 import { wireErrorOf } from "../../util/wire-error.js";
 import type { HandlerResponse, NativeOperation } from "../base/handler.js";
 import { refuseRepeats } from "../base/repeats.js";
 import { joinTransaction } from "../transactions/transactions.js";
-import { inAppendOrder, inRequestOrder } from "./append-order.js";
+import { inAppendOrder } from "./append-order.js";
 import { refuseIfReplaced } from "./replaced-leader.js";
 
 export type Services = Needs<

@@ -285,3 +285,9 @@ export function groupConfigEntries(broker: Services, groupId: string): ConfigEnt
   });
   return [...fixedGroupEntries(broker), ...shareEntries];
 }
+
+/** Identifies a resource within a request. */
+export const configKey = (resource: {
+  readonly resourceType: number;
+  readonly resourceName: string;
+}): string => `${resource.resourceType} ${resource.resourceName}`;

@@ -1,8 +1,9 @@
 // DescribeConfigs. Each resource of a request succeeds or fails alone.
 
 import type { RequestOf } from "@millrace/kafka-protocol";
-import { MillraceError, NAMES_MAX, topicNameProblem } from "@millrace/protocol";
+import { MillraceError, topicNameProblem } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
+import { refuseTooMany } from "../allowed-entries.js";
 import { problemOf } from "../translation/errors.js";
 import type { KafkaCall, KafkaOperation } from "../translation/handler.js";
 import { topicOf } from "../translation/topics.js";
@@ -10,6 +11,7 @@ import {
   brokerConfigEntries,
   type ConfigEntry,
   clusterConfigEntries,
+  configKey,
   configResource,
   groupConfigEntries,
   loggerEntries,
@@ -88,7 +90,10 @@ export const describeConfigs: KafkaOperation<"describeConfigs", Services> = {
   },
   audit: "none",
   quota: "time",
-  async handle(broker, { includeDocumentation, includeSynonyms, resources }, call) {
+  check: ({ resources }, access) =>
+    refuseTooMany(resources, { access, nameOf: configKey, resource: configResource }),
+  sliced: { lists: [{ list: "resources", answers: "results", nameOf: configKey }] },
+  handle(broker, { includeDocumentation, includeSynonyms, resources }, call) {
     const describe = (resource: Resource) => {
       try {
         const entries = selected(entriesOf(broker, resource, call), resource.configurationKeys);
@@ -103,19 +108,8 @@ export const describeConfigs: KafkaOperation<"describeConfigs", Services> = {
       }
     };
     // Each resource is answered once, so a short request cannot ask for a huge response.
-    const distinct = new Map(
-      resources.map((resource) => [`${resource.resourceType} ${resource.resourceName}`, resource]),
-    );
-    if (distinct.size > NAMES_MAX) {
-      throw new MillraceError("INVALID_REQUEST", `describe at most ${NAMES_MAX} resources at once`);
-    }
-    const steps = call.caller.steps();
-    const results = [];
-    for (const resource of distinct.values()) {
-      results.push(describe(resource));
-      await steps.next();
-    }
-    return { results };
+    const distinct = new Map(resources.map((resource) => [configKey(resource), resource]));
+    return { results: Array.from(distinct.values(), describe) };
   },
   refuse: ({ resources }, problem) => ({
     results: resources.map((resource) => Object.assign(nothing(resource), problem)),

@@ -2,11 +2,13 @@
 
 import type { ChosenReplicas } from "@millrace/controller";
 import { NO_UUID, type RequestOf } from "@millrace/kafka-protocol";
-import { MillraceError, type TopicId } from "@millrace/protocol";
+import { errorCode, MillraceError, type TopicId } from "@millrace/protocol";
 import { randomUuid } from "@millrace/runtime";
 import type { Needs } from "../../broker-services.js";
 import { settingsText, topicIdText, topicText } from "../../requests/audit-texts.js";
 import { namedTopic, topicResource } from "../../requests/authorization.js";
+import { byItself, byName } from "../../requests/division.js";
+import { refuseTooMany } from "../allowed-entries.js";
 import { kafkaCode, problemOf } from "../translation/errors.js";
 import type { KafkaOperation, Problem } from "../translation/handler.js";
 import { ask } from "../translation/native.js";
@@ -63,15 +65,17 @@ function nativeTopic({ assignments, configs, ...topic }: RequestedTopic) {
 
 type NativeTopic = ReturnType<typeof nativeTopic>;
 
+const REPEATED: Problem = {
+  errorCode: errorCode("INVALID_REQUEST"),
+  errorMessage: "the request names this topic more than once",
+};
+
 /** Returns each name once, with the topic to create or with the reason why it is not. */
-function byName(topics: readonly RequestedTopic[]): Map<string, NativeTopic | Problem> {
+function wishesOf(topics: readonly RequestedTopic[]): Map<string, NativeTopic | Problem> {
   const found = new Map<string, NativeTopic | Problem>();
   for (const topic of topics) {
     try {
-      if (found.has(topic.name)) {
-        throw new MillraceError("INVALID_REQUEST", "the request names this topic more than once");
-      }
-      found.set(topic.name, nativeTopic(topic));
+      found.set(topic.name, found.has(topic.name) ? REPEATED : nativeTopic(topic));
     } catch (error) {
       found.set(topic.name, problemOf(error));
     }
@@ -94,8 +98,11 @@ export const createTopics: KafkaOperation<"createTopics", Services> = {
           ),
         ),
   quota: "time",
+  check: ({ topics }, access) =>
+    refuseTooMany(topics, { access, nameOf: byName, resource: namedTopic }),
+  sliced: { lists: [{ list: "topics", nameOf: byName }] },
   async handle(broker, { topics, timeoutMs, validateOnly }, call) {
-    const wishes = byName(topics);
+    const wishes = wishesOf(topics);
     const valid = [...wishes.values()].filter((wish) => "name" in wish);
     const request = { topics: valid, validateOnly, timeoutMs };
     const created =
@@ -128,6 +135,8 @@ export const createTopics: KafkaOperation<"createTopics", Services> = {
   }),
 };
 
+type DeletedTopic = RequestOf<"deleteTopics">["topics"][number];
+
 export const deleteTopics: KafkaOperation<"deleteTopics", Services> = {
   authorize: {
     topic: "delete",
@@ -136,7 +145,7 @@ export const deleteTopics: KafkaOperation<"deleteTopics", Services> = {
       {
         list: "topics",
         answers: "responses",
-        resource: (entry: { readonly name: string | null; readonly topicId: string }) =>
+        resource: (entry: DeletedTopic) =>
           entry.name === null ? { topicId: entry.topicId } : topicResource(entry.name),
       },
     ],
@@ -148,6 +157,16 @@ export const deleteTopics: KafkaOperation<"deleteTopics", Services> = {
     ),
   ],
   quota: "time",
+  sliced: {
+    lists: [
+      { list: "topicNames", answers: "responses", nameOf: byItself },
+      {
+        list: "topics",
+        answers: "responses",
+        nameOf: ({ name, topicId }: DeletedTopic) => name ?? topicId,
+      },
+    ],
+  },
   async handle(broker, { topicNames, topics, timeoutMs }, call) {
     const names = topics.flatMap(({ name }) => name ?? []);
     const topicIds = topics.flatMap(({ name, topicId }): TopicId[] =>
@@ -156,10 +175,10 @@ export const deleteTopics: KafkaOperation<"deleteTopics", Services> = {
     const request = { topics: [...topicNames, ...names], topicIds, timeoutMs };
     const { topics: deleted } = await ask(broker, "deleteTopics", request, call);
     // In the order asked. The next one is the last.
-    const byName = deleted.slice(0, request.topics.length).reverse();
+    const named = deleted.slice(0, request.topics.length).reverse();
     const byId = deleted.slice(request.topics.length).reverse();
     const inOrder = [...topicNames, ...topics].flatMap((wanted) =>
-      (typeof wanted === "string" || wanted.name !== null ? byName : byId).splice(-1),
+      (typeof wanted === "string" || wanted.name !== null ? named : byId).splice(-1),
     );
     return {
       responses: inOrder.map(({ name, topicId, errorCode: code, errorMessage }) => ({
@@ -186,6 +205,7 @@ export const createPartitions: KafkaOperation<"createPartitions", Services> = {
   audit: ({ topics, validateOnly }) =>
     validateOnly ? [] : topics.map(({ count, name }) => `${topicText(name)} to ${count}`),
   quota: "time",
+  sliced: { lists: [{ list: "topics", answers: "results", nameOf: byName }] },
   async handle(broker, { topics, timeoutMs, validateOnly }, call) {
     const request = {
       topics: topics.map(({ assignments, count, name }) => ({

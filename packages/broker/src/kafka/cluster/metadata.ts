@@ -8,6 +8,7 @@ import type { Needs } from "../../broker-services.js";
 import { createTopics } from "../../handlers/admin/create-topics.js";
 import type { CallConnection } from "../../handlers/base/handler.js";
 import { topicText } from "../../requests/audit-texts.js";
+import { handleSliced } from "../../requests/sliced-handler.js";
 import { mapSliced } from "../../requests/slices.js";
 import { brokerAddresses } from "../translation/addresses.js";
 import { authorizedOperations } from "../translation/authorized-operations.js";
@@ -71,12 +72,15 @@ async function create(
   }));
   const request = { topics, validateOnly: false, timeoutMs: CREATION_TIMEOUT_MS };
   // A metadata request has no audit entry of its own, so this change gets that of `createTopics`.
-  const { body } = await broker.audit.watch(() => createTopics.handle(broker, request, call), {
-    name: "createTopics",
-    asking: call.caller,
-    changes: () => names.map(topicText),
-    bodyOf: (response) => response.body,
-  });
+  const { body } = await broker.audit.watch(
+    () => handleSliced(broker, createTopics, request, call),
+    {
+      name: "createTopics",
+      asking: call.caller,
+      changes: () => names.map(topicText),
+      bodyOf: (response) => response.body,
+    },
+  );
   return new Map(body.topics.map((topic) => [topic.name, kafkaCode(topic.errorCode)]));
 }
 

@@ -10,7 +10,7 @@ import { kafkaCode } from "../translation/errors.js";
 import type { KafkaOperation } from "../translation/handler.js";
 import { ask } from "../translation/native.js";
 
-type Services = Needs<"advertisedUrl" | "controller" | "groups" | "nodeId">;
+type Services = Needs<"advertisedUrl" | "controller" | "groups" | "nodeId" | "runtime">;
 
 /** From this version on a new member is given its id first, and joins with it (KIP-394). */
 const KNOWN_MEMBERS_FROM = 4;

@@ -54,6 +54,7 @@ export const findCoordinator: KafkaOperation<"findCoordinator", Services> = {
   },
   audit: "none",
   quota: "exempt",
+  sliced: { lists: [{ list: "coordinatorKeys", answers: "coordinators" }] },
   async handle(broker, { coordinatorKeys, key, keyType }, call) {
     if (call.version >= 4) {
       return { coordinators: await find(broker, { keys: coordinatorKeys, keyType }, call) };

@@ -13,6 +13,7 @@ import {
 } from "../../handlers/groups/groups.js";
 import { groupText, topicText } from "../../requests/audit-texts.js";
 import { groupResource, namedTopic } from "../../requests/authorization.js";
+import { byItself } from "../../requests/division.js";
 import { authorizedOperations } from "../translation/authorized-operations.js";
 import { GROUP_SUBSCRIBED_TO_TOPIC, kafkaCode } from "../translation/errors.js";
 import type { KafkaCall, KafkaOperation } from "../translation/handler.js";
@@ -138,6 +139,7 @@ export const describeGroups: KafkaOperation<"describeGroups", Services> = {
   },
   audit: "none",
   quota: "time",
+  sliced: { lists: [{ list: "groups", nameOf: byItself }] },
   async handle(broker, { groups, includeAuthorizedOperations }, call) {
     const described = await describeAll(broker, groups, call, (group) => {
       const entry = describeOld(broker, group, call);
@@ -175,6 +177,7 @@ export const consumerGroupDescribe: KafkaOperation<"consumerGroupDescribe", Serv
   },
   audit: "none",
   quota: "time",
+  sliced: { lists: [{ list: "groupIds", answers: "groups", nameOf: byItself }] },
   async handle(broker, { groupIds, includeAuthorizedOperations }, call) {
     return {
       groups: await describeAll(broker, groupIds, call, (group) => {
@@ -209,6 +212,7 @@ export const deleteGroups: KafkaOperation<"deleteGroups", DeletionServices> = {
   },
   audit: ({ groupsNames }) => [...new Set(groupsNames)].map(groupText),
   quota: "time",
+  sliced: { lists: [{ list: "groupsNames", answers: "results", nameOf: byItself }] },
   async handle(broker, { groupsNames }, call) {
     const request = { groupIds: [...new Set(groupsNames)] };
     const { groups } = (await deleteNatively.handle(broker, request, call)).body;

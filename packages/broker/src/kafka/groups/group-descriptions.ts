@@ -3,7 +3,6 @@
 import type { ResponseOf as NativeResponseOf, TopicId } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { consumerGroupDescribe as describeNatively } from "../../handlers/groups/groups.js";
-import { mapSliced } from "../../requests/slices.js";
 import { authorizedOperations } from "../translation/authorized-operations.js";
 import type { KafkaCall } from "../translation/handler.js";
 
@@ -24,7 +23,7 @@ export async function describeAll<Entry>(
     { groupIds: [...new Set(groupIds)] },
     call,
   );
-  return await mapSliced(body.groups, call.caller, convert);
+  return body.groups.map(convert);
 }
 
 /** Partitions with the names of their topics; those of deleted topics are left out. */

@@ -5,6 +5,7 @@ import type { RequestOf, ResponseInput } from "@millrace/kafka-protocol";
 import { errorCode } from "@millrace/protocol";
 import type { TransactionName } from "@millrace/transactions";
 import type { Needs } from "../../broker-services.js";
+import { refuseRepeats } from "../../handlers/base/repeats.js";
 import { commitOffsets as commitNatively } from "../../handlers/groups/groups.js";
 import type { HistoryServices } from "../../handlers/groups/position-history.js";
 import { namedTopic, ofGroup } from "../../requests/authorization.js";
@@ -15,7 +16,7 @@ import { identifierProblem } from "../translation/text-limits.js";
 import { forAllPartitions, topicOf, translated, UNKNOWN_TOPIC } from "../translation/topics.js";
 
 type Services = HistoryServices &
-  Needs<"advertisedUrl" | "controller" | "groups" | "nodeId" | "nodes" | "partitions">;
+  Needs<"advertisedUrl" | "controller" | "groups" | "nodeId" | "nodes" | "partitions" | "runtime">;
 
 type Committed = RequestOf<"offsetCommit">["topics"][number];
 
@@ -79,27 +80,32 @@ export async function commitOffsets(
   const topics = request.topics.every(isDefinite)
     ? request.topics
     : await Promise.all(request.topics.map((topic) => definite(broker, topic)));
-  return await translated(broker, topics, {
-    ask: (topicId, { partitionIndex: partition, ...committed }) => ({
-      topicId,
-      partition,
-      epoch: memberId === "" ? -1 : epoch,
-      offset: committed.committedOffset,
-      leaderEpoch: committed.committedLeaderEpoch,
-      metadata: committed.committedMetadata,
-      progress: null,
-    }),
-    request: async (partitions) => {
-      const commit = { groupId, memberId: null, ...member, partitions };
-      await validateSliced("offsetCommit", commit, call);
-      return (await commitNatively(broker, commit, call, transaction)).body.partitions;
+  return await translated(
+    broker,
+    { topics, caller: call.caller },
+    {
+      ask: (topicId, { partitionIndex: partition, ...committed }) => ({
+        topicId,
+        partition,
+        epoch: memberId === "" ? -1 : epoch,
+        offset: committed.committedOffset,
+        leaderEpoch: committed.committedLeaderEpoch,
+        metadata: committed.committedMetadata,
+        progress: null,
+      }),
+      request: async (partitions) => {
+        const commit = { groupId, memberId: null, ...member, partitions };
+        await validateSliced("offsetCommit", commit, call);
+        refuseRepeats(partitions);
+        return (await commitNatively(broker, commit, call, transaction)).body.partitions;
+      },
+      answer: ({ partition, errorCode: code }) => ({
+        partitionIndex: partition,
+        errorCode: commitCode(code, call.version),
+      }),
+      unknown: ({ partitionIndex }) => ({ partitionIndex, errorCode: UNKNOWN_TOPIC }),
     },
-    answer: ({ partition, errorCode: code }) => ({
-      partitionIndex: partition,
-      errorCode: commitCode(code, call.version),
-    }),
-    unknown: ({ partitionIndex }) => ({ partitionIndex, errorCode: UNKNOWN_TOPIC }),
-  });
+  );
 }
 
 /** Kafka's clients know a commit from outside a group with members as one of an unknown member. */
@@ -203,6 +209,7 @@ export const offsetFetch: KafkaOperation<"offsetFetch", Services & Needs<"extens
   authorize: { group: "describe", topic: "describe" },
   audit: "none",
   quota: "exempt",
+  sliced: { lists: [{ list: "groups" }] },
   async handle(broker, request, call) {
     if (call.version < LISTS_GROUPS_FROM) {
       const { groupId: _, ...answer } = await committed(broker, request, call);
@@ -210,9 +217,7 @@ export const offsetFetch: KafkaOperation<"offsetFetch", Services & Needs<"extens
     }
     const { requireStable } = request;
     const groups: Group[] = [];
-    const steps = call.caller.steps();
     for (const group of request.groups) {
-      await steps.next();
       try {
         groups.push(await committed(broker, { requireStable, ...group }, call));
       } catch (error) {

@@ -7,6 +7,7 @@ import type { ReadRange } from "../../fetching/fetch-reader.js";
 import { readStoredBatches, type StoredSlice } from "../../fetching/stored-batches.js";
 import { type FetchServices, longPoll, releaseAll } from "../../handlers/records/fetch.js";
 import { COMMITTED, type Isolation, type Partition } from "../../partitions/partition.js";
+import { mapSliced } from "../../requests/slices.js";
 import { partitionKey } from "../../util/partition-map.js";
 import { kafkaCode } from "../translation/errors.js";
 import type { KafkaCall, KafkaOperation } from "../translation/handler.js";
@@ -92,7 +93,7 @@ async function read(
     const answers = new Map<string, PartitionResponse>();
     let hasNews = false;
     let hasPassed = false;
-    for (const fetched of all) {
+    const take = (fetched: Fetched): void => {
       const key = partitionKey(fetched);
       let slice = slices.get(fetched);
       if (slice?.isEmptyTail) {
@@ -107,7 +108,8 @@ async function read(
       hasNews ||= slice !== undefined || fetched.errorCode !== 0;
       const sent = slice ?? (fetched.errorCode === 0 ? emptyTails.get(key) : undefined);
       answers.set(key, partitionResponse(fetched, sent, bounds.isolation));
-    }
+    };
+    await mapSliced(all, call.caller, take);
     if (hasNews || !hasPassed) {
       call.whenSent(() => releaseAll(slices));
       return answers;

@@ -8,6 +8,7 @@ import { listAll } from "../../handlers/records/list-offsets.js";
 import type { Isolation, Partition } from "../../partitions/partition.js";
 import { topicText } from "../../requests/audit-texts.js";
 import { namedTopic, topicResource } from "../../requests/authorization.js";
+import { handleSliced } from "../../requests/sliced-handler.js";
 import { kafkaCode } from "../translation/errors.js";
 import type { KafkaOperation } from "../translation/handler.js";
 import {
@@ -42,27 +43,31 @@ export const listOffsets: KafkaOperation<"listOffsets", Services> = {
   audit: "none",
   quota: "time",
   handle: async (broker, { isolationLevel, topics }, call) => ({
-    topics: await translated(broker, topics, {
-      ask: (topicId, { partitionIndex, currentLeaderEpoch, timestamp }) => ({
-        topicId,
-        partition: partitionIndex,
-        timestamp,
-        currentLeaderEpoch,
-      }),
-      request: async (partitions) => {
-        await Promise.all(partitions.flatMap((entry) => logReady(broker, entry) ?? []));
-        const question = { isolationLevel, partitions, latest, sentinels };
-        return await call.caller.inTurn(() => listAll(broker, question, call));
+    topics: await translated(
+      broker,
+      { topics, caller: call.caller },
+      {
+        ask: (topicId, { partitionIndex, currentLeaderEpoch, timestamp }) => ({
+          topicId,
+          partition: partitionIndex,
+          timestamp,
+          currentLeaderEpoch,
+        }),
+        request: async (partitions) => {
+          await Promise.all(partitions.flatMap((entry) => logReady(broker, entry) ?? []));
+          const question = { isolationLevel, partitions, latest, sentinels };
+          return await call.caller.inTurn(() => listAll(broker, question, call));
+        },
+        answer: ({ partition, errorCode: code, timestamp, offset, leaderEpoch }) => ({
+          partitionIndex: partition,
+          errorCode: kafkaCode(code),
+          timestamp,
+          offset,
+          leaderEpoch,
+        }),
+        unknown: ({ partitionIndex }) => ({ partitionIndex, errorCode: UNKNOWN_TOPIC }),
       },
-      answer: ({ partition, errorCode: code, timestamp, offset, leaderEpoch }) => ({
-        partitionIndex: partition,
-        errorCode: kafkaCode(code),
-        timestamp,
-        offset,
-        leaderEpoch,
-      }),
-      unknown: ({ partitionIndex }) => ({ partitionIndex, errorCode: UNKNOWN_TOPIC }),
-    }),
+    ),
   }),
   refuse: ({ topics }, { errorCode }) => ({ topics: forAllPartitions(topics, { errorCode }) }),
 };
@@ -87,6 +92,7 @@ export const offsetForLeaderEpoch: KafkaOperation<"offsetForLeaderEpoch", Servic
   },
   audit: "none",
   quota: "time",
+  sliced: { lists: [{ list: "topics", inner: "partitions" }], overlaps: true },
   handle: async (broker, { topics }) => ({
     topics: await Promise.all(
       topics.map(async ({ topic, partitions }) => {
@@ -153,25 +159,30 @@ export const deleteRecords: KafkaOperation<"deleteRecords", Services> = {
     ),
   quota: "time",
   handle: async (broker, { topics, timeoutMs }, call) => ({
-    topics: await translated(broker, topics, {
-      ask: (topicId, { partitionIndex, offset }) => ({
-        topicId,
-        partition: partitionIndex,
-        beforeOffset: offset,
-      }),
-      request: async (partitions) =>
-        (await deleteNatively.handle(broker, { partitions, timeoutMs }, call)).body.partitions,
-      answer: ({ partition, errorCode: code, lowWatermark }) => ({
-        partitionIndex: partition,
-        errorCode: kafkaCode(code),
-        lowWatermark,
-      }),
-      unknown: ({ partitionIndex }) => ({
-        partitionIndex,
-        errorCode: UNKNOWN_TOPIC,
-        lowWatermark: -1,
-      }),
-    }),
+    topics: await translated(
+      broker,
+      { topics, caller: call.caller },
+      {
+        ask: (topicId, { partitionIndex, offset }) => ({
+          topicId,
+          partition: partitionIndex,
+          beforeOffset: offset,
+        }),
+        request: async (partitions) =>
+          (await handleSliced(broker, deleteNatively, { partitions, timeoutMs }, call)).body
+            .partitions,
+        answer: ({ partition, errorCode: code, lowWatermark }) => ({
+          partitionIndex: partition,
+          errorCode: kafkaCode(code),
+          lowWatermark,
+        }),
+        unknown: ({ partitionIndex }) => ({
+          partitionIndex,
+          errorCode: UNKNOWN_TOPIC,
+          lowWatermark: -1,
+        }),
+      },
+    ),
   }),
   refuse: ({ topics }, { errorCode }) => ({
     topics: forAllPartitions(topics, { errorCode, lowWatermark: -1 }),

@@ -158,6 +158,10 @@ export const produce: KafkaOperation<"produce", Services> = {
   },
   audit: "none",
   quota: "produce",
+  sliced: {
+    lists: [{ list: "topicData", answers: "responses", inner: "partitionData" }],
+    overlaps: true,
+  },
   async handle(broker, request, call) {
     if (![0, 1, -1].includes(request.acks)) {
       throw new MillraceError("INVALID_REQUIRED_ACKS");

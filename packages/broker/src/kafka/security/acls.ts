@@ -4,10 +4,10 @@
 
 import type { AclRule } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
-import { inParts } from "../../handlers/base/in-parts.js";
 import { assertNoToken } from "../../handlers/security/authenticate.js";
 import { ruleText } from "../../requests/audit-texts.js";
 import { onCluster } from "../../requests/authorization.js";
+import { SLICE_ENTRIES } from "../../requests/slices.js";
 import { problemOf } from "../translation/errors.js";
 import type { KafkaOperation, Problem } from "../translation/handler.js";
 import {
@@ -84,11 +84,11 @@ export const createAcls: KafkaOperation<"createAcls", Services> = {
   authorize: onCluster("alter"),
   audit: ({ creations }) => creations.map((creation) => auditText("add", creation)),
   quota: "time",
+  sliced: { lists: [{ list: "creations", answers: "results" }] },
   async handle(broker, { creations }, { access, caller }) {
     assertNoToken(caller);
     access.demandUnrestrained();
-    const work = (part: readonly Creation[]) => create(broker, part);
-    return { results: await inParts(creations, caller, work) };
+    return { results: await create(broker, creations) };
   },
   refuse: ({ creations }, problem) => ({ results: creations.map(() => problem) }),
 };
@@ -139,7 +139,15 @@ export const deleteAcls: KafkaOperation<"deleteAcls", Services> = {
       byFilter.push(matching);
       await steps.next();
     }
-    return { filterResults: await inParts(byFilter, caller, (part) => remove(broker, part)) };
+    // The pipeline's slices would each build the index again.
+    const filterResults = [];
+    for (let from = 0; from < byFilter.length; from += SLICE_ENTRIES.limit) {
+      filterResults.push(
+        ...(await remove(broker, byFilter.slice(from, from + SLICE_ENTRIES.limit))),
+      );
+      await steps.next();
+    }
+    return { filterResults };
   },
   refuse: ({ filters }, problem) => ({
     filterResults: filters.map(() => ({ ...problem, matchingAcls: [] })),

@@ -12,7 +12,7 @@ import type { KafkaOperation } from "../translation/handler.js";
 import { ask } from "../translation/native.js";
 import { NAME_LENGTH_MAX, PRINCIPAL_LENGTH_MAX } from "../translation/text-limits.js";
 
-type Services = Needs<"controller">;
+type Services = Needs<"controller" | "runtime">;
 
 /** Kafka's types of entities, by what they are called here. */
 const entityTypes = { user: "user", clientId: "client-id" } as const;
@@ -112,6 +112,7 @@ export const alterClientQuotas: KafkaOperation<"alterClientQuotas", Services> = 
           );
         }),
   quota: "time",
+  sliced: { lists: [{ list: "entries" }] },
   async handle({ controller }, { entries, validateOnly }) {
     const alter = async ({ entity, ops }: (typeof entries)[number]) => {
       try {

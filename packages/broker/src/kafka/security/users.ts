@@ -13,6 +13,7 @@ import { errorCode, MillraceError } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { assertNoToken } from "../../handlers/security/authenticate.js";
 import { onCluster } from "../../requests/authorization.js";
+import { byName } from "../../requests/division.js";
 import type { Verifier } from "../../security/scram-exchange.js";
 import { SCRAM_SHA_512_MECHANISM, scramHash } from "../../security/scram-hashes.js";
 import { credentialFor, storedCredentials } from "../../security/user-credentials.js";
@@ -52,6 +53,7 @@ export const describeUserScramCredentials: KafkaOperation<
   authorize: onCluster("describe"),
   audit: "none",
   quota: "time",
+  sliced: { lists: [{ list: "users", answers: "results", nameOf: byName }] },
   handle({ controller: { image } }, { users }) {
     const wanted = users?.length ? users.map(({ name }) => name) : userNames(image);
     const results = [...new Set(wanted)].map((user) => {

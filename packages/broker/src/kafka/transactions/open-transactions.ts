@@ -111,6 +111,7 @@ export const describeTransactions: KafkaOperation<"describeTransactions", Servic
   authorize: onCluster("describe"),
   audit: "none",
   quota: "time",
+  sliced: { lists: [{ list: "transactionalIds", answers: "transactionStates" }] },
   handle: async (broker, { transactionalIds }, { access }) => ({
     transactionStates: await Promise.all(
       transactionalIds.map((id) =>
@@ -132,6 +133,7 @@ export const describeProducers: KafkaOperation<"describeProducers", Services> = 
   },
   audit: "none",
   quota: "time",
+  sliced: { lists: [{ list: "topics", inner: "partitionIndexes" }] },
   handle: (broker, { topics }) => ({
     topics: topics.map(({ name, partitionIndexes }) => ({
       name,

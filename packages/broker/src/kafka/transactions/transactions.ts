@@ -103,7 +103,8 @@ async function add(
   const problems = topics.map((topic) => problemWith(broker, topic, call));
   const isRefused = problems.some((code) => code !== 0);
   if (!isRefused) {
-    const partitions = topics.map(({ name: topic, partitions: some }) => ({
+    const named = topics.filter((topic) => topic.partitions.length > 0);
+    const partitions = named.map(({ name: topic, partitions: some }) => ({
       topicId: topicOf(broker, topic)?.topicId ?? "",
       partitions: [...new Set(some)],
     }));
@@ -186,6 +187,7 @@ export const addPartitionsToTxn: KafkaOperation<"addPartitionsToTxn", Services> 
   },
   audit: "none",
   quota: "time",
+  sliced: { lists: [{ list: "transactions", answers: "resultsByTransaction" }] },
   async handle(broker, request, call) {
     if (call.version < LISTS_TRANSACTIONS_FROM) {
       const { v3AndBelowProducerEpoch: epoch, v3AndBelowProducerId: producerId } = request;
@@ -252,7 +254,10 @@ export const addOffsetsToTxn: KafkaOperation<"addOffsetsToTxn", Services> = {
   refuse: (_, problem) => ({ errorCode: problem.errorCode }),
 };
 
-export const txnOffsetCommit: KafkaOperation<"txnOffsetCommit", Services & HistoryServices> = {
+export const txnOffsetCommit: KafkaOperation<
+  "txnOffsetCommit",
+  Services & HistoryServices & Needs<"runtime">
+> = {
   authorize: {
     transactionalId: "write",
     group: "read",

@@ -12,8 +12,10 @@ import {
   type ResponseOf,
   type Schema,
 } from "@millrace/protocol";
+import type { Needs } from "../../broker-services.js";
 import type { ConnectionCall, ConnectionOperation } from "../../handlers/base/handler.js";
 import { type CoreApiName, coreOperations } from "../../handlers/native-operations.js";
+import { handleSliced } from "../../requests/sliced-handler.js";
 import { hasLongList, runSliced } from "../../requests/slices.js";
 
 type ServicesOf<N extends CoreApiName> = (typeof coreOperations)[N] extends {
@@ -31,21 +33,20 @@ export function validate<N extends ApiName>(name: N, request: RequestOf<N>): voi
   }
 }
 
-/** Validates a request that can have a long list, in slices. It rejects where `validate` throws. */
-export async function validateSliced<N extends ApiName>(
+/** As `validate`, but returns a promise for a request with a long list, which it validates in slices. */
+export function validateSliced<N extends ApiName>(
   name: N,
   request: RequestOf<N>,
   { caller }: ConnectionCall,
-): Promise<void> {
-  if (!hasLongList(request as object)) {
+): Promise<void> | undefined {
+  if (!hasLongList(request as object, 1)) {
     validate(name, request);
-    return;
+    return undefined;
   }
-  try {
-    await runSliced(checkRequestSliced(name, request), caller.steps());
-  } catch (error) {
-    throw asInvalidRequest(error);
-  }
+  return Promise.try(runSliced, checkRequestSliced(name, request), caller.steps()).then(
+    () => undefined,
+    (error: unknown) => Promise.reject(asInvalidRequest(error)),
+  );
 }
 
 const asInvalidRequest = (error: unknown): unknown =>
@@ -53,15 +54,18 @@ const asInvalidRequest = (error: unknown): unknown =>
 
 /** @throws MillraceError as `validate`, and what the handler throws */
 export async function ask<N extends CoreApiName>(
-  broker: ServicesOf<N>,
+  broker: ServicesOf<N> & Needs<"runtime">,
   name: N,
   request: RequestOf<N>,
   call: ConnectionCall,
 ): Promise<ResponseOf<N>> {
-  validate(name, request);
+  const validating = validateSliced(name, request, call);
+  if (validating !== undefined) {
+    await validating;
+  }
   const operations: {
     readonly [Name in CoreApiName]: ConnectionOperation<Name, ServicesOf<Name>>;
   } = coreOperations;
   const operation = operations[name];
-  return (await operation.handle(broker, request, call)).body;
+  return (await handleSliced(broker, operation, request, call)).body;
 }

@@ -2,8 +2,10 @@
 
 import type { TopicImage } from "@millrace/controller";
 import { visibleTopic } from "@millrace/controller";
-import { errorCode, type TopicId } from "@millrace/protocol";
+import { errorCode, type Sliced, type TopicId } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
+import type { Caller } from "../../requests/caller.js";
+import { convertEach, mapSliced, runSliced } from "../../requests/slices.js";
 import { type PartitionName, partitionKey } from "../../util/partition-map.js";
 
 type Services = Needs<"controller" | "partitions">;
@@ -44,7 +46,7 @@ export async function translated<
   Response,
 >(
   broker: Services,
-  topics: readonly Named<P>[],
+  { caller, topics }: { readonly caller: Caller; readonly topics: readonly Named<P>[] },
   way: {
     readonly ask: (topicId: TopicId, partition: P) => Request;
     readonly request: (entries: readonly Request[]) => Promise<readonly Answer[]>;
@@ -52,26 +54,39 @@ export async function translated<
     readonly unknown: (partition: P) => Response;
   },
 ): Promise<{ name: string; partitions: Response[] }[]> {
-  const asked = topics.map(({ name, partitions }) => {
-    const topicId = topicOf(broker, name)?.topicId as TopicId | undefined;
-    const entries = partitions.map((partition) => ({
-      partition,
-      entry: topicId === undefined ? undefined : way.ask(topicId, partition),
-    }));
-    return { name, entries };
-  });
-  const requests = asked.flatMap(({ entries }) => entries.flatMap(({ entry }) => entry ?? []));
-  const answers = new Map<string, Answer>();
-  for (const answer of requests.length === 0 ? [] : await way.request(requests)) {
-    answers.set(partitionKey(answer), answer);
-  }
-  return asked.map(({ name, entries }) => ({
-    name,
-    partitions: entries.map(({ partition, entry }) => {
-      const answer = entry === undefined ? undefined : answers.get(partitionKey(entry));
-      return answer === undefined ? way.unknown(partition) : way.answer(answer);
+  const steps = caller.steps();
+  const requests: Request[] = [];
+  const keys = await runSliced(
+    convertPartitions(topics, (partition, topic) => {
+      const topicId = topicOf(broker, topic)?.topicId;
+      const entry = topicId === undefined ? undefined : way.ask(topicId, partition);
+      if (entry !== undefined) {
+        requests.push(entry);
+      }
+      return { partition, key: entry && partitionKey(entry) };
     }),
-  }));
+    steps,
+  );
+  const answers = new Map<string | undefined, Answer>();
+  const answered = requests.length === 0 ? [] : await way.request(requests);
+  await mapSliced(answered, caller, (answer) => answers.set(partitionKey(answer), answer));
+  const respond = ({ key, partition }: { key: string | undefined; partition: P }): Response => {
+    const answer = answers.get(key);
+    return answer === undefined ? way.unknown(partition) : way.answer(answer);
+  };
+  return await runSliced(convertPartitions(keys, respond), steps);
+}
+
+function* convertPartitions<P, Result>(
+  topics: readonly Named<P>[],
+  convert: (partition: P, topic: string) => Result,
+): Sliced<{ name: string; partitions: Result[] }[]> {
+  const converted = [];
+  for (const { name, partitions } of topics) {
+    converted.push({ name, partitions: yield* convertEach(partitions, (it) => convert(it, name)) });
+    yield;
+  }
+  return converted;
 }
 
 /** Returns the response that gives every partition of a request the same fields. */

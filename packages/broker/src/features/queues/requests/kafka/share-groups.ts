@@ -13,6 +13,7 @@ import { kafkaCode } from "../../../../kafka/translation/errors.js";
 import type { KafkaOperation } from "../../../../kafka/translation/handler.js";
 import { validate } from "../../../../kafka/translation/native.js";
 import { groupResource, topicResource } from "../../../../requests/authorization.js";
+import { byItself } from "../../../../requests/division.js";
 import type { QueueBroker } from "../../services.js";
 import { kafkaDefaults, QueueSettings } from "../../settings/queue-settings.js";
 import { shareHeartbeat } from "../workers/member-requests.js";
@@ -84,6 +85,7 @@ export const shareGroupDescribe: KafkaOperation<"shareGroupDescribe", QueueBroke
   },
   audit: "none",
   quota: "time",
+  sliced: { lists: [{ list: "groupIds", answers: "groups", nameOf: byItself }] },
   async handle(broker, { groupIds, includeAuthorizedOperations }, call) {
     const groups = await describeAll(broker, groupIds, call, (group) => {
       const { errorMessage, groupId } = group;
