@@ -1,12 +1,7 @@
 // Right requests whose lists are as long as the protocol allows, made from the schemas. The broker has to look at each entry.
 
 import { type ApiName, apis, encodeRequest, type SchemaNode } from "@millrace/protocol";
-
-/** The first entry of each list names it. All others name things that nobody has heard of. */
-export interface Known {
-  readonly topic: string;
-  readonly topicId: string;
-}
+import type { Names } from "./list-names.js";
 
 export interface LongList {
   readonly api: ApiName;
@@ -15,7 +10,7 @@ export interface LongList {
 }
 
 interface Filling {
-  readonly known: Known;
+  readonly names: Names;
   /** The list to fill, and how many entries it gets; all others have one. */
   readonly list: string;
   readonly length: number;
@@ -43,9 +38,9 @@ const absent: ReadonlySet<string> = new Set([
   "/settings/assignor",
 ]);
 
-/** `number`: of the entry that the value is part of. No two entries are the same. */
+/** `number`: of the entry that the value is part of. */
 function filled(node: SchemaNode, filling: Filling, path = "", number = 0): unknown {
-  const { known, length, list } = filling;
+  const { length, list, names } = filling;
   switch (node.kind) {
     case "integer":
       return /(\[\]|\/partition)$/.test(path)
@@ -54,16 +49,13 @@ function filled(node: SchemaNode, filling: Filling, path = "", number = 0): unkn
           ? 5_000
           : Math.max(node.min, -1);
     case "text":
-      // Equally long, so that a short list tells how large a long one is.
-      return number === 0 ? known.topic : `x${String(number).padStart(6, "0")}`;
+      return path.includes("[]") ? names.name(number) : names.outside;
     case "bytes":
       return new Uint8Array(Math.min(node.maxLength, 8));
     case "boolean":
       return false;
     case "uuid":
-      return number === 0
-        ? known.topicId
-        : `00000000-0000-4000-8000-${String(number).padStart(12, "0")}`;
+      return names.topicId(number);
     case "oneOf":
       return node.values[0];
     case "textMap":
@@ -95,11 +87,11 @@ export const longLists: readonly LongList[] = Object.entries(apis).flatMap(
 /** A request whose list is as long as its schema and the size of a frame allow. */
 export function longRequest(
   { api, maxLength, path }: LongList,
-  known: Known,
+  names: Names,
   maxFrameBytes: number,
 ): Uint8Array {
   const encoded = (length: number): Uint8Array => {
-    const body = filled(apis[api].request.node, { known, list: path, length });
+    const body = filled(apis[api].request.node, { names, list: path, length });
     return Buffer.concat(encodeRequest(api, 1, body as never));
   };
   const sample = Math.min(maxLength, 1_000);

@@ -1,24 +1,28 @@
-// Every request with a long list, in both protocols, ready to be sent to a broker. A test counts the
-// work that each causes, and a benchmark measures its time.
+// Every list of every request at its greatest length, in all three protocols, ready to be sent to a
+// broker. A test counts the work that each causes, and a benchmark measures its time.
 
 import { connect, type Socket } from "node:net";
-import {
-  apis,
-  encodeRequest,
-  type ApiName as KafkaApiName,
-  type RequestInput,
-} from "@millrace/kafka-protocol";
+import { ELEMENTS_MAX, encodeRequest } from "@millrace/kafka-protocol";
+import { NAMES_MAX } from "@millrace/protocol";
 import { Millrace } from "millrace";
-import { type Known, longLists, longRequest } from "./long-lists.js";
+import { FORBIDDEN, type Forbidden, type Kind, kinds, type Names, namesOf } from "./list-names.js";
+import { longKafkaLists, longKafkaRequest } from "./long-kafka-lists.js";
+import { longLists, longRequest } from "./long-lists.js";
 import { RawClient } from "./raw-client.js";
 
 /** The size of the native requests. It is enough for 100,000 partitions, the schemas' limit. */
 const FRAME_BYTES = 5_000_000;
-/** The first count is below the limit of most native lists, and the second is Kafka's limit here. */
-const KAFKA_NAME_COUNTS = [9_900, 40_000];
-/** A user has at most 1,000 ACLs, and this many users reach the cluster's limit. */
-const ACL_USERS = 40;
+/** The size of an HTTP body, which is the default of `max.message.bytes`. */
+const BODY_BYTES = 1024 * 1024;
 const BINARY_FRAME = 2;
+
+/** A broker with the ACLs of `enforceAcls`. */
+export interface Target {
+  readonly port: number;
+  readonly forbidden: Forbidden;
+  /** The partitions of the allowed topic. */
+  readonly partitions: number;
+}
 
 export interface LongRequest {
   readonly name: string;
@@ -26,135 +30,51 @@ export interface LongRequest {
    * Connects, and encodes the request. The returned function sends it, and resolves when the whole
    * response has arrived. It rejects if the broker closes the connection instead.
    */
-  readonly prepare: (port: number) => Promise<() => Promise<void>>;
+  readonly prepare: (target: Target) => Promise<() => Promise<void>>;
 }
 
 /**
- * Enforces ACLs, and allows anonymous clients each operation without making them superusers. The broker
- * then checks every entry of a list, and describes it for the audit log.
+ * Enforces ACLs, and allows anonymous clients each operation on all but the forbidden names, without
+ * making them superusers. The broker then checks every entry of a list, and describes it for the audit log.
  */
-export async function enforceAcls(url: string): Promise<void> {
+export async function enforceAcls(url: string): Promise<Forbidden> {
   await using client = new Millrace(url);
-  const { acls, users } = client.admin();
+  const admin = client.admin();
+  const { acls, users } = admin;
+  const { topicId } = await admin.createTopic(FORBIDDEN);
   await users.create("admin", "correct-horse-battery-staple");
   const all = { effect: "allow", operation: "all", patternType: "literal" } as const;
+  const denial = {
+    effect: "deny",
+    operation: "all",
+    principal: "ANONYMOUS",
+    patternType: "prefixed",
+    name: FORBIDDEN,
+  } as const;
   const named = ["topic", "group", "transactionalId"] as const;
   await acls.add([
     { ...all, principal: "admin", resourceType: "everything", name: "" },
     { ...all, principal: "ANONYMOUS", resourceType: "cluster", name: "" },
     ...named.map((resourceType) => ({ ...all, principal: "ANONYMOUS", resourceType, name: "*" })),
+    ...named.map((resourceType) => ({ ...denial, resourceType })),
   ]);
   await acls.enforce();
+  return { topicId: topicId ?? "" };
 }
 
-/** A topic that is there, whatever the requests before did to it. */
-async function knownTopic(client: RawClient): Promise<Known> {
-  const topic = "known";
+/** Creates the allowed topic, which an earlier request may have deleted, and returns the names. */
+async function namesAt({ forbidden, partitions, port }: Target, kind: Kind): Promise<Names> {
+  const client = await RawClient.greeted(port);
+  const topic = "allowed";
   // The largest `max.message.bytes` of all topics sets the broker's limit on frames.
-  const config = { "max.message.bytes": String(FRAME_BYTES) };
-  const wanted = { name: topic, partitions: 3, replicationFactor: 1, config };
-  const request = { topics: [wanted], validateOnly: false, timeoutMs: 10_000 };
+  const config = { "max.message.bytes": String(FRAME_BYTES), "key.index": "true" };
+  const wanted = { name: topic, partitions, replicationFactor: 1, config };
+  const request = { topics: [wanted], validateOnly: false, timeoutMs: 60_000 };
   await client.request("createTopics", request);
   const { body } = await client.request("metadata", { topics: [topic], topicIds: [] });
-  return { topic, topicId: body.topics[0]?.topicId ?? "" };
+  client.destroy();
+  return namesOf(kind, { topic, topicId: body.topics[0]?.topicId ?? "" }, forbidden);
 }
-
-const namesUpTo = (count: number): string[] =>
-  Array.from({ length: count }, (_, number) => `x${number}`);
-
-/** One entry fewer than there are names, because the topic's own entry counts towards the limit. */
-const partitionsFor = <Entry>(names: string[], entryOf: (partition: number) => Entry): Entry[] =>
-  names.slice(1).map((_, partition) => entryOf(partition));
-
-/** Clients of Kafka ask for all groups of a broker at once, where Millrace's own ask for one. */
-const kafkaRequests: { readonly [N in KafkaApiName]?: (names: string[]) => RequestInput<N> } = {
-  findCoordinator: (coordinatorKeys) => ({ coordinatorKeys }),
-  describeGroups: (groups) => ({ groups }),
-  deleteGroups: (groupsNames) => ({ groupsNames }),
-  consumerGroupDescribe: (groupIds) => ({ groupIds, includeAuthorizedOperations: false }),
-  offsetFetch: (names) => ({ groups: names.map((groupId) => ({ groupId, topics: null })) }),
-  metadata: (names) => ({
-    topics: names.map((name) => ({ name })),
-    allowAutoTopicCreation: false,
-  }),
-  describeConfigs: (names) => ({
-    resources: names.map((name) => ({
-      resourceType: 2,
-      resourceName: name,
-      configurationKeys: null,
-    })),
-  }),
-  alterConfigs: (names) => ({
-    resources: names.map((name) => ({ resourceType: 2, resourceName: name, configs: [] })),
-    validateOnly: false,
-  }),
-  produce: (names) => ({
-    acks: -1,
-    timeoutMs: 5_000,
-    transactionalId: null,
-    topicData: [
-      { name: "known", partitionData: partitionsFor(names, (index) => ({ index, records: null })) },
-    ],
-  }),
-  fetch: (names) => ({
-    maxWaitMs: 0,
-    minBytes: 1,
-    topics: [
-      {
-        topic: "known",
-        partitions: partitionsFor(names, (partition) => ({
-          partition,
-          fetchOffset: 0,
-          partitionMaxBytes: 1,
-        })),
-      },
-    ],
-  }),
-  listOffsets: (names) => ({
-    replicaId: -1,
-    topics: [
-      {
-        name: "known",
-        partitions: partitionsFor(names, (partitionIndex) => ({ partitionIndex, timestamp: -1 })),
-      },
-    ],
-  }),
-  offsetCommit: (names) => ({
-    groupId: "x",
-    memberId: "",
-    topics: [
-      {
-        name: "known",
-        partitions: partitionsFor(names, (partitionIndex) => ({
-          partitionIndex,
-          committedOffset: 0,
-          committedMetadata: null,
-        })),
-      },
-    ],
-  }),
-  joinGroup: (names) => ({
-    groupId: "x",
-    sessionTimeoutMs: 6_000,
-    rebalanceTimeoutMs: 6_000,
-    memberId: "",
-    protocolType: "consumer",
-    protocols: names.map((name) => ({ name, metadata: new Uint8Array(1) })),
-  }),
-  createAcls: (names) => ({
-    creations: names.map((resourceName, index) => ({
-      ...{ resourceType: 2, resourceName, resourcePatternType: 3 },
-      ...{ principal: `User:x${index % ACL_USERS}`, host: "*", operation: 3, permissionType: 3 },
-    })),
-  }),
-  // After the rules were made.
-  deleteAcls: (names) => ({
-    filters: names.map((resourceNameFilter) => ({
-      ...{ resourceTypeFilter: 2, resourceNameFilter, patternTypeFilter: 3 },
-      ...{ principalFilter: null, hostFilter: null, operation: 1, permissionType: 1 },
-    })),
-  }),
-};
 
 /** A connection that has asked for the versions: before that only short messages are taken. */
 async function openKafka(port: number): Promise<Socket> {
@@ -185,12 +105,12 @@ function askKafka(socket: Socket, message: Uint8Array): Promise<void> {
   });
 }
 
-const nativeRequests = longLists.map(
-  (list): LongRequest => ({
-    name: `${list.api} ${list.path}`,
-    async prepare(port) {
-      const client = await RawClient.greeted(port);
-      const frame = longRequest(list, await knownTopic(client), FRAME_BYTES);
+const nativeRequests = (kind: Kind): LongRequest[] =>
+  longLists.map((list) => ({
+    name: `${list.api} ${list.path}, ${kind}`,
+    async prepare(target) {
+      const frame = longRequest(list, await namesAt(target, kind), FRAME_BYTES);
+      const client = await RawClient.greeted(target.port);
       return async () => {
         client.send(frame);
         // The response is not decoded, because it can have more items than a client accepts.
@@ -201,27 +121,61 @@ const nativeRequests = longLists.map(
         }
       };
     },
-  }),
-);
+  }));
 
-const longKafkaRequest = (name: KafkaApiName, count: number): LongRequest => ({
-  name: `Kafka's ${name} with ${count} names`,
-  async prepare(port) {
-    const body = kafkaRequests[name]?.(namesUpTo(count)) as never;
-    const header = { apiVersion: apis[name].versions.max, correlationId: 1, clientId: null };
-    const message = Buffer.concat(encodeRequest(name, header, body));
-    const socket = await openKafka(port);
-    return async () => {
-      await askKafka(socket, message);
-      socket.destroy();
-    };
-  },
-});
+/** An outer list with more than `NAMES_MAX` entries may be refused before any work, so it has both lengths. */
+const kafkaRequests = (kind: Kind): LongRequest[] =>
+  longKafkaLists.flatMap((list) =>
+    (list.path.includes("[]") ? [ELEMENTS_MAX] : [NAMES_MAX, ELEMENTS_MAX]).map((maxLength) => ({
+      name: `Kafka's ${list.api} ${list.path} up to ${maxLength}, ${kind}`,
+      async prepare(target) {
+        const message = longKafkaRequest(list, await namesAt(target, kind), maxLength);
+        const socket = await openKafka(target.port);
+        return async () => {
+          await askKafka(socket, message);
+          socket.destroy();
+        };
+      },
+    })),
+  );
+
+const lines = (line: string): string => `${line}\n`.repeat(BODY_BYTES / (line.length + 1));
+const headers = Array.from({ length: BODY_BYTES / 24 }, () => ({ key: "a", value: "" }));
+
+/** The routes whose bodies are lists: the path below a topic, and the body. */
+const httpBodies: readonly (readonly [name: string, path: string, body: string])[] = [
+  ["records", "", lines('{"value":""}')],
+  ["headers of a record", "", `${JSON.stringify({ value: "", headers })}\n`],
+  ["numbers in a value", "", `{"value":[${"0,".repeat(BODY_BYTES / 2 - 8)}0]}\n`],
+  ["records of a key", "/keys/k", lines(`{"value":"${"x".repeat(94)}"}`)],
+];
+
+const httpRequests = (kind: Kind): LongRequest[] =>
+  httpBodies.map(([name, path, body]) => ({
+    name: `HTTP's ${name}, ${kind}`,
+    async prepare(target) {
+      const topic = (await namesAt(target, kind)).name(1);
+      return async () => {
+        const response = await fetch(`http://127.0.0.1:${target.port}/v1/topics/${topic}${path}`, {
+          method: "POST",
+          headers: {
+            "content-type": "application/x-ndjson",
+            ...(path !== "" && { "if-match": '"any"' }),
+          },
+          body,
+        });
+        const text = await response.text();
+        if (response.ok !== (kind === "allowed")) {
+          throw new Error(`${response.status}: ${text.slice(0, 200)}`);
+        }
+      };
+    },
+  }));
+
+/** This request creates thousands of logs, which would keep the broker busy during later ones. */
+const isLast = ({ name }: LongRequest): number => Number(name === "createTopics /topics, unknown");
 
 /** Send them in this order to one broker: the topics and rules of one slow down the later ones. */
-export const longRequests: readonly LongRequest[] = [
-  ...nativeRequests,
-  ...(Object.keys(kafkaRequests) as KafkaApiName[]).flatMap((name) =>
-    KAFKA_NAME_COUNTS.map((count) => longKafkaRequest(name, count)),
-  ),
-];
+export const longRequests: readonly LongRequest[] = kinds
+  .flatMap((kind) => [...nativeRequests(kind), ...kafkaRequests(kind), ...httpRequests(kind)])
+  .sort((one, other) => isLast(one) - isLast(other));
