@@ -1,6 +1,6 @@
 // UTF-8 as RFC 3629 has it: no overlong forms, no surrogates, nothing above U+10FFFF.
 
-import { createTextEncoder } from "@millrace/runtime";
+import { createTextEncoder, encodeUtf8 } from "@millrace/runtime";
 
 /** Up to here a loop beats the call of the platform's encoder. */
 const SHORT_TEXT = 48;
@@ -23,7 +23,7 @@ export function writeUtf8(bytes: Uint8Array, at: number, text: string): number {
       bytes[at + index++] = unit;
     }
   }
-  return index === length ? length : encoder.encodeInto(text, bytes.subarray(at)).written;
+  return index === length ? length : encodeUtf8(bytes, at, text);
 }
 
 /** Returns the text's bytes. A short array lives on the heap, where it is much cheaper than the encoder's. */
