@@ -107,6 +107,7 @@ async function measure(brokers: number): Promise<void> {
         topic: name,
         replicas: brokers,
         serverPids: server.pids,
+        ...options.input,
       };
       const program = join(builtDirectory, "shapes", "clients", `${client}.js`);
       const load = startLoad<Stretch, Outcome>([process.execPath, program], task);

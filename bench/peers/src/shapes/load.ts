@@ -6,17 +6,24 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { cpuSeconds } from "@millrace/tests/proc";
 
-export const PARTITIONS = 12;
 /** The callers wait while this many records have not reached the handler. */
 export const WINDOW = 100_000;
 const KEYS = 10_000;
-/** This text makes a record's JSON 200 bytes long. */
-const NOTE = "x".repeat(173);
+/** The size of a record's JSON with an empty note. */
+export const RECORD_BYTES_MIN = 27;
 const FIRST_ID = 1_000_000_000;
 /** The count begins once the records flow. */
 const LEAD_IN_MS = 300;
 
-export interface Task {
+/** The settings that all shapes of a run share. */
+export interface Input {
+  readonly partitions: number;
+  readonly recordBytes: number;
+  /** Only Millrace's consumer takes it. */
+  readonly orderBy: "key" | "partition";
+}
+
+export interface Task extends Input {
   readonly address: string;
   /** The checkout whose SDK makes Millrace's load. */
   readonly root: string;
@@ -67,6 +74,7 @@ export type Connect = (
 export async function serveShapes(connect: Connect): Promise<void> {
   let [sent, handled] = [0, 0];
   const task = JSON.parse(process.argv[2] ?? "") as Task;
+  const note = "x".repeat(task.recordBytes - RECORD_BYTES_MIN);
   const createSender = await connect(task, (json) => {
     handled += (JSON.parse(json) as { id: number }).id >= FIRST_ID ? 1 : 0;
   });
@@ -74,7 +82,7 @@ export async function serveShapes(connect: Connect): Promise<void> {
   function nextMessages(count: number): Message[] {
     const messages: Message[] = [];
     for (; messages.length < count; sent++) {
-      const value = JSON.stringify({ id: FIRST_ID + sent, note: NOTE });
+      const value = JSON.stringify({ id: FIRST_ID + sent, note });
       messages.push({ key: `customer-${sent % KEYS}`, value });
     }
     return messages;
@@ -127,7 +135,7 @@ export async function serveShapes(connect: Connect): Promise<void> {
       );
       settings = stretch.settings;
       // Connecting, and joining the group, are not measured.
-      await Promise.all(senders.map((sender) => sender.send(nextMessages(PARTITIONS))));
+      await Promise.all(senders.map((sender) => sender.send(nextMessages(task.partitions))));
       await drain();
     }
     console.log(JSON.stringify(await measure(senders, stretch)));

@@ -5,7 +5,7 @@ import { parseArgs } from "node:util";
 import { checkAgainst, wholeNumber } from "../flags.js";
 import { checkout } from "../places.js";
 import type { ServerKind } from "../servers/server.js";
-import type { Shape } from "./load.js";
+import { type Input, RECORD_BYTES_MIN, type Shape } from "./load.js";
 
 export interface Contender {
   readonly name: string;
@@ -37,6 +37,9 @@ export const usage: string = `npm run bench:peers -- --shapes [options]
   --only NAMES        default: ${namesOf(servers)}
   --loads NAMES       default: ${namesOf(shapes)}
   --brokers COUNTS    default: 1,3
+  --partitions N      default: 12
+  --record-bytes N    the size of a record's JSON (default: 200)
+  --by-key            Millrace's consumer runs with orderBy: "key" and 16 handlers
   --turns N           default: 5
   --seconds N         the length of a turn (default: 3)
   --warm-up N         the seconds of each client's first load (default: 30)
@@ -47,6 +50,7 @@ export interface Options {
   readonly contenders: readonly Contender[];
   readonly shapes: readonly (readonly [name: string, shape: Shape])[];
   readonly brokers: readonly number[];
+  readonly input: Input;
   readonly turns: number;
   readonly seconds: number;
   readonly warmUpSeconds: number;
@@ -76,6 +80,9 @@ export function parseOptions(args: string[]): Options {
       only: { type: "string", default: namesOf(servers) },
       loads: { type: "string", default: namesOf(shapes) },
       brokers: { type: "string", default: "1,3" },
+      partitions: { type: "string", default: "12" },
+      "record-bytes": { type: "string", default: "200" },
+      "by-key": { type: "boolean", default: false },
       turns: { type: "string", default: "5" },
       seconds: { type: "string", default: "3" },
       "warm-up": { type: "string", default: "30" },
@@ -95,6 +102,11 @@ export function parseOptions(args: string[]): Options {
     contenders,
     shapes: choose("--loads", values.loads, shapes),
     brokers: values.brokers.split(",").map((text) => wholeNumber("--brokers", text, 1)),
+    input: {
+      partitions: wholeNumber("--partitions", values.partitions, 1),
+      recordBytes: wholeNumber("--record-bytes", values["record-bytes"], RECORD_BYTES_MIN),
+      orderBy: values["by-key"] ? "key" : "partition",
+    },
     turns: wholeNumber("--turns", values.turns, 1),
     seconds: wholeNumber("--seconds", values.seconds, 1),
     warmUpSeconds: wholeNumber("--warm-up", values["warm-up"], 0),

@@ -2,11 +2,11 @@
 
 import confluent from "@confluentinc/kafka-javascript";
 import { createKafkaTopic } from "../../kafka-topic.js";
-import { PARTITIONS, serveShapes } from "../load.js";
+import { serveShapes } from "../load.js";
 
 await serveShapes(async (task, onValue) => {
   const { address, topic } = task;
-  await createKafkaTopic(task, PARTITIONS);
+  await createKafkaTopic(task, task.partitions);
   const { Kafka, logLevel } = confluent.KafkaJS;
   const kafka = new Kafka({
     "socket.nagle.disable": true,

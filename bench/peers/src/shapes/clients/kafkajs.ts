@@ -2,11 +2,11 @@
 
 import kafkajs from "kafkajs";
 import { createKafkaTopic } from "../../kafka-topic.js";
-import { PARTITIONS, serveShapes } from "../load.js";
+import { serveShapes } from "../load.js";
 
 await serveShapes(async (task, onValue) => {
   const { address, topic } = task;
-  await createKafkaTopic(task, PARTITIONS);
+  await createKafkaTopic(task, task.partitions);
   const kafka = new kafkajs.Kafka({
     brokers: [address],
     logLevel: kafkajs.logLevel.NOTHING,

@@ -3,7 +3,7 @@
 import { jetstream } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import { consumeStream, TIMEOUT_MS } from "../../sustained/nats-stream.js";
-import { PARTITIONS, serveShapes, WINDOW } from "../load.js";
+import { serveShapes, WINDOW } from "../load.js";
 
 /** With thousands of publishes in flight, the client loses two thirds of its rate. */
 const IN_FLIGHT_PER_CALL = 40;
@@ -20,7 +20,7 @@ await serveShapes(async (task, onValue) => {
         for (let at = 0; at < messages.length; at += IN_FLIGHT_PER_CALL) {
           const part = messages.slice(at, at + IN_FLIGHT_PER_CALL);
           await Promise.all(
-            part.map(({ value }) => client.publish(`${task.topic}.${turn++ % PARTITIONS}`, value)),
+            part.map(({ value }) => client.publish(`${task.topic}.${turn++ % task.partitions}`, value)),
           );
         }
       },

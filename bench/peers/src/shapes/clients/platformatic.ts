@@ -2,11 +2,11 @@
 
 import { Consumer, Producer, stringDeserializers, stringSerializers } from "@platformatic/kafka";
 import { createKafkaTopic } from "../../kafka-topic.js";
-import { PARTITIONS, serveShapes } from "../load.js";
+import { serveShapes } from "../load.js";
 
 await serveShapes(async (task, onValue) => {
   const { address, topic } = task;
-  await createKafkaTopic(task, PARTITIONS);
+  await createKafkaTopic(task, task.partitions);
   const common = {
     clientId: topic,
     bootstrapBrokers: [address],
