@@ -47,7 +47,7 @@ const wantsLock = (job: Job): boolean => !job.isLost || (job.isRemoved && job.ke
 export class QueueLocks {
   readonly #link: QueueLink;
   /** The jobs that have no outcome yet. */
-  readonly #held = new Set<Job>();
+  readonly #held = new YoungSet<Job>();
   /** The number of jobs in each partition that are held, or whose outcome is not stored yet. */
   readonly #openCounts = new YoungMap<QueuePartition, number>();
   readonly #nodeIds = new Set<NodeId>();
@@ -68,7 +68,7 @@ export class QueueLocks {
     this.#link = link;
   }
 
-  get held(): ReadonlySet<Job> {
+  get held(): Iterable<Job> & Pick<ReadonlySet<Job>, "has"> {
     return this.#held;
   }
 
