@@ -7,7 +7,11 @@ const throwing = () => {
 };
 
 const textsOf = (unitMax) =>
-  fc.string({ unit: fc.nat(unitMax).map((unit) => String.fromCharCode(unit)), maxLength: 300, size: "max" });
+  fc.string({
+    unit: fc.nat(unitMax).map((unit) => String.fromCharCode(unit)),
+    maxLength: 300,
+    size: "max",
+  });
 
 it.each([
   ["Node's Buffer", encodeUtf8],

@@ -26,9 +26,9 @@ export type { ClientCertificate, ConnectionSecurity } from "./connection-securit
 export { createConsoleLogger } from "./console-logger.js";
 export { crc32c } from "./crc32c.js";
 export { decodeUtf8 } from "./decode-utf8.js";
-export { encodeUtf8 } from "./encode-utf8.js";
 export { type Diagnostics, type DiagnosticsChannel, silentDiagnostics } from "./diagnostics.js";
 export { defineDisposeSymbols } from "./dispose-symbols.js";
+export { encodeUtf8 } from "./encode-utf8.js";
 export {
   type DirectoryEntry,
   type DirectoryLock,

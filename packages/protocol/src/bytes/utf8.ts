@@ -2,7 +2,8 @@
 
 import { createTextEncoder, encodeUtf8 } from "@millrace/runtime";
 
-/** Up to here a loop beats the call of the platform's encoder. */
+/** Up to these lengths a loop beats the platform's encoder: into given memory, and into a new array. */
+const SHORT_WRITE = 20;
 const SHORT_TEXT = 48;
 
 const encoder = createTextEncoder();
@@ -14,7 +15,7 @@ const encoder = createTextEncoder();
 export function writeUtf8(bytes: Uint8Array, at: number, text: string): number {
   const { length } = text;
   let index = 0;
-  if (length <= SHORT_TEXT) {
+  if (length <= SHORT_WRITE) {
     while (index < length) {
       const unit = text.charCodeAt(index);
       if (unit >= 0x80) {

@@ -20,7 +20,9 @@ await serveShapes(async (task, onValue) => {
         for (let at = 0; at < messages.length; at += IN_FLIGHT_PER_CALL) {
           const part = messages.slice(at, at + IN_FLIGHT_PER_CALL);
           await Promise.all(
-            part.map(({ value }) => client.publish(`${task.topic}.${turn++ % task.partitions}`, value)),
+            part.map(({ value }) =>
+              client.publish(`${task.topic}.${turn++ % task.partitions}`, value),
+            ),
           );
         }
       },
