@@ -3,7 +3,7 @@
 // request means for its session; reading and waiting are the fetch handler's.
 
 import type { RequestOf, ResponseOf, WireErrorName } from "@millrace/protocol";
-import { YoungMap, YoungSet } from "@millrace/runtime";
+import { YoungMap } from "@millrace/runtime";
 import { PartitionMap, type PartitionName } from "../util/partition-map.js";
 import { IdlePartitions } from "./idle-partitions.js";
 
@@ -25,7 +25,12 @@ interface SessionPartition {
   /** The value in the last response; -1 before the first. */
   highWatermark: number;
   logStartOffset: number;
+  /** Its place in the reading order. One that returned records moves to the end, so that none starves. */
+  turn: number;
 }
+
+const inReadingOrder = (partitions: SessionPartition[]): FetchPartition[] =>
+  partitions.sort((one, other) => one.turn - other.turn).map(({ request }) => request);
 
 export class FetchSession {
   readonly id: number;
@@ -35,13 +40,10 @@ export class FetchSession {
   lastUsedMs: number;
   /** Ends the wait of the fetch that is parked in this session; a newer one supersedes it. */
   supersede: (() => void) | undefined;
-  readonly idle: IdlePartitions = new IdlePartitions(() => this.supersede?.());
-  /**
-   * The partitions in reading order: one that returned records moves to the end, so that none
-   * starves.
-   */
-  readonly #partitions = new YoungSet<SessionPartition>();
+  readonly idle: IdlePartitions<SessionPartition> = new IdlePartitions(() => this.supersede?.());
   readonly #byName = new PartitionMap<SessionPartition>();
+  #size = 0;
+  #nextTurn = 0;
 
   constructor(options: { id: number; owner: object; nowMs: number }) {
     this.id = options.id;
@@ -50,7 +52,7 @@ export class FetchSession {
   }
 
   get size(): number {
-    return this.#partitions.size;
+    return this.#size;
   }
 
   /** Takes in the new and changed partitions, and leaves out the forgotten. */
@@ -63,34 +65,40 @@ export class FetchSession {
       if (known === undefined) {
         this.#add(entry);
       } else {
-        this.idle.delete(known.request);
         known.request = entry;
+        this.idle.makeDue(known);
       }
     }
   }
 
   #add(request: FetchPartition): void {
-    const added = { request, highWatermark: -1, logStartOffset: -1 };
+    const added = { request, highWatermark: -1, logStartOffset: -1, turn: this.#nextTurn++ };
     this.#byName.set(request, added);
-    this.#partitions.add(added);
+    this.#size++;
+    this.idle.makeDue(added);
   }
 
   #forget(name: PartitionName): void {
     const known = this.#byName.get(name);
     if (known !== undefined) {
-      this.#partitions.delete(known);
       this.#byName.delete(name);
-      this.idle.delete(known.request);
+      this.#size--;
+      this.idle.forget(known);
     }
   }
 
   /** All partitions of the session, in reading order. */
   wanted(): FetchPartition[] {
-    return this.#partitions.toArray().map((entry) => entry.request);
+    return inReadingOrder(this.#byName.values());
+  }
+
+  /** The partitions that are not idle, in reading order. */
+  due(nowMs: number): FetchPartition[] {
+    return inReadingOrder(this.idle.due(nowMs));
   }
 
   /** Returns the offsets that the reader has, if they say that it has read everything. */
-  offsetsAtEnd(entry: FetchPartition): Readonly<Omit<SessionPartition, "request">> | undefined {
+  offsetsAtEnd(entry: FetchPartition): Readonly<SessionPartition> | undefined {
     const known = this.#byName.get(entry);
     return known?.highWatermark === entry.fetchOffset ? known : undefined;
   }
@@ -115,8 +123,7 @@ export class FetchSession {
         known.highWatermark = -1;
       }
       if (answer.recordsLength > 0) {
-        this.#partitions.delete(known);
-        this.#partitions.add(known);
+        known.turn = this.#nextTurn++;
       }
       return isNews;
     });

@@ -1,5 +1,5 @@
 import { errorCode } from "@millrace/protocol";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { COMMITTED, type Partition } from "../partitions/partition.js";
 import {
   batchOf,
@@ -10,7 +10,7 @@ import {
   World,
   wanted,
 } from "../testing/simulated-broker.js";
-import { FetchSessions } from "./fetch-session.js";
+import { FetchSession, FetchSessions } from "./fetch-session.js";
 import { IdlePartitions } from "./idle-partitions.js";
 
 const entry = wanted("topic", 5);
@@ -47,9 +47,10 @@ function idlePartition() {
     wakes += 1;
   });
   idle.readWith(COMMITTED);
-  idle.skipIn([entry], 0);
+  idle.makeDue(entry);
+  idle.due(0);
   idle.add(entry, partition);
-  const at = (nowMs: number) => ({ isVisited: idle.skipIn([entry], nowMs).length === 1, wakes });
+  const at = (nowMs: number) => ({ isVisited: idle.due(nowMs).length === 1, wakes });
   return { at, change };
 }
 
@@ -89,11 +90,52 @@ describe("an idle partition", () => {
     const call = { owner: {}, nowMs: 0, newId: () => 7 };
     const outcome = sessions.resolve(fetchRequest([entry], { sessionEpoch: 0 }), call);
     const { partition, watchers } = watchedPartition();
-    (outcome.ok ? outcome.session : undefined)?.idle.add(entry, partition);
+    const { idle } = outcome.session;
+    idle.add(idle.due(0)[0], partition);
     expect(watchers.size).toBe(1);
     sessions.resolve(fetchRequest([], { sessionId: 7, ...request }), call);
     expect(watchers.size).toBe(0);
   });
+
+  it("keeps its place in the reading order", () => {
+    const sessions = new FetchSessions({ maxSessions: 1, maxPartitions: 9, evictionMs: 1 });
+    const three = [0, 1, 2].map((partition) => wanted("topic", 5, { partition }));
+    const call = { owner: {}, nowMs: 0, newId: () => 7 };
+    const { session } = sessions.resolve(fetchRequest(three, { sessionEpoch: 0 }), call);
+    const { change, partition } = watchedPartition();
+    session.idle.add(session.idle.due(0)[0], partition);
+    expect(session.due(1)).toEqual(three.slice(1));
+    change({ highWatermark: 6, lastStableOffset: 6 });
+    expect(session.due(2)).toEqual(three);
+  });
+
+  it("is not even listed for a fetch", () =>
+    World.run(async ({ world, client }) => {
+      const topicId = await createTopic(client, "t", { partitions: 50 });
+      const all = Array.from({ length: 50 }, (_, partition) => wanted(topicId, 0, { partition }));
+      const { body } = await client.request("fetch", fetchRequest(all, { sessionEpoch: 0 }));
+      const poll = (sessionEpoch: number) =>
+        client.request("fetch", fetchRequest([], { sessionId: body.sessionId, sessionEpoch }));
+      await poll(1);
+      using listed = vi.spyOn(FetchSession.prototype, "wanted");
+      await produce(client, topicId, batchOf(world.clientRuntime, ["a"]));
+      expect(offsetsOf((await poll(2)).records)).toEqual([[0, 0]]);
+      expect(listed).not.toHaveBeenCalled();
+    }));
+
+  it("gives a superseded fetch no records from its successor's offset", () =>
+    World.run(async ({ world, client }) => {
+      const topicId = await createTopic(client, "t");
+      await produce(client, topicId, batchOf(world.clientRuntime, ["a"]));
+      const atEnd = [wanted(topicId, 1)];
+      const { body } = await client.request("fetch", fetchRequest(atEnd, { sessionEpoch: 0 }));
+      const session = { sessionId: body.sessionId, maxWaitMs: 60_000 };
+      const first = client.request("fetch", fetchRequest([], { sessionEpoch: 1, ...session }));
+      await world.simulation.sleep(50);
+      const back = fetchRequest([wanted(topicId, 0)], { sessionEpoch: 2, ...session });
+      expect(offsetsOf((await client.request("fetch", back)).records)).toEqual([[0, 0]]);
+      expect((await first).records).toHaveLength(0);
+    }));
 
   it("ends a session's long poll with a record, and with its topic's deletion", () =>
     World.run(async ({ world, client }) => {

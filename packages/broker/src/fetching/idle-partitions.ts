@@ -1,20 +1,19 @@
-// The partitions that a fetch session has read to their end. A fetch skips them until they change,
-// so its cost depends on the partitions with records.
+// Divides the partitions of a fetch session into idle ones, which it has read to their end, and due
+// ones. A fetch visits only the due ones, so its cost depends on the partitions with records.
+//
+// Invariant: each member is due, or has a watcher that makes it due.
 
-import type { RequestOf } from "@millrace/protocol";
 import { YoungMap, YoungSet } from "@millrace/runtime";
 import type { Isolation, Partition } from "../partitions/partition.js";
-
-type Entry = RequestOf<"fetch">["partitions"][number];
 
 /** Some changes notify no watcher, such as a revoked ACL, so a fetch visits all this often. */
 const SKIPPED_MS_MAX = 500;
 
-export class IdlePartitions {
+export class IdlePartitions<Member> {
   readonly #endWait: () => void;
-  readonly #idle = new YoungSet<Entry>();
+  readonly #due = new YoungSet<Member>();
   /** A watch outlasts the idleness, because an open transaction's records get readable later. */
-  readonly #unwatchers = new YoungMap<Entry, () => void>();
+  readonly #unwatchers = new YoungMap<Member, () => void>();
   #isolation: Isolation = 0;
   #expiresAtMs = Number.NEGATIVE_INFINITY;
 
@@ -23,13 +22,15 @@ export class IdlePartitions {
     this.#endWait = endWait;
   }
 
-  /** Returns the entries that a fetch must visit, in their order. */
-  skipIn(entries: readonly Entry[], nowMs: number): readonly Entry[] {
+  /** Returns the members that a fetch must visit, in any order. */
+  due(nowMs: number): Member[] {
     if (nowMs >= this.#expiresAtMs) {
       this.#expiresAtMs = nowMs + SKIPPED_MS_MAX;
-      this.#idle.clear();
+      for (const member of this.#unwatchers.keys()) {
+        this.#due.add(member);
+      }
     }
-    return this.#idle.size === 0 ? entries : entries.filter((entry) => !this.#idle.has(entry));
+    return this.#due.toArray();
   }
 
   /** Sets the isolation of the fetch that begins. */
@@ -37,38 +38,50 @@ export class IdlePartitions {
     this.#isolation = isolation;
   }
 
-  /** Adds an entry whose offset is the partition's high watermark. */
-  add(entry: Entry, partition: Partition): void {
+  /** Makes a member idle whose offset is the partition's high watermark. */
+  add(member: Member, partition: Partition): void {
     const { highWatermark, leaderEpoch, logStartOffset } = partition;
     const onChange = (): void => {
-      const isDue =
+      const endsWait =
         partition.isRemoved ||
         !partition.isLeading ||
         partition.leaderEpoch !== leaderEpoch ||
         partition.readableEnd(this.#isolation) > highWatermark;
       const hasMoved =
         partition.highWatermark !== highWatermark || partition.logStartOffset !== logStartOffset;
-      if (isDue) {
-        this.delete(entry);
+      if (endsWait) {
+        this.makeDue(member);
         this.#endWait();
       } else if (hasMoved) {
-        this.#idle.delete(entry);
+        this.#due.add(member);
       }
     };
-    this.#unwatchers.get(entry)?.();
-    this.#unwatchers.set(entry, partition.watch(onChange));
-    this.#idle.add(entry);
+    this.#unwatchers.get(member)?.();
+    this.#unwatchers.set(member, partition.watch(onChange));
+    this.#due.delete(member);
   }
 
-  delete(entry: Entry): void {
-    this.#unwatchers.get(entry)?.();
-    this.#unwatchers.delete(entry);
-    this.#idle.delete(entry);
+  /** Call it also for a new member. */
+  makeDue(member: Member): void {
+    this.#unwatch(member);
+    this.#due.add(member);
   }
 
+  /** Forgets a member that has left the session. */
+  forget(member: Member): void {
+    this.#unwatch(member);
+    this.#due.delete(member);
+  }
+
+  /** Makes all members due, and ends their watches. */
   clear(): void {
-    for (const entry of this.#unwatchers.keys()) {
-      this.delete(entry);
+    for (const member of this.#unwatchers.keys()) {
+      this.makeDue(member);
     }
+  }
+
+  #unwatch(member: Member): void {
+    this.#unwatchers.get(member)?.();
+    this.#unwatchers.delete(member);
   }
 }

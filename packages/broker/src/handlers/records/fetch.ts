@@ -78,7 +78,7 @@ export const fetch: ConnectionOperation<"fetch", FetchServices> = {
     const { session, isNew } = outcome;
     // While it waits, nothing may keep the whole request in memory.
     const { isolationLevel: isolation, maxBytes, maxWaitMs, minBytes } = request;
-    const wanted = session?.wanted() ?? request.partitions;
+    const wanted = session === undefined ? request.partitions : [];
     session?.supersede?.();
     const answer = ({ answers, slices }: ReadPass): HandlerResponse<"fetch"> => {
       const changed = session?.changed(answers) ?? answers;
@@ -89,7 +89,16 @@ export const fetch: ConnectionOperation<"fetch", FetchServices> = {
         release: slices.size === 0 ? undefined : () => releaseAll(slices),
       };
     };
-    const poll = { isolation, minBytes, maxBytes, maxWaitMs, wanted, session, read: readVisible };
+    const poll = {
+      isolation,
+      minBytes,
+      maxBytes,
+      maxWaitMs,
+      wanted,
+      session,
+      sessionEpoch: session?.epoch,
+      read: readVisible,
+    };
     const pushing = request.takesPushes ? pushWhileCrowded(broker, poll, call) : undefined;
     // After a push the request's offsets are outdated, so only the next fetch reads again.
     const pass =
@@ -126,9 +135,8 @@ export function longPoll<Slice extends LogSlice>(
         steps ??= call.caller.steps();
         return steps.next();
       };
-      const { isolation, read, session } = poll;
-      const nowMs = broker.runtime.clock.monotonicMs();
-      const wanted = session?.idle.skipIn(poll.wanted, nowMs) ?? poll.wanted;
+      const { isolation, read } = poll;
+      const wanted = toVisit(broker, poll);
       const { access } = call;
       const { responses } = call.caller;
       const options = { wanted, maxBytes, access, isolation, read, responses };
@@ -153,21 +161,33 @@ interface Wait {
   readonly isolation: Isolation;
   readonly minBytes: number;
   readonly maxWaitMs: number;
+  /** Empty in a session, which knows its partitions. */
   readonly wanted: readonly FetchPartition[];
   readonly session: FetchSession | undefined;
+  /** The session's epoch after this fetch has changed it. */
+  readonly sessionEpoch?: number | undefined;
+}
+
+/** A superseded fetch visits nothing, because its session has the next one's offsets. */
+function toVisit({ runtime }: FetchServices, wait: Wait): readonly FetchPartition[] {
+  const { session, sessionEpoch, wanted } = wait;
+  if (session === undefined) {
+    return wanted;
+  }
+  return session.epoch === sessionEpoch ? session.due(runtime.clock.monotonicMs()) : [];
 }
 
 /** Notes the session's partitions that have no news for the reader, and returns the others. */
 function withoutIdle(broker: FetchServices, call: Call, wait: Wait): readonly FetchPartition[] {
-  const { isolation, minBytes, session, wanted } = wait;
+  const { isolation, minBytes, session } = wait;
   if (session === undefined || minBytes > 1) {
     // A wait for several bytes counts them in all partitions.
     session?.idle.clear();
-    return wanted;
+    return toVisit(broker, wait);
   }
   session.idle.readWith(isolation);
   const others: FetchPartition[] = [];
-  for (const entry of session.idle.skipIn(wanted, broker.runtime.clock.monotonicMs())) {
+  for (const entry of toVisit(broker, wait)) {
     const marks = session.offsetsAtEnd(entry);
     const target = marks && resolveTarget(broker, entry, call.access);
     if (
@@ -175,7 +195,7 @@ function withoutIdle(broker: FetchServices, call: Call, wait: Wait): readonly Fe
       target.partition.highWatermark === marks?.highWatermark &&
       target.partition.logStartOffset === marks.logStartOffset
     ) {
-      session.idle.add(entry, target.partition);
+      session.idle.add(marks, target.partition);
     } else {
       others.push(entry);
     }
@@ -226,7 +246,7 @@ function waitForData(broker: FetchServices, call: Call, wait: Wait): Promise<voi
 }
 
 function partitionWithRecords({ partitions }: FetchServices, wait: Wait): Partition | undefined {
-  for (const { fetchOffset, partition, topicId } of wait.wanted) {
+  for (const { fetchOffset, partition, topicId } of wait.session?.wanted() ?? wait.wanted) {
     const found = partitions.find(topicId, partition);
     const isLocal = found.ok && !found.partition.wholeLog.isRemote(fetchOffset);
     if (isLocal && found.partition.availableBytes(fetchOffset, wait.isolation) >= wait.minBytes) {

@@ -34,6 +34,7 @@ interface Poll {
   readonly minBytes: number;
   readonly maxBytes: number;
   readonly maxWaitMs: number;
+  /** Empty in a session, which knows its partitions. */
   readonly wanted: readonly FetchPartition[];
   readonly session: FetchSession | undefined;
 }
@@ -50,8 +51,11 @@ export function pushWhileCrowded(
   return position?.isNearEnd ? new PushedFetch(broker, poll, call, position).hold(poll) : undefined;
 }
 
-const creditOf = ({ maxBytes, wanted }: Poll): number =>
-  Math.min(maxBytes, ...wanted.map((entry) => entry.maxBytes));
+const partitionsOf = ({ session, wanted }: Poll): readonly FetchPartition[] =>
+  session?.wanted() ?? wanted;
+
+const creditOf = (poll: Poll): number =>
+  Math.min(poll.maxBytes, ...partitionsOf(poll).map((entry) => entry.maxBytes));
 
 const isCandidate = (
   { config, quotas, sessions }: Services,
@@ -63,7 +67,7 @@ const isCandidate = (
   poll.session?.epoch !== 1 &&
   poll.minBytes === 1 &&
   poll.maxWaitMs > 0 &&
-  poll.wanted.length <= PARTITIONS_MAX &&
+  (poll.session?.size ?? poll.wanted.length) <= PARTITIONS_MAX &&
   creditOf(poll) >= PUSH_BYTES_MAX &&
   caller.waits.size < WAITS_PER_CONNECTION_MAX &&
   // Half of the credits stay free for other requests, such as the one that ends a held fetch.
@@ -72,11 +76,11 @@ const isCandidate = (
 
 function positionInCrowd(
   broker: Services,
-  { isolation, wanted }: Poll,
+  poll: Poll,
   { access, caller }: ConnectionCall,
 ): PushPosition | undefined {
   const places: PushOffset[] = [];
-  const sorted = wanted.toSorted(
+  const sorted = partitionsOf(poll).toSorted(
     (a, b) => a.partition - b.partition || (a.topicId < b.topicId ? -1 : 1),
   );
   for (const entry of sorted) {
@@ -90,7 +94,7 @@ function positionInCrowd(
     const { partition } = target;
     places.push({ partition, leaderEpoch: partition.leaderEpoch, offset: entry.fetchOffset });
   }
-  return places.length === 0 ? undefined : new PushPosition(places, isolation);
+  return places.length === 0 ? undefined : new PushPosition(places, poll.isolation);
 }
 
 class PushedFetch implements PushReader {
