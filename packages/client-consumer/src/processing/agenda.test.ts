@@ -1,7 +1,7 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { encodeOffsetProgress } from "@millrace/protocol";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { ConsumerRecord } from "../consumer-record.js";
 import { PartitionState } from "../partitions/partition-state.js";
 import { Agenda } from "./agenda.js";
@@ -160,4 +160,18 @@ describe("the agenda of a run", () => {
     expect(agenda.next()?.record.offset).toBe(0);
     expect(agenda.next()).toBeUndefined();
   });
+});
+
+it("counts its pending bytes without visiting the partitions that are done", () => {
+  const room = { maxPendingRecords: 64, maxPendingBytes: 1024, maxPrefetchBytes: 1024 };
+  const agenda = new Agenda({ concurrency: 1, orderBy: "partition", ...room });
+  const [done, busy] = [partition(0), partition(1)];
+  agenda.add(done, record(0, "a"));
+  agenda.finish(agenda.next());
+  agenda.add(busy, record(0, "abc"));
+  using visits = vi.spyOn(done, "generation", "get");
+  expect(agenda.pendingBytes).toBe(3);
+  expect(visits).not.toHaveBeenCalled();
+  busy.arriveAt(7);
+  expect(agenda.pendingBytes).toBe(0);
 });

@@ -104,7 +104,7 @@ export class Agenda {
   /** The bytes of the records that are taken in and not done. */
   get pendingBytes(): number {
     let bytes = 0;
-    for (const [state, { generation, pendingBytes }] of this.#progress) {
+    for (const { generation, pendingBytes, state } of this.#occupied) {
       bytes += generation === state.generation ? pendingBytes : 0;
     }
     return bytes;
@@ -402,7 +402,7 @@ export class Agenda {
     } else {
       this.#forgetAll(progress);
     }
-    const fresh = newProgress(generation);
+    const fresh = newProgress(state);
     this.#progress.set(state, fresh);
     return fresh;
   }

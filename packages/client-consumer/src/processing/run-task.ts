@@ -69,6 +69,7 @@ export class TaskLane {
 
 /** The unfinished records of one partition. */
 export interface PartitionProgress {
+  readonly state: PartitionState;
   /** In the order of their offsets. It is empty, or has a task that is not done. */
   readonly tasks: RunTask[];
   /** The index of the first task that is not done. Removing each earlier one would move all others. */
@@ -88,10 +89,11 @@ export interface PartitionProgress {
   carefulTo: Offset;
 }
 
-export const newProgress = (generation: number): PartitionProgress => ({
+export const newProgress = (state: PartitionState): PartitionProgress => ({
+  state,
   tasks: [],
   firstOpen: 0,
-  generation,
+  generation: state.generation,
   readTo: -1,
   pendingRecords: 0,
   pendingBytes: 0,
