@@ -11,7 +11,7 @@ import {
   type SentRecords,
 } from "@millrace/client-producer";
 import { reasonOf } from "@millrace/protocol";
-import type { ClientRuntime, Timer } from "@millrace/runtime";
+import { atMostEvery, type ClientRuntime, type Timer } from "@millrace/runtime";
 import type { RecordsToSend, TracedClient, Tracing } from "./tracing.js";
 
 const CALLBACK = { name: "tracing.traceSend", consequence: "its send waits" };
@@ -29,10 +29,9 @@ export function createSendTracer(
   { clock, logger }: ClientRuntime,
 ): SendTracer {
   const warnOnce = warnerOf(logger);
-  let warnedAtMs = Number.NEGATIVE_INFINITY;
+  const isWarningDue = atMostEvery(clock, SLOW_CALLBACK_WARNING_MS);
   const warn = (): void => {
-    if (clock.monotonicMs() - warnedAtMs >= SLOW_CALLBACK_WARNING_MS) {
-      warnedAtMs = clock.monotonicMs();
+    if (isWarningDue()) {
       logger.warn({ callback: CALLBACK.name }, slowCallback(CALLBACK));
     }
   };

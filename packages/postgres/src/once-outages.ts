@@ -3,6 +3,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { reasonOf } from "@millrace/protocol";
+import { atMostEvery, type IsDue } from "@millrace/runtime";
 import type { RecordContext } from "millrace";
 import { type QueueRecord, type Section, stopIfRunHasEnded } from "millrace/internal";
 import { type Connection, isLockTimeout } from "./connection.js";
@@ -54,7 +55,10 @@ const ofPools = new WeakMap<PgPool, Outages>();
 /** What the handlers of one pool know about its troubles. */
 export class Outages {
   readonly #pool: PgPool;
-  readonly #warnedAtMs = new Map<string, number>();
+  readonly #isWarningDue: IsDue = atMostEvery(
+    { monotonicMs: () => performance.now() },
+    WARNING_INTERVAL_MS,
+  );
   readonly #losses = new Map<string, number>();
   /** The calls whose handler runs. */
   readonly #running = new Set<Call>();
@@ -173,11 +177,9 @@ export class Outages {
   }
 
   #warn(job: Job | undefined, message: string, cause?: unknown): void {
-    const lastMs = this.#warnedAtMs.get(message) ?? Number.NEGATIVE_INFINITY;
-    if (performance.now() - lastMs < WARNING_INTERVAL_MS) {
+    if (!this.#isWarningDue(message)) {
       return;
     }
-    this.#warnedAtMs.set(message, performance.now());
     const error = cause === undefined ? undefined : reasonOf(cause);
     if (job?.run === undefined) {
       process.emitWarning(error === undefined ? message : `${message}: ${error}`);

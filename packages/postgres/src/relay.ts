@@ -15,7 +15,12 @@ import {
   withDefault,
 } from "@millrace/client-core";
 import { isMillraceError, reasonOf } from "@millrace/protocol";
-import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
+import {
+  type AbortSignalLike,
+  atMostEvery,
+  type ClientRuntime,
+  type IsDue,
+} from "@millrace/runtime";
 import type { Duration, Millrace } from "millrace";
 import { Client } from "millrace/internal";
 import { Connection, DURABLY, isStatementTimeout, STATEMENT_MS, sweep } from "./connection.js";
@@ -109,7 +114,7 @@ class Relay {
   readonly #pool: PgPool;
   readonly #sender: RowSender;
   readonly #runtime: ClientRuntime;
-  readonly #warnedAtMs = new Map<string, number>();
+  readonly #isWarningDue: IsDue;
   #sweepAtMs = Number.NEGATIVE_INFINITY;
   /** After a round with failures, the other rows come first for as long. Failed rows could otherwise fill every round. */
   #othersFirstUntilMs = Number.NEGATIVE_INFINITY;
@@ -121,6 +126,7 @@ class Relay {
     this.#pool = pool;
     this.#sender = sender;
     this.#runtime = Client.clusterOf(client).runtime;
+    this.#isWarningDue = atMostEvery(this.#runtime.clock, WARNING_INTERVAL_MS);
   }
 
   /** Resolves to the pause before the next step. */
@@ -224,10 +230,7 @@ class Relay {
   }
 
   #warn(message: string, error: unknown, fields: object = {}): void {
-    const nowMs = this.#runtime.clock.monotonicMs();
-    const lastMs = this.#warnedAtMs.get(message) ?? Number.NEGATIVE_INFINITY;
-    if (nowMs - lastMs >= WARNING_INTERVAL_MS && !this.#client.isClosed) {
-      this.#warnedAtMs.set(message, nowMs);
+    if (!this.#client.isClosed && this.#isWarningDue(message)) {
       this.#runtime.logger.warn({ ...fields, error: reasonOf(error) }, message);
     }
   }

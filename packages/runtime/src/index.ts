@@ -85,6 +85,7 @@ export { YoungMap, YoungSet } from "./pools/young-collections.js";
 export { type Random, randomUuid } from "./random.js";
 export type { ClientRuntime, ServerRuntime } from "./runtime.js";
 export { afterInput } from "./timing/after-input.js";
+export { atMostEvery, type IsDue } from "./timing/at-most-every.js";
 export {
   type CheckedClock,
   deletionTime,

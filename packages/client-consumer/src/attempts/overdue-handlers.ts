@@ -1,7 +1,7 @@
 // Counts the handlers that still run after their time limit. Nothing can end them, but the user must
 // know of them.
 
-import type { ClientRuntime } from "@millrace/runtime";
+import { atMostEvery, type ClientRuntime, type IsDue } from "@millrace/runtime";
 import type { ConsumerRecord } from "../consumer-record.js";
 
 /** A handler that heeds its signal has ended after this time. */
@@ -14,10 +14,11 @@ const STILL_RUNS =
 export class OverdueHandlers {
   readonly #runtime: Pick<ClientRuntime, "clock" | "logger">;
   #count = 0;
-  #warnedAtMs = Number.NEGATIVE_INFINITY;
+  readonly #isWarningDue: IsDue;
 
   constructor(runtime: Pick<ClientRuntime, "clock" | "logger">) {
     this.#runtime = runtime;
+    this.#isWarningDue = atMostEvery(runtime.clock, WARNING_INTERVAL_MS);
   }
 
   get count(): number {
@@ -29,8 +30,7 @@ export class OverdueHandlers {
     const { clock, logger } = this.#runtime;
     this.#count += 1;
     const warning = clock.setTimer(WIND_DOWN_MS, () => {
-      if (clock.monotonicMs() - this.#warnedAtMs >= WARNING_INTERVAL_MS) {
-        this.#warnedAtMs = clock.monotonicMs();
+      if (this.#isWarningDue()) {
         const fields = { topic, partition, offset, overdueHandlers: this.#count };
         logger.warn(fields, STILL_RUNS);
       }

@@ -4,7 +4,13 @@ import type { CallOptions } from "@millrace/client-admin";
 import { brokersNowMs, type ClusterClient } from "@millrace/client-core";
 import type { KeyedTransaction, Transaction } from "@millrace/client-producer";
 import { reasonOf, stepsTopicOf, wakeKeyOf } from "@millrace/protocol";
-import type { AbortSignalLike, Clock, Logger } from "@millrace/runtime";
+import {
+  type AbortSignalLike,
+  atMostEvery,
+  type Clock,
+  type IsDue,
+  type Logger,
+} from "@millrace/runtime";
 import type { KeyLog } from "../../keys/key-log.js";
 import type { TracedStep, Tracing } from "../../tracing.js";
 import type { NoteRecord } from "./history.js";
@@ -39,7 +45,7 @@ export class QueueRuns {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly #client: StepsClient;
-  readonly #warnedAtMs = new Map<string, number>();
+  readonly #isWarningDue: IsDue;
   readonly #unasked = new Set<string>();
 
   constructor(client: StepsClient, queue: string) {
@@ -47,6 +53,7 @@ export class QueueRuns {
     this.queue = queue;
     this.clock = client.cluster.runtime.clock;
     this.logger = client.cluster.runtime.logger;
+    this.#isWarningDue = atMostEvery(this.clock, WARNING_INTERVAL_MS);
   }
 
   /** Deadlines follow the brokers' clock, as postponements do. */
@@ -123,13 +130,8 @@ export class QueueRuns {
 
   /** Logs each message once in a minute. */
   warn(message: string, error?: unknown): void {
-    const { clock, logger } = this;
-    if (
-      clock.monotonicMs() >=
-      (this.#warnedAtMs.get(message) ?? Number.NEGATIVE_INFINITY) + WARNING_INTERVAL_MS
-    ) {
-      this.#warnedAtMs.set(message, clock.monotonicMs());
-      logger.warn(
+    if (this.#isWarningDue(message)) {
+      this.logger.warn(
         { queue: this.queue, ...(error !== undefined && { error: reasonOf(error) }) },
         message,
       );

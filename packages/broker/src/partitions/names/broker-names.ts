@@ -3,7 +3,7 @@
 import type { ClusterMetadata } from "@millrace/controller";
 import { isIndexedTopic } from "@millrace/controller";
 import type { ServerRuntime } from "@millrace/runtime";
-import { Mutex } from "@millrace/runtime";
+import { atMostEvery, type IsDue, Mutex } from "@millrace/runtime";
 import type { NameIndexes } from "@millrace/storage";
 import { VersionBudget } from "./key-heads.js";
 
@@ -22,20 +22,19 @@ export class BrokerNames {
   /** The topics whose flag was requested since `#requestedSinceMs`. */
   readonly #requested = new Set<string>();
   #requestedSinceMs = 0;
-  #reportedAtMs = Number.NEGATIVE_INFINITY;
+  readonly #isReportDue: IsDue;
 
   constructor(runtime: NamesRuntime, controller: ClusterMetadata, indexes: NameIndexes) {
     this.runtime = runtime;
+    this.#isReportDue = atMostEvery(runtime.clock, MISPLACED_REPORT_MS);
     this.indexes = indexes;
     this.#controller = controller;
   }
 
   /** Logs the refusal of a record in the wrong partition, because librdkafka hides its reason. */
   readonly reportMisplaced = (message: string): void => {
-    const { clock, logger } = this.runtime;
-    if (clock.monotonicMs() - this.#reportedAtMs >= MISPLACED_REPORT_MS) {
-      this.#reportedAtMs = clock.monotonicMs();
-      logger.warn({}, `a batch was refused: ${message}`);
+    if (this.#isReportDue()) {
+      this.runtime.logger.warn({}, `a batch was refused: ${message}`);
     }
   };
 
