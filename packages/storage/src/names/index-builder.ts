@@ -1,14 +1,14 @@
 // Fills the gaps of an index by reading the log. A query fills only those that it needs, so it never
 // waits for older records, or for an object store that has them.
 
-import { batchHeaders, MillraceError, readBatch } from "@millrace/protocol";
+import { batchHeaders, MillraceError, type OffsetRange, readBatch } from "@millrace/protocol";
 import { Budget, yieldToEventLoop } from "@millrace/runtime";
 import type { Log } from "../log/log.js";
 import { logName } from "../state/log-state.js";
 import { BatchEntries, FIELDS } from "./entries.js";
 import type { IndexContext } from "./index-context.js";
 import type { IndexStore } from "./index-store.js";
-import type { NameSource, OffsetRange } from "./name-types.js";
+import type { NameSource } from "./name-types.js";
 
 /** One turn of the event loop indexes this much, which can be thousands of compressed records. */
 const READ_BYTES = new Budget("names.read.bytes", 128 * 1024);

@@ -1,12 +1,12 @@
 // The runs and tables of one index, in the order of their offsets. Their ranges do not overlap. A
 // part has every name of its range, and nothing is known about the gaps between parts.
 
+import type { OffsetRange } from "@millrace/protocol";
 import { assertInvariant, Budget } from "@millrace/runtime";
 import { FIELDS, HASH, OFFSET, SECOND } from "./entries.js";
 import { type IndexContext, randomWord } from "./index-context.js";
 import type { NameRun } from "./name-run.js";
 import { NameTable } from "./name-table.js";
-import type { OffsetRange } from "./name-types.js";
 
 /** A table for this much of the log becomes a run, which bounds what a start reads after a crash. */
 const TABLE_LOG_BYTES = new Budget("names.table.bytes", 32 * 1024 * 1024);

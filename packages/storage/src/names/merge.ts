@@ -1,8 +1,8 @@
 // Chooses the runs that become one, and merges their entries. Pure.
 
+import type { OffsetRange } from "@millrace/protocol";
 import { Budget } from "@millrace/runtime";
 import { FIELDS, HASH, OFFSET, SECOND, type SortedEntries } from "./entries.js";
-import type { OffsetRange } from "./name-types.js";
 
 const RUNS_MIN = 4;
 const RUNS_MAX = 16;

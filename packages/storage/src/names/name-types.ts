@@ -48,12 +48,6 @@ export interface NameQuery {
 /** Rising offsets, by the place of their hash in the query's list. A hash without any is absent. */
 export type Matches = Map<number, number[]>;
 
-/** The offsets from `from` up to, and without, `to`. */
-export interface OffsetRange {
-  readonly from: number;
-  readonly to: number;
-}
-
 /** A number of names whose batches have this time or a slightly later one. */
 export interface NameAge {
   readonly timeMs: number;

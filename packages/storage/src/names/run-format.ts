@@ -2,11 +2,10 @@
 // a checksum each: the header, the filter, the entries, and the first entry of each page of entries
 // (the fences). docs/internals/formats.md has the bytes. Pure.
 
-import { uuidFromBytes, uuidToBytes } from "@millrace/protocol";
+import { type OffsetRange, uuidFromBytes, uuidToBytes } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
 import { segmentFileName } from "../files/segment-name.js";
 import { HASH_END, KINDS } from "./entries.js";
-import type { OffsetRange } from "./name-types.js";
 
 export const PAGE_BYTES = 4096;
 export const PAGE_ENTRIES = 255;

@@ -1,6 +1,6 @@
 // Producer state from disk: the newest snapshot, and the headers of the batches behind it.
 
-import { isCommitMarker } from "@millrace/protocol";
+import { isCommitMarker, type OffsetRange } from "@millrace/protocol";
 import { readFully } from "../files/files.js";
 import { type ScanEnd, type ScannedBatch, scanBatches } from "../segment/batch-scanner.js";
 import type { Segment } from "../segment/segment.js";
@@ -33,16 +33,11 @@ export async function replayProducers(
   let damage: SegmentDamage | undefined;
   for (const segment of log.segments.all) {
     if (segment.endOffset > from) {
-      const found = await replaySegment(log, segment, { from, endOffset });
+      const found = await replaySegment(log, segment, { from, to: endOffset });
       damage ??= found;
     }
   }
   return damage;
-}
-
-interface OffsetRange {
-  readonly from: number;
-  readonly endOffset: number;
 }
 
 async function replaySegment(
@@ -85,7 +80,7 @@ function replayBytes(
       from,
       to,
       visit: ({ header, position }) => {
-        if (header.lastOffset >= range.endOffset) {
+        if (header.lastOffset >= range.to) {
           return false;
         }
         if (header.baseOffset < range.from) {

@@ -7,6 +7,7 @@ import {
   jobChanges,
   MillraceError,
   type Offset,
+  type OffsetRange,
 } from "@millrace/protocol";
 import { Budget } from "@millrace/runtime";
 import { BatchCursor } from "../../../partitions/batch-cursor.js";
@@ -30,12 +31,6 @@ export interface NamedJob {
   readonly offset: Offset;
   /** Null fits any record. */
   readonly timestamp: number | null;
-}
-
-/** The offsets from `from` up to, and without, `end`. */
-export interface OffsetRange {
-  readonly from: Offset;
-  readonly end: Offset;
 }
 
 export interface Sweep {
@@ -95,11 +90,11 @@ export class JobChanges {
   }
 
   /** Changes the jobs at the start of the stretch. Returns their number, and where to go on. */
-  async sweep(sweep: Sweep, { end, from }: OffsetRange): Promise<{ count: number; from: Offset }> {
+  async sweep(sweep: Sweep, { from, to }: OffsetRange): Promise<{ count: number; from: Offset }> {
     await this.#makeRoom();
     const { counts, window } = this.#queue;
     const removes = sweep.change === jobChanges.remove;
-    const stepEnd = Math.min(end, window.parked.endOfPages(from, SWEPT_PAGES_MAX.limit));
+    const stepEnd = Math.min(to, window.parked.endOfPages(from, SWEPT_PAGES_MAX.limit));
     const pendingBefore = window.pendingRemovals().length;
     const unread = removes && sweep.waiting ? unreadOffsets(window, this.#queue.nowMs()) : [];
     const spans = this.#sweepDelivered(sweep, { first: from, last: stepEnd - 1 });

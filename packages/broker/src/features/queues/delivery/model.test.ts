@@ -270,7 +270,7 @@ class Model {
     const cleared = this.keys
       .map((_, offset) => offset)
       .filter((offset) => offset < end && !this.ended.has(offset) && !this.running.has(offset));
-    const { count, from } = await changes.sweep(sweep, { from: 0, end });
+    const { count, from } = await changes.sweep(sweep, { from: 0, to: end });
     expect(from).toBe(end);
     if (sweep.change === jobChanges.remove) {
       expect(count).toBe(cleared.length);
