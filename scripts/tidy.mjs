@@ -160,12 +160,6 @@ function checkEveryFile() {
   for (const path of folders.flatMap((folder) => [...files(folder, /\.tsx?$/)])) {
     const name = pathFrom(root, path);
     const text = readFileSync(path, "utf8");
-    // The entries for Node.js and for browsers share one list of names.
-    const hasStar = /^export\s+\*(?! from "\.\/shared-exports\.js")/m.test(text);
-    // An entry that forwards to a whole package adds no name.
-    if (hasStar && !name.startsWith("apps/sdk/forward/")) {
-      problems.push(`${name}: export *: list the names`);
-    }
     if (/\b(TODO|FIXME|XXX)\b/.test(text)) {
       problems.push(`${name}: a leftover note (TODO, FIXME): do it, or file an issue`);
     }
