@@ -1,4 +1,4 @@
-// What `once` does while PostgreSQL cannot serve it. A job is postponed, which uses no attempt and frees its
+// Handles the outages of PostgreSQL for `once`. A job is postponed, which uses no attempt and frees its
 // place. A consumer's record waits, because the later ones of its partition must not pass it.
 
 import { setTimeout as sleep } from "node:timers/promises";
@@ -52,7 +52,7 @@ where wait_event = 'SyncRep' and query like '%millrace_once%' and query_start < 
 
 const ofPools = new WeakMap<PgPool, Outages>();
 
-/** What the handlers of one pool know about its troubles. */
+/** The troubles of one pool, which its handlers share. */
 export class Outages {
   readonly #pool: PgPool;
   readonly #isWarningDue: IsDue = atMostEvery(

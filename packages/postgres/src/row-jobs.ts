@@ -1,4 +1,4 @@
-// What the relay asks and changes about the jobs of its rows. A row may come late or again, when its id has other jobs.
+// Finds, notifies and removes the jobs of the relay's rows. A row may come late or again, when its id has other jobs.
 
 import { type ClusterClient, whenTransactionsEnded } from "@millrace/client-core";
 import {

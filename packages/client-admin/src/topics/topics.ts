@@ -154,7 +154,7 @@ export interface TopicDescription {
   readonly replicationFactor: number;
   readonly config: readonly TopicConfigEntry[];
   readonly partitions: readonly PartitionDescription[];
-  /** What the topic is for, and whose it is. Absent until a queue, a reader or an operator has said so. */
+  /** The topic's role and its owner. Absent until a queue, a reader or an operator has said so. */
   readonly role?: TopicRole | undefined;
   /** The reason why a mirror keeps clients from writing, with the remedy; absent if they can. */
   readonly readOnlyReason?: string | undefined;

@@ -14,7 +14,7 @@ export interface ErrorFields {
   readonly code?: string | number;
 }
 
-/** What becomes of an `Error`. Work that has run must not fail for it, while a sender can still correct its call. */
+/** The treatment of an `Error`. Work that has run must not fail for it, while a sender can still correct its call. */
 export type ErrorRule = "refuse" | "store";
 
 /** JSON would lose the content of the member at `path`. */

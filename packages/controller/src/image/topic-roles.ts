@@ -1,4 +1,4 @@
-// What each topic is for, and whose it is (ADR 74). The previous release keeps the rows, and ignores them.
+// The role and the owner of each topic (ADR 74). The previous release keeps the rows, and ignores them.
 
 import { type TopicId, type TopicRole, topicRole } from "@millrace/protocol";
 import type { MetadataImage } from "./metadata-image.js";

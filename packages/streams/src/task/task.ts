@@ -70,7 +70,7 @@ export interface TaskOptions extends PendingWorkOptions {
   readonly registry?: TaskRegistry;
   /** The offsets at which a task without a checkpoint starts. */
   readonly firstOffsets?: ReadonlyMap<string, number>;
-  /** What the keys in the store rule out, by input. The checkpoint may lack that. */
+  /** The partitioners that the keys in the store rule out, by input. The checkpoint may lack that. */
   readonly storedMisfits?: ReadonlyMap<string, Misfits> | undefined;
 }
 

@@ -12,7 +12,7 @@ const SAMPLE_KEYS = 1_000;
 const KINDS = ["table", "count", "reduce", "aggregate"];
 
 export class RestoredKeys {
-  /** What the restored keys rule out, by input. */
+  /** The partitioners that the restored keys rule out, by input. */
   readonly misfits = new Map<string, Misfits>();
   readonly #partition: number;
   readonly #stores = new Map<string, { topics: string[]; partitions: number; keysLeft: number }>();

@@ -1,4 +1,4 @@
-// What a worker tells the queue's leader about a job's steps, for lists, counts and health.
+// A worker's note to the queue's leader about a job's steps, for lists, counts and health.
 
 import { errorNote, type HeldJob } from "@millrace/client-consumer";
 import { NOTED_WAITS_MAX } from "@millrace/protocol";

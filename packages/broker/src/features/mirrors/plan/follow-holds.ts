@@ -48,7 +48,7 @@ interface Expiry {
   readonly atMs: number;
 }
 
-/** What the mirror remembers of the offsets that it has copied. */
+/** The mirror's memory of the offsets that it has copied. */
 interface Copies {
   /** Whether this is the position of the last copy. Undefined after a restart, and for another mirror's topic. */
   isCopy(groupId: string, here: GroupOffset): boolean | undefined;

@@ -1,4 +1,4 @@
-// What a restored topic was to its queue. A backup of an earlier release has no roles, so its queues tell.
+// Finds a restored topic's role in its queue. A backup of an earlier release has no roles, so its queues tell.
 
 import {
   type CommandRequest,

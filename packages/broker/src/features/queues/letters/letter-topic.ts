@@ -105,7 +105,7 @@ const briefOf = ({ headers, key, timestamp }: DecodedRecord): Omit<DecodedRecord
 });
 
 export class LetterTopic {
-  /** What `checkFinish` has found. A dry run stores no marks, so its client adds up those of its pages. */
+  /** The findings of `checkFinish`. A dry run stores no marks, so its client adds up those of its pages. */
   readonly checkedMarks: { partition: number; addedBytes: number; freeBytes: number }[] = [];
   readonly broker: QueueBroker;
   readonly image: TopicImage;

@@ -30,7 +30,7 @@ interface Stop {
   readonly need: Need | undefined;
 }
 
-/** What a pass has found. While its first stop lasts, the next pass reads no log. */
+/** The findings of a pass. While its first stop lasts, the next pass reads no log. */
 interface Finding {
   /** The ids of the topics, the leader's epoch, and the log's end if no other run is old. */
   readonly basis: string;
