@@ -13,7 +13,12 @@ import { loadDashboard } from "./dashboard-files.js";
 import { HeapWatch } from "./host/heap-watch.js";
 import { storedNodeCount } from "./host/host-directory.js";
 import { memoryBudget } from "./host/memory-budget.js";
-import { AMPLE_BYTES, type MemorySizing, sizeForMemory } from "./host/memory-sizing.js";
+import {
+  AMPLE_BYTES,
+  freeMessageBytesFor,
+  type MemorySizing,
+  sizeForMemory,
+} from "./host/memory-sizing.js";
 import { openFilesMax } from "./host/open-files.js";
 import { syncsAtOnceFor } from "./host/thread-pool.js";
 import { rememberOwner } from "./internal/directory-owner.js";
@@ -115,7 +120,11 @@ export async function startServerNode(
   options: ServerOptions,
   { fingerprint, logger, siblings }: NodeParts,
 ): Promise<RunningServer & Pick<Node, "health" | "metrics">> {
-  const runtime: ServerRuntime = withStallMonitor(createNodeRuntime({ logger }));
+  // An embedded node shares its application's network, whose connections count against its open files.
+  const freeMessageBytes = isOwnProcess()
+    ? freeMessageBytesFor(memoryBudget(options.nodes ?? 1).sizedForBytes)
+    : undefined;
+  const runtime: ServerRuntime = withStallMonitor(createNodeRuntime({ logger, freeMessageBytes }));
   const configWithoutTls = await nodeConfig(options, logger);
   assertRestoreFinished(configWithoutTls.dataDirectory);
   const tlsFiles = await openTls(options, runtime);

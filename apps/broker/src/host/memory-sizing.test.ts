@@ -1,6 +1,6 @@
 import { parseBrokerConfig } from "@millrace/broker";
 import { expect, test } from "vitest";
-import { sizeForMemory } from "./memory-sizing.js";
+import { freeMessageBytesFor, sizeForMemory } from "./memory-sizing.js";
 
 const MIB = 1024 * 1024;
 
@@ -17,7 +17,12 @@ test.each([256, 384, 512, 1023])("buffers and caches take at most half of %i MiB
   >;
   const total = Object.values(sizes).reduce((sum: number, bytes) => sum + Number(bytes), 0);
   expect(total).toBeGreaterThan(32 * MIB);
-  expect(total).toBeLessThanOrEqual((mebibytes * MIB) / 2);
+  expect(total + freeMessageBytesFor(mebibytes * MIB)).toBeLessThanOrEqual((mebibytes * MIB) / 2);
+});
+
+test("the pool of messages follows the limit, up to 32 MiB", () => {
+  const sizes = [256, 1024, 2048, 65_536].map((limit) => freeMessageBytesFor(limit * MIB) / MIB);
+  expect(sizes).toEqual([4, 16, 32, 32]);
 });
 
 test.each<Record<string, string>>([

@@ -11,6 +11,9 @@ export const AMPLE_BYTES = 1024 * MIB;
 const PROCESS_BYTES = 192 * MIB;
 /** Smaller buffers would slow the node down, and save little. */
 const SHARE_MIN = 1 / 16;
+/** A follower's response has up to 10 MiB, and a producer 5 MiB in flight. More than this saves little. */
+const FREE_MESSAGE_BYTES_MAX = 32 * MIB;
+const FREE_MESSAGE_SHARE = 1 / 64;
 
 const SCALED_KEYS = [
   "queued.max.response.bytes",
@@ -62,3 +65,7 @@ export function sizeForMemory(
     ),
   };
 }
+
+/** Returns the memory of messages that a node with `limitBytes` of memory keeps for the next ones. */
+export const freeMessageBytesFor = (limitBytes: number): number =>
+  Math.min(FREE_MESSAGE_BYTES_MAX, Math.floor(limitBytes * FREE_MESSAGE_SHARE));

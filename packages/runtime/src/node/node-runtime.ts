@@ -2,6 +2,7 @@
 
 import { createConsoleLogger } from "../console-logger.js";
 import type { Logger, LogLevel } from "../logger.js";
+import { BufferPool } from "../pools/buffer-pool.js";
 import type { ServerRuntime } from "../runtime.js";
 import { nodeFileSystem } from "./files/node-file-system.js";
 import { createNodeNetwork, nodeNetwork } from "./network/node-network.js";
@@ -17,6 +18,8 @@ export interface NodeRuntimeOptions {
   readonly logger?: Logger;
   /** The certificates that `wss:` connections trust. Default: the authorities that Node knows. */
   readonly tls?: TlsSource | undefined;
+  /** @internal Memory of messages that is kept for the next ones while they come. Default: 8 MiB, for good. */
+  readonly freeMessageBytes?: number | undefined;
 }
 
 /** A logger on standard error, which leaves standard output to what was asked for. */
@@ -33,11 +36,13 @@ export function createStderrLogger(
 
 /** @throws Error when `tls` holds what is no certificate, or no key for it */
 export function createNodeRuntime(options: NodeRuntimeOptions = {}): ServerRuntime {
+  const { freeMessageBytes: maxFreeBytes, tls } = options;
+  const messages = maxFreeBytes ? new BufferPool({ maxFreeBytes, clock: nodeClock }) : undefined;
   return {
     clock: nodeClock,
     random: createNodeRandom(),
     fileSystem: nodeFileSystem,
-    network: options.tls === undefined ? nodeNetwork : createNodeNetwork(options.tls),
+    network: (tls ?? messages) === undefined ? nodeNetwork : createNodeNetwork(tls, messages),
     compute: nodeCompute,
     logger: options.logger ?? createStderrLogger(),
     diagnostics: nodeDiagnostics,

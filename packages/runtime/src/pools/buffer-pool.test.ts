@@ -32,6 +32,25 @@ describe("pooled buffers", () => {
     expect(new BufferPool({ maxFreeBytes: KIB }).keeps(64 * KIB)).toBe(true);
   });
 
+  it("expire while the pool is idle, and then need no timer", () => {
+    const timers: (() => void)[] = [];
+    const setTimer = (_: number, callback: () => void) => {
+      timers.push(callback);
+      return { cancel: () => {} };
+    };
+    const buffers = new BufferPool({ maxFreeBytes: 1_000 * KIB, clock: { setTimer } });
+    buffers.take(256 * KIB).release();
+    buffers.take(64 * KIB).release();
+    expect([buffers.freeBytes, timers.length]).toEqual([320 * KIB, 1]);
+    timers.shift()?.();
+    expect(buffers.freeBytes).toBe(64 * KIB);
+    buffers.take(64 * KIB).release();
+    timers.shift()?.();
+    expect(buffers.freeBytes).toBe(64 * KIB);
+    timers.shift()?.();
+    expect([buffers.freeBytes, timers.length]).toEqual([0, 0]);
+  });
+
   it("given back twice are not handed out twice", () => {
     const buffers = new BufferPool({ maxFreeBytes: 1_000 * KIB });
     const first = buffers.take(100 * KIB);

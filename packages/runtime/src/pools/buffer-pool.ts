@@ -3,6 +3,8 @@
 // never released is garbage-collected. Keeps what was given back, within a bound; how much is out
 // is the takers' concern.
 
+import type { Clock } from "../clock.js";
+
 /** Buffers are whole multiples of this, so that requests of about the same size share them. */
 const GRAIN_BYTES = 8 * 1024;
 /** Larger buffers have a larger grain: there are this many sizes for each doubling. */
@@ -16,6 +18,8 @@ const LEAST_BYTES = 2 * GRAIN_BYTES;
 const WASTE_MAX = 1.5;
 /** A free buffer is dropped after this many releases of others: the load has no use for it. */
 const IDLE_RELEASES_MAX = 2_048;
+/** With a clock, a buffer is also dropped once it has been free for this long, or up to twice as long. */
+const IDLE_MS = 3_000;
 /** No byte of a record batch's magic, no length and no text. */
 const SPOILED = 0xdb;
 
@@ -37,6 +41,8 @@ export interface BufferPoolOptions {
    * exposes a use after release. Default false.
    */
   readonly spoils?: boolean | undefined;
+  /** Lets an idle pool drop its buffers. */
+  readonly clock?: Pick<Clock, "setTimer"> | undefined;
 }
 
 interface FreeBuffer {
@@ -54,13 +60,16 @@ function roundedUp(length: number): number {
 export class BufferPool {
   readonly #maxFreeBytes: number;
   readonly #spoils: boolean;
+  readonly #clock: BufferPoolOptions["clock"];
   /** Oldest first. */
   readonly #free: FreeBuffer[] = [];
   #releaseCount = 0;
   #freeBytes = 0;
   #takenBytes = 0;
+  #isExpiryPlanned = false;
 
-  constructor({ maxFreeBytes, spoils = false }: BufferPoolOptions) {
+  constructor({ clock, maxFreeBytes, spoils = false }: BufferPoolOptions) {
+    this.#clock = clock;
     this.#maxFreeBytes = maxFreeBytes;
     this.#spoils = spoils;
   }
@@ -127,14 +136,25 @@ export class BufferPool {
         releaseNumber: ++this.#releaseCount,
       });
       this.#freeBytes += memory.byteLength;
-      while (this.#freeBytes > this.#maxFreeBytes || this.#isOldestIdle()) {
-        this.#freeBytes -= this.#free.shift()?.memory.byteLength ?? 0;
-      }
+      this.#trim(this.#releaseCount - IDLE_RELEASES_MAX);
     }
   }
 
-  #isOldestIdle(): boolean {
-    const oldest = this.#free[0];
-    return oldest !== undefined && this.#releaseCount - oldest.releaseNumber > IDLE_RELEASES_MAX;
+  /** Drops the oldest buffers: those beyond the limit, and those from before the release with this number. */
+  #trim(keptFrom: number): void {
+    while (
+      this.#freeBytes > this.#maxFreeBytes ||
+      (this.#free[0]?.releaseNumber ?? keptFrom) < keptFrom
+    ) {
+      this.#freeBytes -= this.#free.shift()?.sizeBytes ?? 0;
+    }
+    if (this.#clock !== undefined && this.#freeBytes > 0 && !this.#isExpiryPlanned) {
+      const nextRelease = this.#releaseCount + 1;
+      this.#isExpiryPlanned = true;
+      this.#clock.setTimer(IDLE_MS, () => {
+        this.#isExpiryPlanned = false;
+        this.#trim(nextRelease);
+      });
+    }
   }
 }

@@ -10,12 +10,17 @@ import { createDial } from "./dial.js";
 /** Memory of lent messages that is kept for the next ones, in both directions. */
 const FREE_MESSAGE_BYTES_MAX = 8 * 1024 * 1024;
 
-/** @throws Error when `trust` holds what is no certificate, or no key for it */
-export function createNodeNetwork(trust?: TlsSource): ListeningNetwork {
+/**
+ * @param messages the pool for lent messages
+ * @throws Error when `trust` holds what is no certificate, or no key for it
+ */
+export function createNodeNetwork(
+  trust?: TlsSource,
+  messages: BufferPool = new BufferPool({ maxFreeBytes: FREE_MESSAGE_BYTES_MAX }),
+): ListeningNetwork {
   if (typeof trust === "object") {
     assertUsable(trust);
   }
-  const messages = new BufferPool({ maxFreeBytes: FREE_MESSAGE_BYTES_MAX });
   const dial = createDial(messages, trust);
   let dialedCount = 0;
   const counting = (events: ConnectionEvents): ConnectionEvents => {
