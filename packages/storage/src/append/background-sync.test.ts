@@ -1,6 +1,7 @@
 import type { ServerRuntime } from "@millrace/runtime";
 import { createSimRuntime } from "@millrace/runtime/sim";
 import { describe, expect, it } from "vitest";
+import { parseLogConfig } from "../log-config.js";
 import {
   appendFlushed,
   batchOf,
@@ -59,6 +60,24 @@ describe("a log that acknowledges without a sync", () => {
       );
       expect(stored).toMatch(/^events 0 1\b/m);
       await appendFlushed(log, { values: ["x".repeat(20_000)] });
+      await simulation.sleep(500);
+      expect(log.recoveryPoint).toBe(2);
+      await manager.close();
+    });
+  });
+
+  it("has a lower bound of bytes, towards which synced logs do not count", async () => {
+    const { simulation, runtime } = createSimRuntime();
+    await simulation.run(async () => {
+      const manager = await openManager({ runtime, config: { checkpointUnsyncedBytes: 10_000 } });
+      const log = await createLog(manager, { flush: "os" });
+      const id = { topic: "orders", topicId: "0194f3a2-5c1e-7b3a-9d42-0123456789ab", partition: 0 };
+      const synced = await manager.createLog(id, parseLogConfig());
+      await appendFlushed(log, { values: ["x".repeat(6_000)] });
+      await appendFlushed(synced, { values: ["x".repeat(20_000)] });
+      await simulation.sleep(500);
+      expect(log.recoveryPoint).toBe(0);
+      await appendFlushed(log, { values: ["x".repeat(6_000)] });
       await simulation.sleep(500);
       expect(log.recoveryPoint).toBe(2);
       await manager.close();

@@ -7,7 +7,11 @@ import { partitionDirectoryName } from "../files/segment-name.js";
 import type { StoredOffsets } from "../files/stored-offsets.js";
 import type { OffsetCheckpoint } from "../files/text-checkpoints.js";
 import type { Log } from "../log/log.js";
-import type { StorageConfig, StorageRuntime } from "../storage-config.js";
+import {
+  type StorageConfig,
+  type StorageRuntime,
+  storageConfigDefaults,
+} from "../storage-config.js";
 import { boundProducers } from "./bounded-producers.js";
 import type { DataDirectory } from "./data-directory.js";
 
@@ -28,6 +32,7 @@ export class OffsetCheckpointer {
   readonly #storing = new SharedRun(() => this.#storeOnce());
   #timer: Timer | undefined;
   #writtenBytes = 0;
+  #unsyncedBytes = 0;
   #isCheckpointing = false;
   /**
    * One came due while another ran: what was written meanwhile must not wait for the next write.
@@ -56,11 +61,15 @@ export class OffsetCheckpointer {
 
   /**
    * Something was written: a checkpoint is due after `checkpointIntervalMs`, or `checkpointBytes`.
+   * @param isUnsynced the bytes are acknowledged without a sync, and `checkpointUnsyncedBytes` bounds them
    */
-  countWritten(bytes: number): void {
+  countWritten(bytes: number, isUnsynced = false): void {
     const { runtime, storage } = this.#options;
     this.#writtenBytes += bytes;
-    if (this.#writtenBytes >= storage.checkpointBytes) {
+    this.#unsyncedBytes += isUnsynced ? bytes : 0;
+    const unsyncedMax =
+      storage.checkpointUnsyncedBytes ?? storageConfigDefaults.checkpointUnsyncedBytes;
+    if (this.#writtenBytes >= storage.checkpointBytes || this.#unsyncedBytes >= unsyncedMax) {
       this.#checkpoint();
     } else {
       this.#timer ??= runtime.clock.setTimer(storage.checkpointIntervalMs, () => {
@@ -135,6 +144,7 @@ export class OffsetCheckpointer {
   #checkpoint(): void {
     this.stop();
     this.#writtenBytes = 0;
+    this.#unsyncedBytes = 0;
     if (this.#isCheckpointing) {
       this.#isMissed = true;
       return;

@@ -40,7 +40,7 @@ export interface LogServices {
   /** Something was queued (positive) or left the queue (negative). */
   countQueued(bytes: number): void;
   /** So much was written: recovery points are due after a while. */
-  countWritten(bytes: number): void;
+  countWritten(bytes: number, isUnsynced?: boolean): void;
   /** A fault after which nothing more can be promised. */
   fail(failure: StorageFailure): void;
   readonly reserve: Reserve;
