@@ -432,6 +432,11 @@ const nodeApis = () =>
       queueControl.queuePermitsResponse,
     ),
     readEndedJobs: forNodes(1201, jobs.readEndedJobsRequest, jobs.readEndedJobsResponse),
+    removeScheduled: forNodes(
+      1179,
+      scheduling.removeScheduledRequest,
+      scheduling.removeScheduledResponse,
+    ),
     recallChange: forNodes(1177, jobs.recallChangeRequest, jobs.recallChangeResponse),
     readFailures: forNodes(1178, jobs.readFailuresRequest, jobs.readFailuresResponse),
     readBatches: forNodes(

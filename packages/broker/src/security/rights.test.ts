@@ -98,6 +98,7 @@ type NodeApi =
   | "readFailures"
   | "readEndedJobs"
   | "recallChange"
+  | "removeScheduled"
   | "findDelayedJobs"
   | "findUnfinishedJobs"
   | "storeDelayedJobs"
@@ -834,7 +835,7 @@ describe("the rights of the native protocol", () => {
         const { error } = await admin.exchange(name, 9, [frame]);
         expect(error, name).toBe("CLUSTER_AUTHORIZATION_FAILED");
       }
-      expect(forNodes).toHaveLength(38);
+      expect(forNodes).toHaveLength(39);
     }));
 });
 

@@ -173,3 +173,23 @@ export const changeScheduledResponse = map({
   /** False: no such record waits, or its delivery has begun. */
   isChanged: boolean,
 });
+
+const duePlace = /* @__PURE__ */ tuple({ deliverAt: safeInteger, offset: safeInteger });
+
+/** Removes the next delayed jobs of a topic, in the order of delivery. */
+export const removeScheduledRequest = map({
+  /** A partition of `__millrace_scheduled` that this node leads. */
+  partition: count,
+  topicId,
+  /** `[deliverAt, offset]`: only the jobs that follow this place. */
+  after: nullable(duePlace),
+  /** The time of an earlier attempt of this removal. Newer jobs stay. */
+  attemptedAt: nullable(integer(0)),
+});
+
+export const removeScheduledResponse = map({
+  /** The number of removed jobs. */
+  count,
+  /** The place up to which all jobs are removed; null if no job follows, or one has stayed. */
+  last: nullable(duePlace),
+});

@@ -51,6 +51,7 @@ import type { DelayReplica, IndexLeader } from "../replica/delay-replica.js";
 import { type EntryHead, headOf, openEnvelope } from "../waiting/entry.js";
 import { Section, type SectionTally } from "../waiting/section.js";
 import { selectRecords } from "../waiting/select-records.js";
+import type { DuePosition } from "../waiting/waiting-records.js";
 import { CheckpointWriter } from "./checkpoint-writer.js";
 import { DeletedTopics } from "./deleted-topics.js";
 import { type DeliveryOrder, type OrderedScheduler, UNKNOWN_TIME } from "./delivery-order.js";
@@ -197,8 +198,18 @@ export class Scheduler implements OrderedScheduler, IndexLeader {
 
   /** Returns a page of the records of some spools, in the order of delivery. */
   list(spools: readonly Spool[], page: Omit<PageQuery, "isWanted">): Promise<Preview[]> {
+    return this.#listing.page({ ...page, isWanted: this.#isAmong(spools) });
+  }
+
+  /** As `list` for one topic, but it reads no record. */
+  positionsOf(topicId: TopicId, { after, limit }: Omit<PageQuery, "isWanted">): DuePosition[] {
+    const spools = this.spools.filter((it) => it.topicId === topicId);
+    return this.#index.waiting.list(this.#isAmong(spools), limit, after);
+  }
+
+  #isAmong(spools: readonly Spool[]): PageQuery["isWanted"] {
     const wanted = new Set(spools.map((it) => this.#index.findNumber(it.topicId, it.partition)));
-    return this.#listing.page({ ...page, isWanted: (section) => wanted.has(section) });
+    return (section) => wanted.has(section);
   }
 
   /** Returns the entries of all kinds that wait for a topic. */

@@ -4,9 +4,11 @@
 import { errorFromItem } from "@millrace/client-core";
 import type { TopicImage } from "@millrace/controller";
 import {
+  isMillraceError,
   jobChanges,
   LATEST_TIMESTAMP,
   MillraceError,
+  type NodeId,
   type RequestOf,
   type ResponseOf,
 } from "@millrace/protocol";
@@ -191,6 +193,10 @@ export class JobSweep {
       await askNode(broker, leader, "findScheduled", { topicId, recordId: "", id });
     }
     const after = rest && { deliverAt: rest.from, offset: rest.end };
+    const removedTo = await this.#removePage(leader, { partition, topicId, after });
+    if (removedTo !== null) {
+      return { from: removedTo.deliverAt, end: removedTo.offset };
+    }
     const request = { partition, topicId, after, limit: DELAYED_AT_ONCE.limit };
     const { records } = await askNode(broker, leader, "listScheduled", request);
     for (const { key } of records) {
@@ -225,5 +231,34 @@ export class JobSweep {
     }
     const last = records[DELAYED_AT_ONCE.limit - 1];
     return last === undefined ? null : { from: last.deliverAt, end: last.offset };
+  }
+
+  /**
+   * Lets the delay log's leader remove many jobs at once. Resolves to the place up to which all are
+   * gone, or to null if each of the next jobs needs a request of its own.
+   */
+  async #removePage(
+    leader: NodeId,
+    page: Omit<RequestOf<"removeScheduled">, "attemptedAt">,
+  ): Promise<ResponseOf<"removeScheduled">["last"]> {
+    const { attemptedAt = null, change } = this.#request;
+    const mayWriteAll =
+      this.#access.topicProblem(page.topicId, "write") === undefined &&
+      this.#access.keyPrefixes(page.topicId) === undefined;
+    if (change !== jobChanges.remove || !mayWriteAll) {
+      return null;
+    }
+    try {
+      const request = { attemptedAt, ...page };
+      const { count, last } = await askNode(this.#broker, leader, "removeScheduled", request);
+      this.#tally.count += count;
+      return last;
+    } catch (error) {
+      // During an upgrade, the leader may lack this request.
+      if (isMillraceError(error) && error.code === "UNSUPPORTED_VERSION") {
+        return null;
+      }
+      throw error;
+    }
   }
 }
