@@ -92,6 +92,34 @@ const altering = (key: string, value: string): RequestOf<"alterConfigs"> => ({
 });
 
 describe("the audit", () => {
+  it("tells the slices that took effect from the one that met a revoked permission", () => {
+    const names = Array.from({ length: 350 }, (_, index) => `t${index}`);
+    return run(
+      async ({ clientOf, events, running: { controller } }) => {
+        const right = { effect: "allow", operation: "delete", patternType: "prefixed" } as const;
+        const rules = [{ ...right, principal: "billing", resourceType: "topic", name: "t" } as const];
+        await controller.submit("alterAcls", { create: rules, delete: [], isEnforced: null });
+        const billing = await clientOf("billing");
+        const isGone = (name: string): boolean => !controller.image.topicsByName.has(name);
+        const unsubscribe = controller.subscribe(async () => {
+          if (isGone("t0")) {
+            unsubscribe();
+            await controller.submit("alterAcls", { create: [], delete: rules, isEnforced: null });
+          }
+        });
+        const request = { topics: names, topicIds: [], timeoutMs: 10_000 };
+        const { error } = await billing.request("deleteTopics", request);
+        expect(error).toBe("TOPIC_AUTHORIZATION_FAILED");
+        const done = (await events()).filter((event) => event.error === "NONE");
+        expect(done.flatMap(({ changes }) => changes)).toEqual(
+          names.filter(isGone).map((name) => `topic:${name}`),
+        );
+        expect([isGone("t0"), isGone("t349")]).toEqual([true, false]);
+      },
+      { topics: names },
+    );
+  });
+
   it("says who changed what in both protocols, what was refused, and no secret", () =>
     run(async ({ admin, clientOf, events, world }) => {
       await createTopic(admin, "orders");

@@ -75,7 +75,8 @@ async function obstaclesOf(
   access: Access,
 ): Promise<Map<string, MillraceError | undefined>> {
   const obstacles = new Map<string, MillraceError | undefined>();
-  await inParallel(topics, async (wanted) => {
+  const once = new Map(topics.map((wanted) => [wanted.name, wanted]));
+  await inParallel([...once.values()], async (wanted) => {
     const { name, totalCount } = wanted;
     const topic = controller.image.topicsByName.get(name);
     if (topic?.partitions.length === 1 && totalCount > 1) {
