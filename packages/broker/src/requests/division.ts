@@ -1,7 +1,7 @@
 // Divides a request whose entries are independent into slices, which are requests of the same API,
 // and joins their responses. Pure.
 
-import { SLICE_ENTRIES } from "./slices.js";
+import { longListEntries, SLICE_ENTRIES } from "./slices.js";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -12,7 +12,10 @@ export interface SlicedList<Request> {
   readonly answers?: string;
   /** The list within an entry, such as a topic's partitions. The entry then has exactly one answer. */
   readonly inner?: string;
-  /** Keeps the entries of one name in one slice, so that the handler sees each repeat. */
+  /**
+   * Keeps the entries of one name in one slice, so that the handler sees each repeat. Repeats that
+   * are a long list by themselves fill several slices.
+   */
   readonly nameOf?: (entry: never) => string;
 }
 
@@ -90,7 +93,9 @@ function* groupsOf<Request>(
 ): Generator<readonly Piece[], void, void> {
   if (nameOf !== undefined) {
     const pieces = entries.map((entry, index) => ({ index, entry }));
-    yield* Map.groupBy(pieces, ({ entry }) => nameOf(entry as never)).values();
+    for (const repeats of Map.groupBy(pieces, ({ entry }) => nameOf(entry as never)).values()) {
+      yield* evenParts(repeats, longListEntries());
+    }
     return;
   }
   const { limit } = SLICE_ENTRIES;
@@ -103,6 +108,15 @@ function* groupsOf<Request>(
     for (let from = 0; from < parts.length; from += limit) {
       yield [{ index, entry: { ...(entry as Fields), [inner]: parts.slice(from, from + limit) } }];
     }
+  }
+}
+
+/** The parts are equally long, so that the last one is no single entry that hides its repeats. */
+function* evenParts<T>(items: readonly T[], maxLength: number): Generator<T[], void, void> {
+  const count = Math.ceil(items.length / maxLength);
+  const startOf = (part: number): number => Math.floor((part * items.length) / count);
+  for (let part = 0; part < count; part++) {
+    yield items.slice(startOf(part), startOf(part + 1));
   }
 }
 

@@ -228,6 +228,13 @@ describe("a long request", () => {
       expect(error).toBe("INVALID_REQUEST");
     }));
 
+  it("refuses every repeat of a name that fills several slices", () =>
+    inSlicesOf(2, async ({ client, running }) => {
+      const { body } = await client.request("createTopics", newTopics(upTo(41).map(() => "x")));
+      expect(body.topics.filter((topic) => topic.errorCode !== 0)).toHaveLength(41);
+      expect(created(running)).toEqual([]);
+    }));
+
   /** Denies the names that begin with "x" as soon as the first such topic exists. */
   function revokeMidway(running: RunningBroker): void {
     const unsubscribe = running.controller.subscribe(() => {

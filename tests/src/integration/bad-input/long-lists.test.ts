@@ -25,7 +25,10 @@ beforeAll(async () => {
 });
 afterAll(() => scene.end());
 
-it.each(longRequests)("a long list does not block the broker: $name", async (request) => {
+// Vitest would cut a `$name` short.
+const cases = longRequests.map((request) => [request.name, request] as const);
+
+it.each(cases)("a long list does not block the broker: %s", async (_, request) => {
   const blockedMs = await work.longestRoundMs(await request.prepare(target));
   expect(blockedMs).toBeGreaterThan(0);
   expect(blockedMs).toBeLessThan(BLOCKED_MS_MAX);
