@@ -97,7 +97,9 @@ describe("the audit", () => {
     return run(
       async ({ clientOf, events, running: { controller } }) => {
         const right = { effect: "allow", operation: "delete", patternType: "prefixed" } as const;
-        const rules = [{ ...right, principal: "billing", resourceType: "topic", name: "t" } as const];
+        const rules = [
+          { ...right, principal: "billing", resourceType: "topic", name: "t" } as const,
+        ];
         await controller.submit("alterAcls", { create: rules, delete: [], isEnforced: null });
         const billing = await clientOf("billing");
         const isGone = (name: string): boolean => !controller.image.topicsByName.has(name);

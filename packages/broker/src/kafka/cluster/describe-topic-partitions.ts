@@ -4,6 +4,7 @@ import type { MetadataImage, PartitionImage } from "@millrace/controller";
 import { NO_UUID, type RequestOf } from "@millrace/kafka-protocol";
 import { errorCode, MillraceError, topicNameProblem } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
+import { mapSliced } from "../../requests/slices.js";
 import type { Access } from "../../security/access.js";
 import type { KafkaOperation } from "../translation/handler.js";
 import { topicOf, UNKNOWN_TOPIC } from "../translation/topics.js";
@@ -68,7 +69,7 @@ export const describeTopicPartitions: KafkaOperation<"describeTopicPartitions", 
   authorize: { topic: "describe" },
   audit: "none",
   quota: "time",
-  async handle(broker, request, { access }) {
+  async handle(broker, request, { access, caller }) {
     const { cursor } = request;
     const asked = new Set(request.topics.map(({ name }) => name));
     const wantsAll = asked.size === 0;
@@ -80,14 +81,14 @@ export const describeTopicPartitions: KafkaOperation<"describeTopicPartitions", 
     const names = (wantsAll ? all() : [...asked])
       .filter((name) => name >= (cursor?.topicName ?? ""))
       .sort();
-    const isAllowed = (name: string): boolean => access.problem("topic", name) === undefined;
-    const allowed = names.filter(isAllowed);
+    const isAllowed = await mapSliced(names, caller, (name) => !access.problem("topic", name));
+    const allowed = names.filter((_, index) => isAllowed[index]);
     if (allowed.some((name) => topicOf(broker, name) === undefined)) {
       await broker.freshMetadata.whenCurrent();
     }
     const { nextCursor, topics } = page(broker, allowed, request, access);
     const forbidden = names
-      .filter((name) => !isAllowed(name))
+      .filter((_, index) => !isAllowed[index])
       .map((name) => missing(name, errorCode("TOPIC_AUTHORIZATION_FAILED")));
     return { topics: [...topics, ...forbidden], nextCursor };
   },

@@ -132,6 +132,8 @@ export class KeyAppender {
     const maxBytes = this.#broker.partitions.maxBatchBytes(request.topic);
     const steps = call.caller.steps();
     for await (const record of recordsOf(this.#encoding, request, call, false)) {
+      // The decoding of one long line can use up a turn.
+      await steps.next();
       assertBelongs(record, request.key);
       const { headers, timestamp = nowMs, value } = record;
       builder.append({ key: request.key, value, timestamp, headers: headersOfCopy(headers) });
@@ -139,7 +141,6 @@ export class KeyAppender {
         const message = `an append holds at most ${keyLimits.recordsPerRequest} records within max.message.bytes: send fewer at once`;
         throw new MillraceError("MESSAGE_TOO_LARGE", message);
       }
-      await steps.next();
     }
     if (builder.recordCount === 0) {
       throw noRecords();

@@ -80,6 +80,8 @@ export class RecordSender {
     let totalBytes = 0;
     let hasMarks = false;
     for await (const record of recordsOf(this.#encoding, request, call)) {
+      // The decoding of one long line can use up a turn.
+      await steps.next();
       const { addedBytes, headers, placement } = ids.identify(record, appendIds);
       hasMarks ||= hasCopiedAppendId(headers);
       const partition = choose({ partition: record.partition, key: record.key ?? placement });
@@ -105,7 +107,6 @@ export class RecordSender {
           "the records exceed max.message.bytes: send fewer at once",
         );
       }
-      await steps.next();
     }
     if (places.length === 0) {
       throw noRecords();
