@@ -94,8 +94,9 @@ function respond(
   const { access } = call;
   // The response time must not reveal whether a hidden topic exists.
   const areKnown =
-    (request.topics ?? []).every((name) => topicsByName.has(name) && access.shows("topic", name)) &&
-    request.topicIds.every((topicId) => topicsById.has(topicId));
+    distinct(request.topics ?? []).every(
+      (name) => topicsByName.has(name) && access.shows("topic", name),
+    ) && request.topicIds.every((topicId) => topicsById.has(topicId));
   return areKnown
     ? answerOf(broker, [...itemsOf(broker, request, access)], call)
     : withUnknown(broker, request, call);
