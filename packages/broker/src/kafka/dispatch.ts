@@ -7,6 +7,7 @@ import {
   encodeResponse,
   encodeResponseSliced,
   type RequestHeader,
+  type RequestOf,
 } from "@millrace/kafka-protocol";
 import { errorCode, isMillraceError } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
@@ -86,12 +87,14 @@ export function serve<N extends ApiName>(
     const isUnchanged = body === undefined || throttleTimeMs === 0;
     return isUnchanged ? { ...reply, pause } : encode({ ...body, throttleTimeMs }, pause);
   };
-  const refuse = (error: unknown): Reply | Promise<Reply> => {
+  const refuseSlices = (error: unknown): ((slice: RequestOf<N>) => KafkaResponse<N>) => {
     if (!isMillraceError(error)) {
       broker.runtime.logger.error({ api: name, error }, "a request failed unexpectedly");
     }
-    return encode(operation.refuse(request, problemOf(error), header.apiVersion));
+    const problem = problemOf(error);
+    return (slice) => operation.refuse(slice, problem, header.apiVersion);
   };
+  const refuse = (error: unknown): Reply | Promise<Reply> => encode(refuseSlices(error)(request));
   const tooLong = identifierProblem(request);
   if (tooLong !== undefined) {
     call.logRefusal(tooLong.reason);
@@ -103,6 +106,7 @@ export function serve<N extends ApiName>(
     call,
     encode,
     refuse,
+    refuseSlices,
     announce,
     sizeOf,
     requestBytes: message.length,

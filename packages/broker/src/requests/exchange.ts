@@ -15,6 +15,11 @@ export interface Exchange<Request, Response, Reply, Context extends Call = Call>
   readonly sizeOf: (reply: Reply) => number;
   /** Converts an error to a reply. Without it `execute` throws, or rejects. */
   readonly refuse?: (error: unknown) => Reply | Promise<Reply>;
+  /**
+   * For a protocol whose errors belong to entries. Returns a function that answers a slice with the
+   * error, so that the slices before a failed one keep their own answers.
+   */
+  readonly refuseSlices?: (error: unknown) => (slice: never) => unknown;
   /** The bytes that a produce request counts against the quota; by default, its records. */
   readonly requestBytes?: number;
   /** The caller's later requests are answered after this one, so its delays must be short. */

@@ -70,7 +70,28 @@ async function startLong<
       access.demand((isDivided && authorize.whole?.(part)) || []);
       return timed(broker, call.caller, () => handle(broker, part, call));
     });
-  return isDivided
-    ? await startSlices(broker, call, { request, slicing, serve })
-    : { response: serve(request) };
+  if (!isDivided) {
+    return { response: serve(request) };
+  }
+  const refuse = slicing.overlaps ? undefined : asked.refuseSlices;
+  const serveSlice = refuse === undefined ? serve : untilFailure(serve, refuse);
+  return await startSlices(broker, call, { request, slicing, serve: serveSlice });
+}
+
+/** Serves slices until one fails. That one and all later ones are answered with its error. */
+function untilFailure<Request, Response>(
+  serve: (slice: Request) => Response | Promise<Response>,
+  refuse: (error: unknown) => (slice: never) => unknown,
+): (slice: Request) => Promise<Response> {
+  let refusalOf: ((slice: never) => unknown) | undefined;
+  return async (slice) => {
+    if (refusalOf === undefined) {
+      try {
+        return await serve(slice);
+      } catch (error) {
+        refusalOf = refuse(error);
+      }
+    }
+    return refusalOf(slice as never) as Response;
+  };
 }

@@ -13,7 +13,7 @@ export type PipelineServices = Needs<
 
 export type Asked<Request, Context extends Call> = Pick<
   Exchange<Request, never, unknown, Context>,
-  "call" | "name" | "request"
+  "call" | "name" | "refuseSlices" | "request"
 >;
 
 /** Audits, authorizes and handles a request in one piece. */

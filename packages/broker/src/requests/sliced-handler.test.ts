@@ -281,6 +281,20 @@ describe("a long request", () => {
       expect(new Set(responses.map((each) => each.errorMessage)).size).toBe(101);
     }));
 
+  it("tells Kafka's clients which entries took effect before a slice failed", () =>
+    inSlicesOf(2, async ({ kafka }) => {
+      const acl = { resourcePatternType: 3, principal: "User:ANONYMOUS", host: "*" };
+      const noAlter = { resourceType: 4, resourceName: "kafka-cluster", operation: 7 };
+      const creations = upTo(6).map((index) =>
+        index === 3
+          ? { ...acl, ...noAlter, permissionType: 2 }
+          : { ...acl, resourceType: 2, resourceName: `x${index}`, operation: 3, permissionType: 3 },
+      );
+      const { results } = await kafka.request("createAcls", { creations });
+      const revoked = errorCode("CLUSTER_AUTHORIZATION_FAILED");
+      expect(results.map((each) => each.errorCode)).toEqual([0, 0, 0, 0, revoked, revoked]);
+    }));
+
   it.each([false, true])("stays ahead of a pipelined one, also behind a quota: %s", (hasQuota) =>
     inSlicesOf(2, async ({ client, kafka, world }) => {
       if (hasQuota) {
