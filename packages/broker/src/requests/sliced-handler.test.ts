@@ -295,6 +295,19 @@ describe("a long request", () => {
       expect(results.map((each) => each.errorCode)).toEqual([0, 0, 0, 0, revoked, revoked]);
     }));
 
+  it("does not reveal a hidden topic's id by the messages of its refusals", () =>
+    inSlicesOf(1_000, async ({ kafka, running, topicId }) => {
+      await deny(running, "a");
+      const messagesAfter = async (id: string): Promise<unknown[]> => {
+        const named = upTo(100).map((index) => ({ name: `no${index}` }));
+        const topics = [{ name: null, topicId: id }, ...named];
+        const { responses } = await kafka.request("deleteTopics", { topics, timeoutMs });
+        return responses.map((each) => each.errorMessage);
+      };
+      const unknownId = "00000000-0000-4000-8000-000000000001";
+      expect(await messagesAfter(topicId)).toEqual(await messagesAfter(unknownId));
+    }));
+
   it.each([false, true])("stays ahead of a pipelined one, also behind a quota: %s", (hasQuota) =>
     inSlicesOf(2, async ({ client, kafka, world }) => {
       if (hasQuota) {

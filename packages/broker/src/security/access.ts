@@ -92,6 +92,8 @@ export class Access {
   #version: number;
   /** The errors that were built, so that a repeated refusal builds none. */
   #refusals: Map<string, MillraceError> | undefined;
+  /** Counts only the refusals that name a resource, so that the others reveal nothing through it. */
+  #explainedCount = 0;
 
   constructor(lookUp: () => Subject, operations: Operations, metadata: Metadata) {
     this.#lookUp = lookUp;
@@ -106,6 +108,7 @@ export class Access {
     this.#subject = this.#lookUp();
     this.#version = this.#metadata.version;
     this.#refusals = undefined;
+    this.#explainedCount = 0;
   }
 
   /** The caller with its current permissions, so that no check after a pause uses revoked ones. */
@@ -165,7 +168,7 @@ export class Access {
 
   #refusal(operation: AclOperation, type: ResourceType, name: string): MillraceError {
     const key = `${operation} ${type} ${name}`;
-    return (this.#refusals?.size ?? 0) < EXPLAINED_MAX || this.#refusals?.has(key) === true
+    return this.#explainedCount < EXPLAINED_MAX || this.#refusals?.has(key) === true
       ? this.#once(key, () => this.#explain(operation, type, name))
       : this.#once(errors[type], () => new MillraceError(errors[type], UNEXPLAINED));
   }
@@ -183,6 +186,7 @@ export class Access {
 
   #explain(operation: AclOperation, type: ResourceType, name: string): MillraceError {
     const { permissions, principal, rights } = this.#caller;
+    this.#explainedCount++;
     if (type === "topic" && operation === "read" && this.#readsOnlyKeys(name)) {
       return this.#onlyKeys(name, "name them with the option keys, or use client.key");
     }
@@ -269,10 +273,14 @@ export class Access {
       // It reveals all groups, whatever ACL exists for topics of every name.
       return this.problemOf("describe", "cluster", "");
     }
-    const problem = name === undefined ? undefined : this.problemOf(operation, "topic", name);
-    return problem === undefined || this.shows("topic", name as string)
-      ? problem
-      : this.#unknownId();
+    if (name === undefined) {
+      return undefined;
+    }
+    if (!this.may(operation, "topic", name) && !this.shows("topic", name)) {
+      return this.#unknownId();
+    }
+    const problem = this.problemOf(operation, "topic", name);
+    return problem === undefined || this.shows("topic", name) ? problem : this.#unknownId();
   }
 
   /**

@@ -1,5 +1,6 @@
 // Deleting topics, by name or by id. Internal topics stay.
 
+import { MillraceError, reasonOf } from "@millrace/protocol";
 import type { MetadataImage, TopicImage } from "../../image/metadata-image.js";
 import type { MetadataRecord } from "../../image/metadata-record.js";
 import { forgetRole } from "../../image/topic-roles.js";
@@ -60,9 +61,11 @@ export function deleteTopics(
       topicId: null,
     }),
   );
+  // The id of a topic that the caller may not see gets this message too.
+  const unknownId = failure("UNKNOWN_TOPIC_ID", reasonOf(new MillraceError("UNKNOWN_TOPIC_ID")));
   const byId = request.topicIds.map((topicId) =>
     remove(image.topicsById.get(topicId), {
-      ...failure("UNKNOWN_TOPIC_ID", `no topic has the id ${topicId}`),
+      ...unknownId,
       name: null,
       topicId,
     }),
