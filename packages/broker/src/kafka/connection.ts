@@ -104,10 +104,7 @@ export class KafkaConnection extends BaseConnection {
       release: undefined,
       ...admitted,
     });
-    // This request would wait behind a long poll, so it ends the poll.
-    for (const interrupt of [...this.waits]) {
-      interrupt();
-    }
+    this.#endPolls();
     if (turns.areBusy) {
       this.awaitTurn();
     } else if (this.serveNext()) {
@@ -115,6 +112,19 @@ export class KafkaConnection extends BaseConnection {
     }
     turns.count(broker.runtime.clock.monotonicMs() - atMs);
     this.outstanding.adjustReading();
+  }
+
+  /** A request would wait behind a long poll, so it ends the poll. */
+  #endPolls(): void {
+    for (const interrupt of this.#waiting.length > 0 ? [...this.waits] : []) {
+      interrupt();
+    }
+  }
+
+  /** A long request begins its poll after its pause, when the next request may have arrived already. */
+  protected override async pauseFor(wait: Promise<unknown>): Promise<void> {
+    await super.pauseFor(wait);
+    this.options.broker.runtime.clock.defer(() => this.#endPolls());
   }
 
   onClose({ code, reason }: CloseReason): void {

@@ -1,11 +1,12 @@
 import type { ApiName as KafkaApiName, RequestInput } from "@millrace/kafka-protocol";
 import { type ApiName, errorCode, type RequestOf } from "@millrace/protocol";
-import { withBudgets } from "@millrace/runtime";
+import { type ServerRuntime, withBudgets } from "@millrace/runtime";
 import { describe, expect, it } from "vitest";
 import { kafkaOperations, nativeOperations } from "../testing/declared-operations.js";
 import { KafkaClient } from "../testing/kafka-client.js";
 import {
   batchOf,
+  clockMethods,
   createTopic,
   type RunningBroker,
   World,
@@ -306,6 +307,50 @@ describe("a long request", () => {
       };
       const unknownId = "00000000-0000-4000-8000-000000000001";
       expect(await messagesAfter(topicId)).toEqual(await messagesAfter(unknownId));
+    }));
+
+  it("ends its long poll for a request that arrived before its start", () => {
+    /** A round of the event loop takes 20 ms, so the second request arrives within the first pause. */
+    const change = (runtime: ServerRuntime): ServerRuntime => {
+      const { clock } = runtime;
+      const defer = (callback: () => void): void => void clock.setTimer(20, callback);
+      return { ...runtime, clock: { ...clockMethods(clock), defer } };
+    };
+    const test = async ({ client, world }: Pick<Scene, "client" | "world">): Promise<void> => {
+      await createTopic(client, "a");
+      const { clock, network } = world.clientRuntime;
+      const kafka = await KafkaClient.open(network);
+      const wanted = upTo(1_100).map(() => ({
+        partition: 0,
+        fetchOffset: 0,
+        partitionMaxBytes: 1,
+      }));
+      const poll = { maxWaitMs: 500, minBytes: 1, topics: [{ topic: "a", partitions: wanted }] };
+      const startMs = clock.monotonicMs();
+      await Promise.all([kafka.request("fetch", poll, NAMED), kafka.request("apiVersions", {})]);
+      expect(clock.monotonicMs() - startMs).toBeLessThan(250);
+    };
+    return World.run(test, {}, { change });
+  });
+
+  it("is appended without acks although its client closes at once", () =>
+    inSlicesOf(2, async ({ kafka, world }) => {
+      const records = [batchOf(world.clientRuntime, ["v"])];
+      for (const batches of [60, 1, 30]) {
+        const partitionData = upTo(batches).map(() => ({ index: 0, records }));
+        const topicData = [{ name: "a", partitionData }];
+        kafka.tell("produce", { acks: 0, timeoutMs, topicData }, NAMED);
+      }
+      kafka.connection.close();
+      await world.clientRuntime.clock.sleep(1_000);
+      const other = await KafkaClient.open(world.clientRuntime.network);
+      const topicData = [{ name: "a", partitionData: [{ index: 0, records }] }];
+      const { responses } = await other.request(
+        "produce",
+        { acks: 1, timeoutMs, topicData },
+        NAMED,
+      );
+      expect(responses[0]?.partitionResponses[0]?.baseOffset).toBe(91);
     }));
 
   it.each([false, true])("stays ahead of a pipelined one, also behind a quota: %s", (hasQuota) =>

@@ -45,7 +45,7 @@ export function withWork(runtime: ServerRuntime): ServerRuntime {
 }
 
 /** A clock's methods as properties, to replace one. */
-const clockMethods = (clock: Clock): Clock => ({
+export const clockMethods = (clock: Clock): Clock => ({
   nowMs: () => clock.nowMs(),
   monotonicMs: () => clock.monotonicMs(),
   setTimer: (delayMs, callback, options) => clock.setTimer(delayMs, callback, options),
