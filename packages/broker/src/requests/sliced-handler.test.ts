@@ -273,6 +273,15 @@ describe("a long request", () => {
       expect(error).toBe("TOPIC_AUTHORIZATION_FAILED");
     }));
 
+  it("names the first of thousands of unknown settings of a new topic", () =>
+    inSlicesOf(100, async ({ kafka }) => {
+      const configs = upTo(3_000).map((index) => ({ name: `k${index}`, value: "1" }));
+      const topic = { name: "x", numPartitions: 1, replicationFactor: 1, assignments: [], configs };
+      const { topics } = await kafka.request("createTopics", { topics: [topic], timeoutMs });
+      const errorMessage = expect.stringContaining('key "k0"');
+      expect(topics).toMatchObject([{ errorCode: errorCode("INVALID_CONFIG"), errorMessage }]);
+    }));
+
   it("explains its first refusals only", () =>
     inSlicesOf(100, async ({ kafka }) => {
       const topics = upTo(500).map((index) => ({ name: `no${index}` }));

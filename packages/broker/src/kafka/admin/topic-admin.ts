@@ -4,6 +4,7 @@ import type { ChosenReplicas } from "@millrace/controller";
 import { NO_UUID, type RequestOf } from "@millrace/kafka-protocol";
 import { errorCode, MillraceError, type TopicId } from "@millrace/protocol";
 import { randomUuid } from "@millrace/runtime";
+import { isTopicConfigKey } from "@millrace/storage";
 import type { Needs } from "../../broker-services.js";
 import { settingsText, topicIdText, topicText } from "../../requests/audit-texts.js";
 import { namedTopic, topicResource } from "../../requests/authorization.js";
@@ -39,6 +40,18 @@ function chosenReplicas(assignments: RequestedTopic["assignments"]): ChosenRepli
   return sorted.length === 0 ? undefined : sorted.map(({ brokerIds }) => brokerIds);
 }
 
+/** The first unknown key refuses the topic. A request can have 40,000, so the others are left out. */
+function configOf(configs: RequestedTopic["configs"]): Record<string, string> {
+  const unknown = configs.find(({ name, value }) => value !== null && !isTopicConfigKey(name));
+  return Object.fromEntries(
+    configs.flatMap((entry) =>
+      entry.value !== null && (entry === unknown || isTopicConfigKey(entry.name))
+        ? [[entry.name, entry.value]]
+        : [],
+    ),
+  );
+}
+
 function nativeTopic({ assignments, configs, ...topic }: RequestedTopic) {
   const fits = (count: number, { length }: readonly unknown[]): boolean =>
     count === -1 || count === length;
@@ -57,9 +70,7 @@ function nativeTopic({ assignments, configs, ...topic }: RequestedTopic) {
     partitions: topic.numPartitions,
     replicationFactor: topic.replicationFactor,
     replicas: chosenReplicas(assignments),
-    config: Object.fromEntries(
-      configs.flatMap((entry) => (entry.value === null ? [] : [[entry.name, entry.value]])),
-    ),
+    config: configOf(configs),
   };
 }
 
