@@ -101,7 +101,8 @@ export class RecordTimes {
     await visitBatches(this.#log, this.#segment, markedEnd, async (batch) => {
       const { bytes, header, position } = batch;
       for (const { timestamp } of header.maxTimestamp > maxTimestamp ? await batch.records() : []) {
-        maxTimestamp = Math.max(maxTimestamp, timestamp);
+        // A search passes the batch for a time beyond its header's, whatever its records say.
+        maxTimestamp = Math.max(maxTimestamp, Math.min(timestamp, header.maxTimestamp));
       }
       const end = position + bytes.length;
       if (end - markedEnd >= MARK_INTERVAL_BYTES.limit && !wasTruncated()) {

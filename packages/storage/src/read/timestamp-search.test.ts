@@ -301,4 +301,36 @@ describe("finding records by timestamp", () => {
       await manager.close();
     });
   });
+
+  it("ends the search for the largest time if a header understates its records", async () => {
+    const { simulation, runtime } = createSimRuntime();
+    await simulation.run(async () => {
+      const { compute } = runtime;
+      const manager = await openManager({ runtime });
+      const log = await createLog(manager, CONFIG);
+      for (const [timestamp, maxTimestamp] of [
+        [50, 20],
+        [10, ARRIVAL_MS],
+      ] as const) {
+        const batch = await compressed({ timestamps: [timestamp], codec: "gzip" }, compute);
+        patchMaxTimestamp(batch, 0, { maxTimestamp, compute });
+        const outcome = log.append(batch, { leaderEpoch: 0 });
+        await log.whenFlushed(outcome.ok ? outcome.lastOffset : -1);
+      }
+      const { lookup } = TimeIndex.prototype;
+      const searches = vi.spyOn(TimeIndex.prototype, "lookup").mockImplementation(function (
+        this: TimeIndex,
+        timestamp: number,
+      ) {
+        expect(searches.mock.calls.length).toBeLessThan(10);
+        return lookup.call(this, timestamp);
+      });
+      try {
+        expect(await log.maxTimestampOffset()).toEqual({ offset: 0, timestamp: 50 });
+      } finally {
+        searches.mockRestore();
+      }
+      await manager.close();
+    });
+  });
 });

@@ -80,7 +80,8 @@ async function largestIn(log: LogState, segment: Segment): Promise<number> {
   let largest = -1;
   const take = async (batch: TimedBatch): Promise<boolean> => {
     for (const { offset, timestamp } of await batch.records()) {
-      largest = offset >= log.offsets.start ? Math.max(largest, timestamp) : largest;
+      const findable = Math.min(timestamp, batch.header.maxTimestamp);
+      largest = offset >= log.offsets.start ? Math.max(largest, findable) : largest;
     }
     return true;
   };
