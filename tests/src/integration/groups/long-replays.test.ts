@@ -6,9 +6,9 @@ import { unfiltered } from "../../support/unfiltered-headers.js";
 import { clientOf } from "../backups/shop.js";
 import { World } from "../backups/world.js";
 
-async function withLetters({ prod }, count, replicationFactor = 1) {
+async function withLetters({ prod }, count, { replicationFactor = 1, origins = ["orders"] } = {}) {
   await prod.admin.createTopics(
-    ["orders", "orders-dead"].map((name) => ({ name, partitions: 1, replicationFactor })),
+    [...origins, "orders-dead"].map((name) => ({ name, partitions: 1, replicationFactor })),
   );
   await using client = clientOf(prod);
   const letterOf = (offset) => ({
@@ -16,7 +16,7 @@ async function withLetters({ prod }, count, replicationFactor = 1) {
     value: String(offset),
     headers: unfiltered(
       Object.entries({
-        topic: "orders",
+        topic: origins[offset % origins.length],
         partition: "0",
         offset: String(offset),
         message: offset % 2 === 0 ? "timeout" : "no such user",
@@ -44,13 +44,26 @@ it(
   120_000,
 );
 
+it(
+  "replays 30,000 letters whose topics alternate",
+  () =>
+    World.run(async (world) => {
+      const source = await withLetters(world, 30_000, { origins: ["orders", "refunds"] });
+      const replay = (isDryRun) =>
+        settleLetters(source, { action: "replay", isForAll: true, isDryRun });
+      expect((await replay(true)).count).toBe(30_000);
+      expect((await replay(false)).count).toBe(30_000);
+    }),
+  120_000,
+);
+
 it.each([1, 8, 30])(
   "goes on when the owner fails after %i ms, and sends each record once",
   (afterMs) =>
     World.run(
       async (world) => {
         const { prod, simulation } = world;
-        const source = await withLetters(world, 3_000, 3);
+        const source = await withLetters(world, 3_000, { replicationFactor: 3 });
         const [{ leaderId }] = (await prod.client.metadata.topic("orders-dead")).partitions;
         const replays = Promise.all(
           [1, 2].map(() => settleLetters(source, { action: "replay", isForAll: true })),

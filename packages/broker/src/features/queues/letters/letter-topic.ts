@@ -107,6 +107,8 @@ const briefOf = ({ headers, key, timestamp }: DecodedRecord): Omit<DecodedRecord
 export class LetterTopic {
   /** The findings of `checkFinish`. A dry run stores no marks, so its client adds up those of its pages. */
   readonly checkedMarks: { partition: number; addedBytes: number; freeBytes: number }[] = [];
+  /** Each partition's marks with the letters that `checkFinish` has got. */
+  readonly #checked = new Map<number, readonly OffsetRange[]>();
   readonly broker: QueueBroker;
   readonly image: TopicImage;
   readonly logs: readonly PeerLog[];
@@ -180,24 +182,33 @@ export class LetterTopic {
     return letters;
   }
 
-  /** @throws MillraceError `OFFSET_METADATA_TOO_LARGE` if the marks of these letters would not fit */
+  /**
+   * The marks of a request's calls add up, because the letters of one target can close the gaps of another.
+   * @throws MillraceError `OFFSET_METADATA_TOO_LARGE` if the marks of these letters would not fit
+   */
   checkFinish(letters: readonly Marked[]): void {
+    const bytesOf = (ranges: readonly OffsetRange[]): number =>
+      encodeMarks(ranges)?.progress.length ?? 0;
     for (const [partition, own] of Map.groupBy(letters, (it) => it.partition)) {
-      const before = this.#finished.get(partition) ?? [];
+      const stored = this.#finished.get(partition) ?? [];
+      const before = this.#checked.get(partition) ?? stored;
       const all = mergeRanges([...before, ...own]);
       const after = encodeMarks(all);
       if (after === undefined) {
         const message = `${this.image.name}-${partition}: finished and open letters would alternate ${all.length} times, and ${TOO_MANY_MARKS}`;
         throw new MillraceError("OFFSET_METADATA_TOO_LARGE", message);
       }
-      const usedBytes = encodeMarks(before)?.progress.length ?? 0;
-      const addedBytes = after.progress.length - usedBytes;
-      this.checkedMarks.push({ partition, addedBytes, freeBytes: MARKS_BYTES_MAX - usedBytes });
+      this.#checked.set(partition, all);
+      const addedBytes = after.progress.length - bytesOf(before);
+      const freeBytes = MARKS_BYTES_MAX - bytesOf(stored);
+      this.checkedMarks.push({ partition, addedBytes, freeBytes });
     }
   }
 
   /** Proves that `finish` can succeed. A partition's first marks need room at the coordinator. */
   async prepareFinish(letters: readonly Marked[]): Promise<void> {
+    // Earlier letters are marked by now, or have stayed open.
+    this.#checked.clear();
     this.checkFinish(letters);
     const unmarked = letters.filter(({ partition }) => !this.#finished.has(partition));
     await this.finish(unmarked.map(({ partition }) => ({ partition, from: 0, to: 0 })));
