@@ -103,10 +103,10 @@ describe("the audit", () => {
         await controller.submit("alterAcls", { create: rules, delete: [], isEnforced: null });
         const billing = await clientOf("billing");
         const isGone = (name: string): boolean => !controller.image.topicsByName.has(name);
-        const unsubscribe = controller.subscribe(async () => {
+        const unsubscribe = controller.subscribe(() => {
           if (isGone("t0")) {
             unsubscribe();
-            await controller.submit("alterAcls", { create: [], delete: rules, isEnforced: null });
+            void controller.submit("alterAcls", { create: [], delete: rules, isEnforced: null });
           }
         });
         const request = { topics: names, topicIds: [], timeoutMs: 10_000 };
