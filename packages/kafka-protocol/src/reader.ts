@@ -93,9 +93,14 @@ export class Reader {
   /** The length of an array, for which there is room. */
   count(length: number): number {
     // Every element that matters has at least one byte.
-    if (length > this.bytesLeft || length > this.#elementsLeft) {
+    if (length > this.bytesLeft) {
       throw malformed(
-        `an array at byte ${this.#at} claims ${length} elements; ${this.bytesLeft} bytes are left, and a message has at most ${ELEMENTS_MAX} elements`,
+        `an array at byte ${this.#at} claims ${length} elements; ${this.bytesLeft} bytes are left`,
+      );
+    }
+    if (length > this.#elementsLeft) {
+      throw malformed(
+        `a message has at most ${ELEMENTS_MAX} elements in all its lists; divide them among several requests`,
       );
     }
     this.#elementsLeft -= length;

@@ -218,7 +218,7 @@ export class KafkaConnection extends BaseConnection {
     } catch (error) {
       finish({ chunks: undefined });
       const request = `malformed request (${name}, version ${header.apiVersion})`;
-      this.#refuse(`${request}: ${wireErrorOf(error).message}; try a newer client`, name);
+      this.#refuse(`${request}: ${wireErrorOf(error).message}`, name);
     }
   }
 

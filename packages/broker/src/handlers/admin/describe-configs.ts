@@ -8,6 +8,7 @@ import {
   type ResponseOf,
   type WireErrorName,
 } from "@millrace/protocol";
+import { printable } from "@millrace/runtime";
 import type { Needs } from "../../broker-services.js";
 import { type BrokerConfigKey, brokerConfigKeys, configText } from "../../config/broker-config.js";
 import { remoteStorageUrlKey } from "../../config/remote-storage-url.js";
@@ -31,8 +32,14 @@ export const describeConfigs: NativeOperation<"describeConfigs", Services> = {
   audit: "none",
   quota: "time",
   check({ resources }) {
-    if (new Set(resources.map(({ type, name }) => `${type} ${name}`)).size < resources.length) {
-      throw new MillraceError("INVALID_REQUEST", "a resource stands twice in the request");
+    const seen = new Set<string>();
+    for (const { name, type } of resources) {
+      const resource = `${type} ${name}`;
+      if (seen.has(resource)) {
+        const message = `the request names ${printable(resource)} twice; name each resource once`;
+        throw new MillraceError("INVALID_REQUEST", message);
+      }
+      seen.add(resource);
     }
   },
   sliced: { lists: [{ list: "resources" }] },

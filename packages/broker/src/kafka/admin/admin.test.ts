@@ -135,6 +135,10 @@ describe("an operator with Kafka's tools", () => {
         resources: [{ ...broker, configurationKeys: some }],
       });
       expect(ordered.results[0]?.configs.map(({ name }) => name)).toEqual(some);
+      const repeated = await kafka.request("describeConfigs", {
+        resources: some.map((key) => ({ ...broker, configurationKeys: [key] })),
+      });
+      expect(repeated.results).toEqual(ordered.results);
       expect(results[0]?.configs).toContainEqual(
         expect.objectContaining({ name: "auto.create.topics.enable", value: "false" }),
       );

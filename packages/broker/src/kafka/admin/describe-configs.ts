@@ -75,6 +75,13 @@ function selected(
   return keys?.length ? [...new Set(keys)].flatMap((key) => byName.get(key) ?? []) : entries;
 }
 
+/** Joins the entries for one resource into one that asks for the keys of all. No keys mean all keys. */
+function united(same: readonly Resource[]): Resource {
+  const lists = same.map(({ configurationKeys }) => configurationKeys ?? []);
+  const asksForAll = lists.some(({ length }) => length === 0);
+  return { ...(same[0] as Resource), configurationKeys: asksForAll ? null : lists.flat() };
+}
+
 const nothing = ({ resourceName, resourceType }: Resource) => ({
   resourceType,
   resourceName,
@@ -108,8 +115,8 @@ export const describeConfigs: KafkaOperation<"describeConfigs", Services> = {
       }
     };
     // Each resource is answered once, so a short request cannot ask for a huge response.
-    const distinct = new Map(resources.map((resource) => [configKey(resource), resource]));
-    return { results: Array.from(distinct.values(), describe) };
+    const repeats = Map.groupBy(resources, configKey).values();
+    return { results: Array.from(repeats, (same) => describe(united(same))) };
   },
   refuse: ({ resources }, problem) => ({
     results: resources.map((resource) => Object.assign(nothing(resource), problem)),
