@@ -41,10 +41,23 @@ export const workerDefaults: QueueDefaults = {
   startOnlyFor: null,
 };
 
+type GroupConfig = ReadonlyMap<string, string>;
+
+const noConfig: GroupConfig = new Map();
+/** Each request of a worker reads the settings, and 1,000 paused keys take a millisecond to parse. */
+const valuesByConfig = new WeakMap<GroupConfig, QueueSettingValues>();
+
+function parseValues(config: GroupConfig): QueueSettingValues {
+  const entries = Object.entries(queueSettings).map(([name, it]) => [
+    name,
+    it.parse(config.get(it.key) ?? it.off),
+  ]);
+  return Object.fromEntries(entries);
+}
+
 export class QueueSettings {
   readonly #groupId: string;
   readonly #broker: Broker;
-  #parsed: { readonly config: unknown; readonly values: QueueSettingValues } | undefined;
   #role: { readonly image: unknown; readonly name: string | undefined } | undefined;
 
   constructor(groupId: string, broker: Broker) {
@@ -54,15 +67,8 @@ export class QueueSettings {
 
   /** The settings of `queueSettings`, as another object after each change of the group's configuration. */
   get values(): QueueSettingValues {
-    const config = groupConfig(this.#broker.controller.image, this.#groupId);
-    if (this.#parsed === undefined || this.#parsed.config !== config) {
-      const entries = Object.entries(queueSettings).map(([name, it]) => [
-        name,
-        it.parse(config?.get(it.key) ?? it.off),
-      ]);
-      this.#parsed = { config, values: Object.fromEntries(entries) };
-    }
-    return this.#parsed.values;
+    const config = groupConfig(this.#broker.controller.image, this.#groupId) ?? noConfig;
+    return valuesByConfig.getOrInsertComputed(config, parseValues);
   }
 
   /** Whether the jobs wake the runs of another queue. Their keys take turns without a setting. */
