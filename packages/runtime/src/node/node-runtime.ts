@@ -18,7 +18,7 @@ export interface NodeRuntimeOptions {
   readonly logger?: Logger;
   /** The certificates that `wss:` connections trust. Default: the authorities that Node knows. */
   readonly tls?: TlsSource | undefined;
-  /** @internal Memory of messages that is kept for the next ones while they come. Default: 8 MiB, for good. */
+  /** @internal The bytes of free message buffers that are kept until the process is idle. Without it, 8 MiB are always kept. */
   readonly freeMessageBytes?: number | undefined;
 }
 
