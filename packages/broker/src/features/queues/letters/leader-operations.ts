@@ -43,7 +43,8 @@ async function lostAmong(
   partition: Partition,
   places: NonNullable<RequestOf<"findNames">["places"]>,
 ): Promise<boolean[]> {
-  const cursor = new BatchCursor(partition, runtime.compute, READ_BYTES);
+  const readBytes = places.length > 1 ? READ_BYTES : "one batch";
+  const cursor = new BatchCursor(partition, runtime.compute, readBytes);
   const isCompacted = partitions.deleteRetentionMs(partition.topic) !== undefined;
   const areLost: boolean[] = [];
   /** The timestamps of the batch that was read last. */
