@@ -89,6 +89,18 @@ export class StoreMap<Key extends EntryKey, Value> extends Map<Key, Value> {
     return this;
   }
 
+  /** The native method would bypass `set`, so that nothing could undo the entry. */
+  override getOrInsert(key: Key, value: Value): Value {
+    return this.getOrInsertComputed(key, () => value);
+  }
+
+  override getOrInsertComputed(key: Key, compute: (key: Key) => Value): Value {
+    if (!this.has(key)) {
+      this.set(key, compute(key));
+    }
+    return this.get(key) as Value;
+  }
+
   override delete(key: Key): boolean {
     if (!this.has(key)) {
       return false;

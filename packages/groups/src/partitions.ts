@@ -16,11 +16,7 @@ export class PartitionMap<Value> {
 
   /** One value for all partitions of the list. */
   setAll({ topicId, partitions }: TopicPartitions, value: Value): void {
-    let topic = this.#topics.get(topicId);
-    if (topic === undefined) {
-      topic = new Map();
-      this.#topics.set(topicId, topic);
-    }
+    const topic = this.#topics.getOrInsertComputed(topicId, () => new Map());
     for (const partition of partitions) {
       topic.set(partition, value);
     }

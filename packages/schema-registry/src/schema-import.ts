@@ -113,8 +113,7 @@ export class SchemaImport {
     const owners = new Map<number, Version>();
     const keyOf = (each: Version): string => fingerprintOf(each, each.subject, this.#hashing);
     for (const version of versions) {
-      const owner = owners.get(version.id) ?? version;
-      owners.set(version.id, owner);
+      const owner = owners.getOrInsert(version.id, version);
       if (owner !== version && keyOf(owner) !== keyOf(version)) {
         throw refusal(
           "notPermitted",

@@ -64,11 +64,7 @@ export class PushPosition {
 
   /** Returns undefined if only an ordinary fetch can continue, which also reports any error. */
   pushIn(round: Round, figures: { readBytes: { tail: number } }): Push | undefined {
-    let pushes = pushesOfRound.get(round);
-    if (pushes === undefined) {
-      pushes = new Map();
-      pushesOfRound.set(round, pushes);
-    }
+    const pushes = pushesOfRound.getOrInsertComputed(round, () => new Map());
     if (!pushes.has(this.#key)) {
       const push = this.#read();
       figures.readBytes.tail += push?.recordBytes ?? 0;

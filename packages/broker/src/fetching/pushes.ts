@@ -78,8 +78,7 @@ export class Pushes {
   /** Counts a connection as a reader of the partition, and returns whether that has a crowd. */
   noteReader(partition: Partition, connection: number): boolean {
     const nowMs = this.#services.runtime.clock.monotonicMs();
-    const recent = this.#recent.get(partition) ?? new Map<number, number>();
-    this.#recent.set(partition, recent);
+    const recent = this.#recent.getOrInsertComputed(partition, () => new Map<number, number>());
     setNewest(recent, { key: connection, value: nowMs, max: CROWD });
     const [oldestMs = nowMs] = recent.values();
     return recent.size === CROWD && nowMs - oldestMs < RECENT_MS;

@@ -134,8 +134,7 @@ export class JoinedResponse<Request, Response> {
   /** Takes the responses in the order of their slices. */
   add({ indexes, of }: Slice<Request>, response: Response): void {
     this.#last = response;
-    const answers = this.#answers.get(of) ?? [];
-    this.#answers.set(of, answers);
+    const answers = this.#answers.getOrInsert(of, []);
     for (const [name, list] of listsOf(bodyOf(response))) {
       if (name === (of.answers ?? of.list)) {
         for (const [at, answer] of list.entries()) {
@@ -143,8 +142,7 @@ export class JoinedResponse<Request, Response> {
           answers[index] = index in answers ? extended(answers[index], answer) : answer;
         }
       } else {
-        const others = this.#others.get(name) ?? new Map<string, unknown>();
-        this.#others.set(name, others);
+        const others = this.#others.getOrInsertComputed(name, () => new Map<string, unknown>());
         for (const item of list) {
           others.set(JSON.stringify(item), item);
         }

@@ -192,8 +192,7 @@ class WireNodes implements NodeRequests {
 
   request: NodeRequests["request"] = async (nodeId, api, body, { channel, records }) => {
     const key = `${nodeId} ${channel}`;
-    const connecting = this.#connections.get(key) ?? this.#connect(nodeId);
-    this.#connections.set(key, connecting);
+    const connecting = this.#connections.getOrInsertComputed(key, () => this.#connect(nodeId));
     try {
       const connection = await connecting;
       const answer = await connection.request(api, body, records);

@@ -31,8 +31,7 @@ export function* assignorInput(
     yield;
     const { instanceId, pattern, topics: names } = member.settings;
     const key = JSON.stringify([pattern, names]);
-    const wanted = topicIds.get(key) ?? wantedTopics(member, topics);
-    topicIds.set(key, wanted);
+    const wanted = topicIds.getOrInsertComputed(key, () => wantedTopics(member, topics));
     const partitions = partitionsBefore(group, id, claimed);
     members.push({ id, name: instanceId ?? id, topicIds: wanted, partitions });
   }

@@ -22,8 +22,7 @@ function includes(topics: readonly string[], name: string): boolean {
   if (topics.length <= SHORT_LIST) {
     return topics.includes(name);
   }
-  const index = indexes.get(topics) ?? new Set(topics);
-  indexes.set(topics, index);
+  const index = indexes.getOrInsertComputed(topics, () => new Set(topics));
   return index.has(name);
 }
 

@@ -80,8 +80,7 @@ export class Salvage {
   async #readBlocks(file: FileHandle, target: Uint8Array, position: number): Promise<number> {
     const { path } = file;
     const end = Math.max(position, Math.min(position + target.length, await file.size()));
-    const bad = this.#badBlocks.get(path) ?? new Set();
-    this.#badBlocks.set(path, bad);
+    const bad = this.#badBlocks.getOrInsertComputed(path, () => new Set());
     for (let from = position; from < end;) {
       const block = from - (from % BLOCK_BYTES);
       const part = target.subarray(from - position, Math.min(end, block + BLOCK_BYTES) - position);

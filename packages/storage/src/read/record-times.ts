@@ -43,8 +43,7 @@ export class RecordTimes {
   }
 
   static of(log: LogState, segment: Segment): RecordTimes {
-    const times = bySegment.get(segment) ?? new RecordTimes(log, segment);
-    bySegment.set(segment, times);
+    const times = bySegment.getOrInsertComputed(segment, () => new RecordTimes(log, segment));
     return times;
   }
 

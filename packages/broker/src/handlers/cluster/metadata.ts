@@ -57,11 +57,7 @@ export class EncodedTopics {
   }
 
   of(topic: TopicImage): Uint8Array {
-    let bytes = this.#byId.get(topic.topicId);
-    if (bytes === undefined) {
-      bytes = this.#encode(topic);
-      this.#byId.set(topic.topicId, bytes);
-    }
+    const bytes = this.#byId.getOrInsertComputed(topic.topicId, () => this.#encode(topic));
     return bytes;
   }
 }

@@ -47,8 +47,7 @@ export class ProducerOwners {
     if (this.#owners.size >= ALL_MAX) {
       this.#forgetHalf();
     }
-    const own = this.#own.get(writer) ?? { ids: [], next: 0 };
-    this.#own.set(writer, own);
+    const own = this.#own.getOrInsertComputed(writer, () => ({ ids: [], next: 0 }));
     const oldest = own.ids[own.next];
     if (oldest !== undefined) {
       this.#owners.delete(oldest);

@@ -140,8 +140,7 @@ function flushedByOs(image: MetadataImage, { policy }: Return): PartitionTest {
     return parseLogConfig({ ...defaults, ...own }).flush === "os";
   };
   return ({ topicId }) => {
-    const isFlushedByOs = byTopic.get(topicId) ?? look(topicId);
-    byTopic.set(topicId, isFlushedByOs);
+    const isFlushedByOs = byTopic.getOrInsertComputed(topicId, () => look(topicId));
     return isFlushedByOs;
   };
 }

@@ -110,8 +110,7 @@ export class ProtoComparison {
         this.#fields(field, written, path);
       }
       if (field.oneof !== undefined) {
-        const first = firstInOneof.get(field.oneof) ?? written;
-        firstInOneof.set(field.oneof, first);
+        const first = firstInOneof.getOrInsert(field.oneof, written);
         if (first !== written && (written.oneof === undefined || written.oneof !== first.oneof)) {
           const loss = `the reader's oneof ${field.oneof} keeps only one`;
           this.#report(path, `the writer can set both this field and ${first.name}, and ${loss}`);

@@ -71,8 +71,7 @@ class ProtoPrinter {
     const groups = new Map<string, Field[]>();
     for (const field of this.#sorted(message.fields, (a, b) => a.number - b.number)) {
       const key = field.oneof ?? field.name;
-      const group = groups.get(key) ?? [];
-      groups.set(key, group);
+      const group = groups.getOrInsert(key, []);
       group.push(field);
     }
     for (const [name, fields] of groups) {

@@ -48,8 +48,7 @@ export function keyRoutes(
   const appender = new KeyAppender(broker, encoding);
   const polls = new Map<NodeId, KeyPoll>();
   const pollAt = (leader: NodeId): KeyPoll => {
-    const poll = polls.get(leader) ?? createPoll(broker, leader);
-    polls.set(leader, poll);
+    const poll = polls.getOrInsertComputed(leader, () => createPoll(broker, leader));
     return poll;
   };
   const parts = { broker, shared, pollAt, pending: new PendingKeys() };

@@ -72,8 +72,7 @@ export class AppendWriter {
       this.#broker.runtime.clock.defer(() => this.flush());
     }
     const { partition } = append.target.log;
-    const list = this.#waiting.get(partition) ?? [];
-    this.#waiting.set(partition, list);
+    const list = this.#waiting.getOrInsert(partition, []);
     const sizeBytes = append.records.reduce(
       (sum, record) => sum + RecordBatchBuilder.estimateBytes(record),
       0,

@@ -64,8 +64,7 @@ function comparer(archive: Archive, image: MetadataImage) {
     if (!needsProof(image, before, after)) {
       return continues(before, after);
     }
-    const proof = proofs.get(name) ?? new ManifestSteps(archive);
-    proofs.set(name, proof);
+    const proof = proofs.getOrInsertComputed(name, () => new ManifestSteps(archive));
     return await proof.buildsOn(before, after);
   };
   return async (before: Copies, after: Copies): Promise<Omit<Step, "previousKey">> => {

@@ -88,8 +88,7 @@ export class TopicRestores {
       }
     }
     for (const [restoreId, restore] of runningRestores(image)) {
-      const job = this.#jobs.get(restoreId) ?? { restoreId, restore };
-      this.#jobs.set(restoreId, job);
+      const job = this.#jobs.getOrInsertComputed(restoreId, () => ({ restoreId, restore }));
       const own = image.topicsById.get(restoreId)?.partitions ?? [];
       const isLoaded = own.every((name) => restorePartOf(image, restoreId, name)?.isDone === true);
       for (const name of [...own, ...restore.internalParts]) {

@@ -84,8 +84,7 @@ export class Uploader {
 
   /** Runs the work after all earlier work on the log's copy. */
   inTurn<T>(log: Log, work: () => Promise<T>): Promise<T> {
-    const mutex = this.#mutexes.get(log) ?? new Mutex();
-    this.#mutexes.set(log, mutex);
+    const mutex = this.#mutexes.getOrInsertComputed(log, () => new Mutex());
     return mutex.run(work);
   }
 

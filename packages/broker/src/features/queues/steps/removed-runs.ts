@@ -65,8 +65,7 @@ export class RemovedRuns {
     if (spans.length === 0 || groupId !== partition.topic || !this.#topicsOf(partition)) {
       return undefined;
     }
-    const pending = this.#pending.get(partition) ?? { ranges: [] };
-    this.#pending.set(partition, pending);
+    const pending = this.#pending.getOrInsertComputed(partition, () => ({ ranges: [] }));
     for (const { first, last } of spans) {
       pending.ranges.push({ from: first, to: last + 1 });
     }

@@ -48,8 +48,7 @@ function nameOf({ groupId, memberId }: SessionRequest): MemberName {
 }
 
 function sessionsOf(queues: Queues): Map<string, ShareSession> {
-  const known = sessions.get(queues) ?? new Map<string, ShareSession>();
-  sessions.set(queues, known);
+  const known = sessions.getOrInsertComputed(queues, () => new Map<string, ShareSession>());
   return known;
 }
 
