@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";
 import { globSync } from "tinyglobby";
@@ -29,6 +29,8 @@ const packages = [
   "dashboard",
   "cli",
   "testing",
+  "simulation",
+  "models",
 ];
 
 export const allTests = [
@@ -46,7 +48,7 @@ const longTests = [
   "packages/broker/src/features/queues/delivery/model.test.ts",
   "packages/client-producer/src/delivery-model.test.ts",
   "packages/controller/src/quorum/quorum-storm.test.ts",
-  "packages/runtime/src/sim/storm.test.ts",
+  "packages/simulation/src/storm.test.ts",
   "packages/storage/src/**/{commit-journal,compaction-crash,crash-points}.test.ts",
   "packages/storage/src/**/{compaction-property,name-index-model}.test.ts",
   "tests/src/harnesses/exhaustive/**/*.test.ts",
@@ -152,7 +154,7 @@ const brokerOfCheckout = [
   "@millrace/server",
   "@millrace/testing",
   // A broker recognizes the errors of its own release's object store only.
-  "@millrace/runtime/sim",
+  "@millrace/simulation",
   // Through these two, the tables also load the broker's lazy modules before virtual time runs.
   "@millrace/broker",
   "@millrace/schema-registry",
@@ -160,7 +162,13 @@ const brokerOfCheckout = [
 
 /** Gives the tests those packages of the checkout. */
 function packagesOf(root: string): Plugin {
-  const { resolve } = createRequire(`${root}/`);
+  const require = createRequire(`${root}/`);
+  // In 0.11.0, the simulation is an entry of the runtime.
+  const isInRuntime = !existsSync(`${root}/packages/simulation/package.json`);
+  const resolve = (name: string): string =>
+    require.resolve(
+      name === "@millrace/simulation" && isInRuntime ? "@millrace/runtime/sim" : name,
+    );
   return {
     name: "packages-of-checkout",
     enforce: "pre",

@@ -56,7 +56,9 @@ function contentProblems({ manifest, path }, tarball) {
   const problems = [];
   const names = tarball.files.map((file) => file.path);
   const forbidden = names.filter((name) =>
-    /\.test\.|\.tsbuildinfo$|(^|\/)testdata\/|node_modules|\.tgz$/.test(name),
+    /\.test\.|\.tsbuildinfo$|(^|\/)(testdata|test-support|testing)\/|node_modules|\.tgz$/.test(
+      name,
+    ),
   );
   if (forbidden.length > 0) {
     problems.push(`holds what it should not: ${forbidden.slice(0, 3).join(", ")}`);

@@ -15,7 +15,7 @@ import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
-import { checksFor } from "./test-owners.js";
+import { checksFor, testsInOtherPackages } from "./test-owners.js";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 /** Has an empty file for each hash whose tests have passed. */
@@ -102,12 +102,12 @@ function linters(files) {
   ];
 }
 
-/** @param {string} base @returns {Promise<boolean>} */
-async function runAffectedTests(base) {
+/** @param {string} base @param {string[]} further tests that turbo's graph lacks @returns {Promise<boolean>} */
+async function runAffectedTests(base, further) {
   const affected = affectedPackages(base);
   const untested = affected.filter(({ hash }) => !existsSync(join(passedFolder, hash)));
   // The tests in scripts/ read the whole checkout, and take a few seconds.
-  const folders = [...untested.map(({ directory }) => `${directory}/`), "scripts/"];
+  const folders = [...untested.map(({ directory }) => `${directory}/`), ...further, "scripts/"];
   const known = affected.length - untested.length;
   console.log(`check: testing ${folders.join(" ")} (${known} other packages have passed already)`);
   const vitest = [
@@ -149,7 +149,9 @@ const results = await Promise.all([
   step("tidy", [["scripts/tidy.mjs"]]),
 ]);
 const hasPassed =
-  results.every(Boolean) && (await runAffectedTests(base)) && (await runSystemTests(tests));
+  results.every(Boolean) &&
+  (await runAffectedTests(base, testsInOtherPackages(changed))) &&
+  (await runSystemTests(tests));
 if (steps.length > 0) {
   console.log(`check: beyond the gate, this change calls for:\n  .ci/run ${steps.join(" ")}`);
 }

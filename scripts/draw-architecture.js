@@ -20,6 +20,7 @@ const floorNames = {
   8: "a node",
   9: "command line",
   10: "in your tests",
+  11: "private, in our tests",
 };
 const WIDTH = 1120;
 const LEFT = 190;

@@ -4,7 +4,7 @@
 import { relative } from "node:path/posix";
 
 /** Folders that hold only what tests use. */
-const TEST_FOLDERS = new Set(["test-support", "testdata", "testing", "contract"]);
+const TEST_FOLDERS = new Set(["test-support", "testdata", "testing"]);
 
 /** Comments and the contents of strings are not code. Keeps the line count. */
 export function stripComments(source) {

@@ -26,7 +26,8 @@ const SDK = "millrace";
 
 /** @returns {Map<string, string>} the folder of each publishable package, by name */
 export function packageFolders() {
-  return new Map(workspaceFolders(root).map((folder) => [manifestOf(folder).name, folder]));
+  const folders = workspaceFolders(root).filter((folder) => manifestOf(folder).private !== true);
+  return new Map(folders.map((folder) => [manifestOf(folder).name, folder]));
 }
 
 /** @param {string} cwd @param {string[]} options @returns {Packed[]} */
@@ -42,10 +43,11 @@ function npmPack(cwd, options) {
 
 /** @param {string[]} options of `npm pack` @returns {Packed[]} */
 function packWorkspaces(options) {
-  for (const folder of packageFolders().values()) {
+  const folders = packageFolders();
+  for (const folder of folders.values()) {
     copyFileSync(join(root, "LICENSE"), join(folder, "LICENSE"));
   }
-  return npmPack(root, ["--workspace", "packages", "--workspace", "apps", ...options]);
+  return npmPack(root, [...folders.keys().map((name) => `--workspace=${name}`), ...options]);
 }
 
 /**

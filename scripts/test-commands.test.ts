@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { globSync } from "tinyglobby";
 import { expect, it } from "vitest";
 import { allSteps, gateSteps } from "./ci/steps.js";
-import { checksFor, owners, testsOfPackage } from "./test-owners.js";
+import { checksFor, owners, testsInOtherPackages, testsOfPackage } from "./test-owners.js";
 
 const root = join(import.meta.dirname, "..");
 const find = (pattern: string) => globSync(pattern, { cwd: root, ignore: "**/node_modules" });
@@ -57,6 +57,19 @@ it("gives each integration test an owner among the packages", () => {
   );
   expect(orphans, "add their folders to scripts/test-owners.json").toEqual([]);
 });
+
+it.each(["models", "simulation"])(
+  "calls for the tests that import the private package %s",
+  (name) => {
+    const called = testsInOtherPackages([`packages/${name}/package.json`]);
+    const importers = find("{packages,apps}/*/src/**/*.ts").filter((path) =>
+      read(path).includes(`from "@millrace/${name}`),
+    );
+    expect(importers).not.toEqual([]);
+    const missing = importers.filter((path) => !called.some((prefix) => path.startsWith(prefix)));
+    expect(missing, "add them to the package's row in scripts/test-owners.json").toEqual([]);
+  },
+);
 
 it("names only sources and tests that exist", () => {
   const sources = owners.flatMap((row) => row.sources);

@@ -27,11 +27,25 @@ export function testsOfPackage(folder) {
   return distinct([folder, ...rows.flatMap(({ tests }) => tests)]);
 }
 
-/** @param {string[]} files the changed ones @returns {{ tests: string[], steps: string[] }} */
-export function checksFor(files) {
-  const rows = owners.filter(({ sources }) =>
+/** @param {string[]} files */
+const rowsOf = (files) =>
+  owners.filter(({ sources }) =>
     sources.some((source) => files.some((file) => file.startsWith(source))),
   );
+
+/**
+ * No published package depends on a private one, so only the table knows whose tests import it.
+ * @param {string[]} files the changed ones
+ * @returns {string[]} their tests that lie beside other packages' sources
+ */
+export const testsInOtherPackages = (files) =>
+  distinct(rowsOf(files).flatMap(({ tests }) => tests)).filter((path) =>
+    /^(packages|apps)\//.test(path),
+  );
+
+/** @param {string[]} files the changed ones @returns {{ tests: string[], steps: string[] }} */
+export function checksFor(files) {
+  const rows = rowsOf(files);
   const ownTests = files.flatMap((file) => OWN_FOLDER.exec(file)?.[0] ?? []);
   return {
     tests: distinct([...ownTests, ...rows.flatMap(({ tests }) => tests)]),

@@ -39,7 +39,7 @@ const runtimes = {
     release: "26.0.0",
     program: () => join(nodePackage(), "bin", `node${ending}`),
     arguments: [vitest, "run"],
-    suites: [...clients, "packages/testing/", "packages/runtime/"],
+    suites: [...clients, "packages/testing/", "packages/runtime/", "packages/simulation/"],
   },
   bun: {
     packageName: "bun",

@@ -91,11 +91,10 @@ function checkSource(rules, owner, folder, path) {
   const problems = [];
   const text = readFileSync(path, "utf8");
   const inside = pathFrom(join(folder, "src"), path);
-  const isTest = /\.test\.ts$/.test(path) || /^(contract|test-support|testing)\b/.test(inside);
+  const isTest = /\.test\.ts$/.test(path) || /^(test-support|testing)\b/.test(inside);
   const mayUseNode = rules.mayUseNode.includes(owner);
   const isRuntime = owner === "@millrace/runtime";
-  const isPlatform =
-    rules.pages.includes(owner) || (isRuntime && /^(node|browser|sim)\//.test(inside));
+  const isPlatform = rules.pages.includes(owner) || (isRuntime && /^(node|browser)\//.test(inside));
   const isRuntimeNode = isRuntime && rules.runtimeFoldersWithNode.includes(inside.split("/")[0]);
   if (!isTest) {
     for (const specifier of importsOf(text)) {

@@ -83,6 +83,7 @@ describe("installing Millrace", () => {
     const lacking = Object.keys(packages)
       .filter((place) => /^(packages|apps)\/[^/]+$/.test(place))
       .map((folder) => JSON.parse(readFileSync(new URL(`${folder}/package.json`, lock), "utf8")))
+      .filter((manifest) => manifest.private !== true)
       .flatMap(({ name, exports }) =>
         Object.entries(exports)
           .filter(
@@ -90,9 +91,7 @@ describe("installing Millrace", () => {
           )
           .map(([path]) => name + path.slice(1)),
       );
-    expect(
-      lacking.filter((entry) => !/\/(cli|sim|simulation)\b|\w\/\w+\/testing$/.test(entry)),
-    ).toEqual([]);
+    expect(lacking.filter((entry) => !/\/cli\b/.test(entry))).toEqual([]);
   });
 
   it("brings no native code with the SDK", () => {

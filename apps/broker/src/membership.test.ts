@@ -2,7 +2,7 @@ import { parseBrokerConfig } from "@millrace/broker";
 import { ClusterClient } from "@millrace/client-core";
 import { RecordBatchBuilder } from "@millrace/protocol";
 import type { Logger } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { type Node, startNode } from "./node.js";
 import type { NodeConfig } from "./node-config.js";

@@ -2,7 +2,7 @@ import { parseBrokerConfig } from "@millrace/broker";
 import { ClusterClient } from "@millrace/client-core";
 import { RecordBatchBuilder } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { serverExitCodeOf, serverExitCodes } from "./exit-codes.js";
 import { startNode } from "./node.js";

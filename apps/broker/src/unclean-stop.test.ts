@@ -2,7 +2,7 @@ import { parseBrokerConfig } from "@millrace/broker";
 import { ClusterClient } from "@millrace/client-core";
 import { RecordBatchBuilder } from "@millrace/protocol";
 import { type ServerRuntime, silentLogger } from "@millrace/runtime";
-import { type SimNode, Simulation } from "@millrace/runtime/sim";
+import { type SimNode, Simulation } from "@millrace/simulation";
 import { CLEAN_SHUTDOWN_FILE, LogManager } from "@millrace/storage";
 import { expect, it } from "vitest";
 import { startNode } from "./node.js";

@@ -1,6 +1,6 @@
 import { RecordBatchBuilder } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { LogManager, parseLogConfig } from "@millrace/storage";
 import { describe, expect, it } from "vitest";
 import { Controller } from "./controller.js";

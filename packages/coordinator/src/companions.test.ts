@@ -1,10 +1,10 @@
 // Commands of two machines that are one change.
 
+import { createModelRuntime, ModelLog } from "@millrace/models/coordinator";
 import { expect, it } from "vitest";
 import { Shard } from "./index.js";
 import { acquire, look } from "./test-support/lead.js";
 import { leaseMachine } from "./test-support/leases.js";
-import { createModelRuntime, ModelLog } from "./testing/index.js";
 
 async function leadTwo() {
   const runtime = createModelRuntime();

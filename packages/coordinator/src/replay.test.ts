@@ -1,8 +1,8 @@
+import { createModelRuntime } from "@millrace/models/coordinator";
 import { patchBatchPosition, RecordBatchBuilder } from "@millrace/protocol";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { replay, type StoredRecord } from "./replay.js";
-import { createModelRuntime } from "./testing/index.js";
 
 const { clock, compute } = createModelRuntime();
 

@@ -1,4 +1,4 @@
-// The log below a shard, as a port: a led partition, the metadata log, or the model in `testing`.
+// The log below a shard, as a port: a led partition, the metadata log, or a test's model.
 
 import type { LeaderEpoch, MillraceError, Offset, WireErrorName } from "@millrace/protocol";
 

@@ -1,10 +1,10 @@
+import { createModelRuntime, ModelLog } from "@millrace/models/coordinator";
 import { transactionMarker } from "@millrace/protocol";
 import { crc32c } from "@millrace/runtime";
 import { expect, it } from "vitest";
 import { Shard } from "./shard.js";
 import { acquire, lead, look } from "./test-support/lead.js";
 import { leaseMachine } from "./test-support/leases.js";
-import { createModelRuntime, ModelLog } from "./testing/index.js";
 
 function unloaded(machine = leaseMachine) {
   const runtime = createModelRuntime();

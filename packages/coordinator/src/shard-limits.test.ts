@@ -1,3 +1,4 @@
+import { createModelRuntime, ModelLog } from "@millrace/models/coordinator";
 import { decodeCbor, encodeCbor, RecordBatchBuilder } from "@millrace/protocol";
 import { crc32c } from "@millrace/runtime";
 import { describe, expect, it } from "vitest";
@@ -5,7 +6,6 @@ import { Shard } from "./shard.js";
 import type { StateMachine } from "./state-machine.js";
 import { acquire, lead, look, outcomeOf } from "./test-support/lead.js";
 import { leaseMachine } from "./test-support/leases.js";
-import { createModelRuntime, ModelLog } from "./testing/index.js";
 
 describe("a shard refuses", () => {
   it("commands beyond its bound, and none of those it took", async () => {

@@ -1,6 +1,7 @@
 // Any schedule of commands, commits, refusals, takings-back, pauses and changes of leader: the state equals the replay of
 // what committed, and each answer was given for committed state only.
 
+import { createModelRuntime, ModelLog } from "@millrace/models/coordinator";
 import { MillraceError } from "@millrace/protocol";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
@@ -13,7 +14,6 @@ import {
   leaseMachine,
   SESSION_MS,
 } from "./test-support/leases.js";
-import { createModelRuntime, ModelLog } from "./testing/index.js";
 
 const count = fc.nat(3);
 const name = fc.constantFrom("a", "b");

@@ -1,9 +1,9 @@
+import { ModelLog } from "@millrace/models/coordinator";
 import { MillraceError } from "@millrace/protocol";
 import { describe, expect, it } from "vitest";
 import type { ReplicatedLogEvents } from "./replicated-log.js";
 import { acquire, lead, look } from "./test-support/lead.js";
 import { SESSION_MS } from "./test-support/leases.js";
-import { ModelLog } from "./testing/index.js";
 
 describe("a shard", () => {
   it("answers when the log has committed the records, and applies them at once", async () => {

@@ -1,6 +1,6 @@
+import { ModelClock } from "@millrace/models/coordinator";
 import { expect, it } from "vitest";
 import { Store } from "./store.js";
-import { ModelClock } from "./testing/model-clock.js";
 import { Timers } from "./timers.js";
 
 it.each([

@@ -3,8 +3,9 @@
  * @packageDocumentation
  */
 
-export { isUpToDate } from "./log-view.js";
+export { epochBefore, isUpToDate } from "./log-view.js";
 export { Raft } from "./raft.js";
+export type { TimingOptions } from "./timing.js";
 export type {
   BatchFacts,
   EpochStart,

@@ -1,7 +1,7 @@
 /**
  * The seam between Millrace and the outside world: interfaces only, and the pure functions beside
  * them. Implementations: `@millrace/runtime/node`, `/browser`, and the package
- * `@millrace/runtime/sim`.
+ * `@millrace/simulation`.
  * @packageDocumentation
  */
 

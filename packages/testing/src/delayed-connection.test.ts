@@ -1,5 +1,5 @@
+import { ModelClock } from "@millrace/models/coordinator";
 import { describe, expect, it } from "vitest";
-import { ModelClock } from "../../coordinator/src/testing/model-clock.js";
 import { delayed } from "./delayed-connection.js";
 
 function scene() {

@@ -1,8 +1,11 @@
 import { silentLogger } from "@millrace/runtime";
-import { fileSystemContract, networkContract } from "@millrace/runtime/contract";
 import { MemoryFileSystem } from "@millrace/runtime/memory";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { describe, expect, it } from "vitest";
+import {
+  fileSystemContract,
+  networkContract,
+} from "../../runtime/src/test-support/contract/index.js";
 import { Faults } from "./faults.js";
 import { FaultyFileSystem } from "./faulty-file-system.js";
 import { FaultyNetwork } from "./faulty-network.js";

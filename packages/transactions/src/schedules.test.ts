@@ -1,8 +1,8 @@
 // Whatever is late, lost, repeated or taken back: a transaction is there once and whole, or not at all, and no reader stands
 // still for ever. Each planted bug has to be found, which is the proof that the model looks.
 
+import { ModelWorld, plantedBugs } from "@millrace/models/transactions";
 import { describe, expect, it } from "vitest";
-import { ModelWorld, plantedBugs } from "./testing/index.js";
 
 const seeds = (count: number): readonly number[] =>
   Array.from({ length: count }, (_, index) => index + 1);

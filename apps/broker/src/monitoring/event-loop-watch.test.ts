@@ -1,6 +1,6 @@
+import { ModelClock } from "@millrace/models/coordinator";
 import { type Logger, silentLogger } from "@millrace/runtime";
 import { describe, expect, it, vi } from "vitest";
-import { ModelClock } from "../../../../packages/coordinator/src/testing/model-clock.js";
 import { EventLoopWatch } from "./event-loop-watch.js";
 
 function watched() {

@@ -1,5 +1,5 @@
-import { loggerContract } from "@millrace/runtime/contract";
 import { describe, expect, it } from "vitest";
+import { loggerContract } from "../../../../packages/runtime/src/test-support/contract/index.js";
 import { createPinoLogger } from "./pino-logger.js";
 import { plainFields } from "./plain-fields.js";
 

@@ -1,7 +1,7 @@
 import { type ClusterMetadata, Controller } from "@millrace/controller";
 import { MillraceError } from "@millrace/protocol";
 import { silentLogger } from "@millrace/runtime";
-import { createSimRuntime } from "@millrace/runtime/sim";
+import { createSimRuntime } from "@millrace/simulation";
 import { LogManager } from "@millrace/storage";
 import { describe, expect, it } from "vitest";
 import { applyTopics, differences, parseTopicsFile } from "./topics-file.js";

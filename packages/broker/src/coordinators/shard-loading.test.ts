@@ -1,4 +1,4 @@
-import { createModelRuntime } from "@millrace/coordinator/testing";
+import { createModelRuntime } from "@millrace/models/coordinator";
 import { silentLogger } from "@millrace/runtime";
 import { expect, it, vi } from "vitest";
 import { ShardHost } from "./shard-host.js";

@@ -1,4 +1,4 @@
-import { createSimRuntime } from "@millrace/runtime/sim";
+import { createSimRuntime } from "@millrace/simulation";
 import { expect, it } from "vitest";
 import { batchOf } from "../testing/simulated-broker.js";
 import { ClusterRequests } from "./cluster-requests.js";

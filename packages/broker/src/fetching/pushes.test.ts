@@ -1,4 +1,4 @@
-import { createModelRuntime } from "@millrace/coordinator/testing";
+import { createModelRuntime } from "@millrace/models/coordinator";
 import { withBudgets } from "@millrace/runtime";
 import { describe, expect, it, vi } from "vitest";
 import { STORED } from "../partitions/partition.js";

@@ -1,6 +1,6 @@
 // Whose time a broker awaits after its start.
 
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { expect, it } from "vitest";
 import { ClusterClock } from "./cluster-clock.js";
 import { LinkWatch } from "./link-watch.js";

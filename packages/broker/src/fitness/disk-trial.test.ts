@@ -1,5 +1,5 @@
 import { StallMonitor } from "@millrace/runtime";
-import { createSimRuntime } from "@millrace/runtime/sim";
+import { createSimRuntime } from "@millrace/simulation";
 import { expect, it } from "vitest";
 import { DiskTrial } from "./disk-trial.js";
 import { DiskWatch } from "./disk-watch.js";

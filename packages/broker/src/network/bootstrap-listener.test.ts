@@ -1,5 +1,5 @@
 import { METADATA_TOPIC_ID } from "@millrace/controller";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { ClusterSecret } from "../security/cluster-secret.js";
 import { WireClient } from "../testing/wire-client.js";

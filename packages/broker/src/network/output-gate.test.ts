@@ -1,4 +1,4 @@
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { ByteBudget } from "../requests/byte-budget.js";
 import { OutputGate } from "./output-gate.js";

@@ -1,6 +1,6 @@
 import { MillraceError } from "@millrace/protocol";
 import { type LogFields, type Logger, silentLogger } from "@millrace/runtime";
-import { createSimRuntime } from "@millrace/runtime/sim";
+import { createSimRuntime } from "@millrace/simulation";
 import { expect, it } from "vitest";
 import type { NodeRequests } from "../nodes/node-requests.js";
 import { ReplicaFetcher } from "./replica-fetcher.js";

@@ -1,5 +1,5 @@
 import { createAbortController } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { createCaller } from "./caller.js";
 

@@ -1,4 +1,4 @@
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import {
   BOUND_SECRET_MECHANISM,

@@ -1,7 +1,7 @@
 import { createHash, createHmac, pbkdf2Sync } from "node:crypto";
 import { ScramLogin, scramKeys, textBytes, toBase64 } from "@millrace/client-core";
 import type { Random } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { ScramExchange, type Verifier } from "./scram-exchange.js";
 

@@ -3,7 +3,7 @@
 import { Controller } from "@millrace/controller";
 import { batchHeaders, RecordBatchBuilder, type RequestOf } from "@millrace/protocol";
 import type { Clock, Logger, ServerRuntime } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { LogManager, type StorageConfig } from "@millrace/storage";
 import { Broker } from "../broker.js";
 import { parseBrokerConfig } from "../config/broker-config.js";

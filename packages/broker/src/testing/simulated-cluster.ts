@@ -5,7 +5,7 @@
 import { type ClusterMetadata, Controller } from "@millrace/controller";
 import { MillraceError, type NodeId } from "@millrace/protocol";
 import type { Clock, Network } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { LogManager } from "@millrace/storage";
 import { Broker } from "../broker.js";
 import { parseBrokerConfig } from "../config/broker-config.js";

@@ -1,4 +1,4 @@
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { PartitionState } from "../partitions/partition-state.js";
 import { create, Partition } from "../test-support/scripted-cluster.js";

@@ -5,7 +5,7 @@ import {
   type WireErrorName,
 } from "@millrace/protocol";
 import { type AbortSignalLike, type Clock, silentLogger } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import type { ClusterPort } from "../cluster-port.js";
 import type { CoordinatorLink } from "./coordinator-link.js";

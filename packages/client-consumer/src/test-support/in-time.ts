@@ -2,7 +2,7 @@
 // once for the test.
 
 import { type LogFields, type Logger, silentLogger } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import type { Gap } from "../consumer-events.js";
 import { create, type Options } from "./scripted-cluster.js";
 

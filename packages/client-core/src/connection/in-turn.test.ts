@@ -1,4 +1,4 @@
-import { createSimRuntime } from "@millrace/runtime/sim";
+import { createSimRuntime } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { AbortSource } from "../abort.js";
 import { AllFailed, type Attempt, inTurn, NEXT_ATTEMPT_DELAY_MS } from "./in-turn.js";

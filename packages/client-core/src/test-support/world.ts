@@ -3,7 +3,7 @@
 
 import type { ClientRuntime, LogFields, Logger } from "@millrace/runtime";
 import { silentLogger } from "@millrace/runtime";
-import { type FaultOptions, Simulation } from "@millrace/runtime/sim";
+import { type FaultOptions, Simulation } from "@millrace/simulation";
 import { ClusterClient } from "../cluster-client.js";
 import type { ClusterClientOptions } from "../cluster-client-options.js";
 import { FakeBroker, type FakeBrokerOptions } from "./fake-broker.js";

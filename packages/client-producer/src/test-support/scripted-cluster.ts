@@ -1,6 +1,7 @@
 // The producer's script: one topic, whose produce requests the test answers.
 
 import type { RequestOptions, TopicMetadata } from "@millrace/client-core";
+import { ModelClock } from "@millrace/models/coordinator";
 import {
   type BatchHeader,
   batchHeaders,
@@ -21,7 +22,6 @@ import {
   TOPIC_ID,
   topicT,
 } from "../../../client-core/src/test-support/scripted-cluster.js";
-import { ModelClock } from "../../../coordinator/src/testing/model-clock.js";
 import { Producer } from "../producer.js";
 import type { ProducerOptions } from "../producer-config.js";
 

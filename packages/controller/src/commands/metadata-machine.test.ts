@@ -1,5 +1,5 @@
 import { Shard } from "@millrace/coordinator";
-import { createModelRuntime, ModelLog } from "@millrace/coordinator/testing";
+import { createModelRuntime, ModelLog } from "@millrace/models/coordinator";
 import { describe, expect, it } from "vitest";
 import { emptyImage } from "../image/metadata-image.js";
 import { namedLosses } from "../partitions/losses.js";

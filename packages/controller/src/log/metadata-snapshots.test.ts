@@ -1,5 +1,5 @@
 import type { ServerRuntime } from "@millrace/runtime";
-import { createSimRuntime, type SimNode, Simulation } from "@millrace/runtime/sim";
+import { createSimRuntime, type SimNode, Simulation } from "@millrace/simulation";
 import { LogManager } from "@millrace/storage";
 import { describe, expect, it } from "vitest";
 import { Controller } from "../controller.js";

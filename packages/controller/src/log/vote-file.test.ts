@@ -1,4 +1,4 @@
-import { createSimRuntime } from "@millrace/runtime/sim";
+import { createSimRuntime } from "@millrace/simulation";
 import { VOTE_FILE } from "@millrace/storage";
 import { describe, expect, it } from "vitest";
 import { VoteFile } from "./vote-file.js";

@@ -1,5 +1,5 @@
 import { createAbortController } from "@millrace/runtime";
-import { createSimRuntime } from "@millrace/runtime/sim";
+import { createSimRuntime } from "@millrace/simulation";
 import { expect, it } from "vitest";
 import { Quorum } from "./quorum.js";
 

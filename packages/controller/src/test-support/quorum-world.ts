@@ -4,7 +4,7 @@
 import { MillraceError, type NodeId } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { type StallMonitor, withStallMonitor } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { LogManager } from "@millrace/storage";
 import type { ControllerLink, OtherNodes } from "../cluster-metadata.js";
 import { Controller } from "../controller.js";

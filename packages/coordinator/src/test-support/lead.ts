@@ -1,8 +1,8 @@
 // A shard with the leases of `leases.ts` on a model log, ready to serve.
 
+import { createModelRuntime, ModelLog } from "@millrace/models/coordinator";
 import type { MillraceError } from "@millrace/protocol";
 import { type Coordinator, Shard } from "../index.js";
-import { createModelRuntime, ModelLog } from "../testing/index.js";
 import { type LeaseCommand, type LeaseResponse, leaseMachine } from "./leases.js";
 
 /** What became of a command so far. */

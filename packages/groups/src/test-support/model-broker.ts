@@ -2,7 +2,7 @@
 // collected.
 
 import { Shard } from "@millrace/coordinator";
-import { createModelRuntime, ModelLog, type ModelRuntime } from "@millrace/coordinator/testing";
+import { createModelRuntime, ModelLog, type ModelRuntime } from "@millrace/models/coordinator";
 import { isMillraceError } from "@millrace/protocol";
 import type { GroupTopic } from "../assignment/topics.js";
 import { type GroupConnection, GroupCoordinator } from "../group-coordinator.js";

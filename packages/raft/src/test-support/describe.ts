@@ -1,6 +1,6 @@
 // Messages, changes and logs in few words, as the scripts show them.
 
-import type { Letter, ModelNode } from "../testing/index.js";
+import type { Letter, ModelNode } from "@millrace/models/raft";
 import type { Message, Output } from "../types.js";
 
 export function describeLetter({ from, to, message, batches }: Letter): string {

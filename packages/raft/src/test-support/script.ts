@@ -2,7 +2,7 @@
 // written again. Time passes only on command, and all that is random is the node's id: the lower it
 // is, the sooner its election timeout ends.
 
-import { type Letter, ModelNode } from "../testing/index.js";
+import { type Letter, ModelNode } from "@millrace/models/raft";
 import type { Voter } from "../types.js";
 import { describeLetter, describeLog, describeStep } from "./describe.js";
 

@@ -1,4 +1,6 @@
 import { describe, expect, it } from "vitest";
+import { silentLogger } from "../logger.js";
+import { nodeNetwork } from "../node/index.js";
 import {
   clockContract,
   computeContract,
@@ -6,9 +8,7 @@ import {
   loggerContract,
   networkContract,
   randomContract,
-} from "../contract/index.js";
-import { silentLogger } from "../logger.js";
-import { nodeNetwork } from "../node/index.js";
+} from "../test-support/contract/index.js";
 import { createBrowserRuntime } from "./index.js";
 
 const vitest = { describe, it, expect };

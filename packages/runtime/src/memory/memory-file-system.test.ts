@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { fileSystemContract } from "../contract/index.js";
+import { fileSystemContract } from "../test-support/contract/index.js";
 import { MemoryFileSystem } from "./memory-file-system.js";
 
 const clock = { nowMs: () => 1_700_000_000_000 };

@@ -12,11 +12,11 @@ import {
   type FileSystem,
   type OpenMode,
 } from "../index.js";
-import { Prng } from "../sim/core/prng.js";
-import type { FileInode } from "../sim/disk/file-inode.js";
-import { type Inode, Volume } from "../sim/disk/volume.js";
+import type { FileInode } from "./file-inode.js";
 import { MemoryFile } from "./memory-file.js";
+import { Prng } from "./prng.js";
 import { SpaceMeter } from "./space-meter.js";
+import { type Inode, Volume } from "./volume.js";
 
 export interface MemoryFileSystemOptions {
   /** For modification times. */

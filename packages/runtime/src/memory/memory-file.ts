@@ -2,7 +2,7 @@
 
 import { totalBytes } from "../chunks.js";
 import { type Clock, FileError, type FileHandle } from "../index.js";
-import type { FileInode } from "../sim/disk/file-inode.js";
+import type { FileInode } from "./file-inode.js";
 import type { SpaceMeter } from "./space-meter.js";
 
 export interface MemoryFileOptions {

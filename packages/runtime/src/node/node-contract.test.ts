@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { describe, expect, it } from "vitest";
 import { createConsoleLogger } from "../console-logger.js";
+import { silentLogger } from "../logger.js";
 import {
   clockContract,
   computeContract,
@@ -11,8 +12,7 @@ import {
   loggerContract,
   networkContract,
   randomContract,
-} from "../contract/index.js";
-import { silentLogger } from "../logger.js";
+} from "../test-support/contract/index.js";
 import { createNodeRuntime } from "./index.js";
 
 const vitest = { describe, it, expect };

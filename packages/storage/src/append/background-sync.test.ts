@@ -1,5 +1,5 @@
 import type { ServerRuntime } from "@millrace/runtime";
-import { createSimRuntime } from "@millrace/runtime/sim";
+import { createSimRuntime } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { parseLogConfig } from "../log-config.js";
 import {

@@ -1,6 +1,6 @@
 import { patchBatchPosition } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
-import { createSimRuntime, Simulation } from "@millrace/runtime/sim";
+import { createSimRuntime, Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import type { Log } from "../log/log.js";
 import {

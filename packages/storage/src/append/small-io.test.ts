@@ -1,5 +1,5 @@
 import type { FileHandle } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import type { Log } from "../log/log.js";
 import type { LogManager } from "../log-manager.js";

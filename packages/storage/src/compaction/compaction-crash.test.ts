@@ -1,5 +1,5 @@
 import type { FileSystem, ServerRuntime } from "@millrace/runtime";
-import { type DiskSnapshot, Simulation } from "@millrace/runtime/sim";
+import { type DiskSnapshot, Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import type { LogManager } from "../log-manager.js";
 import { createLog, openManager, wrapFiles } from "../testdata/harness.js";

@@ -1,5 +1,5 @@
 import { FileError, type ServerRuntime } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { verifyDirectory } from "../inspect/verify-directory.js";
 import type { Log } from "../log/log.js";

@@ -1,4 +1,4 @@
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { createLog, openManager } from "../testdata/harness.js";

@@ -1,6 +1,6 @@
 import { replaySealHeader, replayTargetHeader } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import type { Log } from "../log/log.js";
 import { parseLogConfig } from "../log-config.js";

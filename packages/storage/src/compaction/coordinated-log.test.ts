@@ -1,6 +1,6 @@
 import { batchHeaders } from "@millrace/protocol";
 import { silentLogger } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { expect, it, vi } from "vitest";
 import { replaceFile } from "../files/files.js";
 import { decodeRemovalCheckpoint } from "../files/text-checkpoints.js";

@@ -1,5 +1,5 @@
 import type { ServerRuntime } from "@millrace/runtime";
-import { createSimRuntime } from "@millrace/runtime/sim";
+import { createSimRuntime } from "@millrace/simulation";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { Segment } from "../segment/segment.js";
 import { appendFlushed, createLog, openManager, valuesOf, wrapFiles } from "../testdata/harness.js";

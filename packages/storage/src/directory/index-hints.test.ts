@@ -1,4 +1,4 @@
-import { createSimRuntime, type SimNode } from "@millrace/runtime/sim";
+import { createSimRuntime, type SimNode } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import type { Log } from "../log/log.js";
 import { decodeIndexState, encodeIndexState } from "../segment/index-state.js";

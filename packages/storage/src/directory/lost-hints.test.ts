@@ -1,5 +1,5 @@
 import { crc32c } from "@millrace/runtime";
-import { createSimRuntime, SIMULATION_EPOCH_MS, type SimNode } from "@millrace/runtime/sim";
+import { createSimRuntime, SIMULATION_EPOCH_MS, type SimNode } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import type { Log } from "../log/log.js";
 import { parseLogConfig } from "../log-config.js";

@@ -1,4 +1,4 @@
-import { createSimRuntime, type SimNode } from "@millrace/runtime/sim";
+import { createSimRuntime, type SimNode } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { type Finding, type Log, repairLog, verifyDirectory } from "../index.js";
 import { appendFlushed, batchOf, createLog, openManager, valuesOf } from "../testdata/harness.js";

@@ -1,4 +1,4 @@
-import { createSimRuntime } from "@millrace/runtime/sim";
+import { createSimRuntime } from "@millrace/simulation";
 import { expect, it } from "vitest";
 import { appendFlushed, createLog, openManager } from "../testdata/harness.js";
 import { appendBatches, BATCH_BYTES, segmentPath, withLog } from "../testdata/log-scene.js";

@@ -1,6 +1,6 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { createSimRuntime } from "@millrace/runtime/sim";
+import { createSimRuntime } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import type { Log } from "../index.js";
 import { appendFlushed, createLog, openManager } from "../testdata/harness.js";

@@ -1,6 +1,6 @@
 import type { Logger } from "@millrace/runtime";
 import { silentLogger } from "@millrace/runtime";
-import { createSimRuntime, type SimNode, type Simulation } from "@millrace/runtime/sim";
+import { createSimRuntime, type SimNode, type Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import type { Log, LogManager } from "../index.js";
 import { appendFlushed, batchOf, createLog, openManager, wrapFiles } from "../testdata/harness.js";

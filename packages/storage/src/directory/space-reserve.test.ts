@@ -1,4 +1,4 @@
-import { createSimRuntime } from "@millrace/runtime/sim";
+import { createSimRuntime } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { type Log, parseLogConfig } from "../index.js";
 import { appendFlushed, batchOf, createLog, openManager, valuesOf } from "../testdata/harness.js";

@@ -1,4 +1,4 @@
-import { type SimNode, Simulation } from "@millrace/runtime/sim";
+import { type SimNode, Simulation } from "@millrace/simulation";
 import { expect, it } from "vitest";
 import type { Log } from "../log/log.js";
 import { parseLogConfig } from "../log-config.js";

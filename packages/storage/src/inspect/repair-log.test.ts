@@ -1,6 +1,6 @@
 import { batchHeaders } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
-import { createSimRuntime, type SimNode, Simulation } from "@millrace/runtime/sim";
+import { createSimRuntime, type SimNode, Simulation } from "@millrace/simulation";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { replaceFile } from "../files/files.js";

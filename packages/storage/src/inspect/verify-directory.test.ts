@@ -1,6 +1,6 @@
 import { computeBatchCrc } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
-import { createSimRuntime } from "@millrace/runtime/sim";
+import { createSimRuntime } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import {
   type Finding,

@@ -1,6 +1,6 @@
 import { batchHeaders } from "@millrace/protocol";
 import { type Clock, FileError, type FileHandle, type ServerRuntime } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { LogWriter } from "../append/log-writer.js";
 import { readIfPresent, writeFully } from "../files/files.js";

@@ -1,7 +1,7 @@
 // The journal's older file has records that were truncated since, and only the newer file says so.
 // No crash during the removal of the two may leave the older one alone.
 
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { LogWriter } from "../append/log-writer.js";
 import { appendFlushed, createLog, openManager, valuesOf } from "../testdata/harness.js";

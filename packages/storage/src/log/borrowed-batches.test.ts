@@ -1,5 +1,5 @@
 import type { FileHandle, ServerRuntime } from "@millrace/runtime";
-import { createSimRuntime } from "@millrace/runtime/sim";
+import { createSimRuntime } from "@millrace/simulation";
 import * as fc from "fast-check";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import type { Log, LogManager, LogSlice, StorageConfig } from "../index.js";

@@ -1,5 +1,5 @@
 import type { ServerRuntime } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { LogManager } from "../log-manager.js";
 import { batchOf, createLog, openManager, valuesOf, wrapFiles } from "../testdata/harness.js";

@@ -1,5 +1,5 @@
 import type { ServerRuntime } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import type { Log } from "../index.js";
 import { appendFlushed, createLog, openManager, valuesOf } from "../testdata/harness.js";

@@ -1,5 +1,5 @@
 import { placeholderBatches } from "@millrace/protocol";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { createLog, openManager } from "../testdata/harness.js";
 import { appendKeyed, headersOf } from "../testdata/keyed-log.js";

@@ -1,4 +1,4 @@
-import { createSimRuntime, type SimNode } from "@millrace/runtime/sim";
+import { createSimRuntime, type SimNode } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { removeIfPresent } from "../files/files.js";
 import { type Log, repairLog } from "../index.js";

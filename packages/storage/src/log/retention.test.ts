@@ -1,4 +1,4 @@
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { appendFlushed, batchOf, createLog, openManager } from "../testdata/harness.js";
 import type { Log } from "./log.js";

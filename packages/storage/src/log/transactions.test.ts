@@ -1,6 +1,6 @@
 // Transactions in a log, held against the plainest account of them, over restarts, power cuts, truncations and compaction.
 
-import { type SimNode, Simulation } from "@millrace/runtime/sim";
+import { type SimNode, Simulation } from "@millrace/simulation";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import type { LogManager } from "../log-manager.js";

@@ -1,4 +1,4 @@
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { expect, it } from "vitest";
 import { appendFlushed, createLog, openManager, valuesOf, wrapFiles } from "../testdata/harness.js";
 

@@ -1,5 +1,5 @@
 import { isMillraceError } from "@millrace/protocol";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { appendFlushed, createLog, openManager, valuesOf } from "../testdata/harness.js";
 

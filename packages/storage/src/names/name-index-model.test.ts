@@ -1,7 +1,7 @@
 // The index against a plain map: after random histories, and after a crash at every operation.
 
 import type { ServerRuntime } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { expect, it, vi } from "vitest";
 import { NamedLog, numbered } from "../testdata/named-log.js";
 import { NameTable } from "./name-table.js";

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { keyedRecordNames } from "@millrace/protocol";
 import { crc32c, StallMonitor } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { expect, it, vi } from "vitest";
 import { verifyDirectory } from "../index.js";
 import { createLog, TOPIC_ID, wrapFiles } from "../testdata/harness.js";

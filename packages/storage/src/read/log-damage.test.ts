@@ -1,4 +1,4 @@
-import { createSimRuntime, type SimNode, type Simulation } from "@millrace/runtime/sim";
+import { createSimRuntime, type SimNode, type Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import type { Log, LogManager } from "../index.js";
 import { appendFlushed, batchOf, createLog, openManager } from "../testdata/harness.js";

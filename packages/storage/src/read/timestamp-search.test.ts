@@ -6,7 +6,7 @@ import {
   type ServerRuntime,
   withBudgets,
 } from "@millrace/runtime";
-import { createSimRuntime } from "@millrace/runtime/sim";
+import { createSimRuntime } from "@millrace/simulation";
 import * as fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
 import type { Log } from "../log/log.js";

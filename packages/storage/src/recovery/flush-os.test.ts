@@ -1,4 +1,4 @@
-import { type SimNode, Simulation } from "@millrace/runtime/sim";
+import { type SimNode, Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { type Finding, type Log, parseLogConfig, repairLog, verifyDirectory } from "../index.js";
 import { appendFlushed, createLog, openManager, valuesOf } from "../testdata/harness.js";

@@ -1,4 +1,4 @@
-import { createSimRuntime } from "@millrace/runtime/sim";
+import { createSimRuntime } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { appendFlushed, createLog, openManager } from "../testdata/harness.js";
 

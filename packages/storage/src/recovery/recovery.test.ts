@@ -1,5 +1,5 @@
 import type { ServerRuntime } from "@millrace/runtime";
-import { type SimNode, Simulation } from "@millrace/runtime/sim";
+import { type SimNode, Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { verifyDirectory } from "../inspect/verify-directory.js";
 import { ProducerState } from "../state/producer-state.js";

@@ -1,4 +1,4 @@
-import { createSimRuntime } from "@millrace/runtime/sim";
+import { createSimRuntime } from "@millrace/simulation";
 import { expect, it } from "vitest";
 import { repairLog } from "../inspect/repair-log.js";
 import { appendFlushed, batchOf, createLog, openManager, valuesOf } from "../testdata/harness.js";

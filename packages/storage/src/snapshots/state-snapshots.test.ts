@@ -1,6 +1,6 @@
 import { batchHeaders, decodeRecords, RECORD_BATCH_HEADER_BYTES } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
-import { createSimRuntime, Simulation } from "@millrace/runtime/sim";
+import { createSimRuntime, Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { wrapFiles } from "../testdata/harness.js";
 import { snapshotFileName } from "./state-snapshot-format.js";

@@ -1,5 +1,5 @@
 import { crc32c } from "@millrace/runtime";
-import { createSimRuntime } from "@millrace/runtime/sim";
+import { createSimRuntime } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { encodeKafkaProducerSnapshot } from "./kafka-producer-snapshot.js";
 import { removeSnapshotsBeyond, storeProducerSnapshot } from "./producer-snapshots.js";

@@ -2,7 +2,7 @@
 
 import { type ServerRuntime, silentLogger } from "@millrace/runtime";
 import { StallMonitor } from "@millrace/runtime";
-import { createSimRuntime, type SimNode } from "@millrace/runtime/sim";
+import { createSimRuntime, type SimNode } from "@millrace/simulation";
 import { segmentFileName } from "../files/segment-name.js";
 import type { Log, LogManager, StorageConfig } from "../index.js";
 import { appendFlushed, batchOf, createLog, openManager } from "./harness.js";

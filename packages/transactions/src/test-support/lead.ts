@@ -2,7 +2,7 @@
 // so.
 
 import { Shard } from "@millrace/coordinator";
-import { createModelRuntime, ModelLog, type ModelRuntime } from "@millrace/coordinator/testing";
+import { createModelRuntime, ModelLog, type ModelRuntime } from "@millrace/models/coordinator";
 import type { MillraceError } from "@millrace/protocol";
 import {
   type AnswerOf,

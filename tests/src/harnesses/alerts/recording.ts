@@ -2,7 +2,7 @@
 // of an hour, which takes seconds here.
 
 import { silentLogger } from "@millrace/runtime";
-import { SimObjectStore, Simulation } from "@millrace/runtime/sim";
+import { SimObjectStore, Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
 import { type Flags, Machine } from "../sim/operator/machines.js";
 

@@ -4,7 +4,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Consumer } from "@millrace/client-consumer";
 import { createNodeRuntime, createStderrLogger } from "@millrace/runtime/node";
-import { Prng } from "@millrace/runtime/sim";
+import { Prng } from "@millrace/simulation";
 import { ReaderWitness, writerOf } from "../sim/cluster/witness.js";
 import { noteRecord, SimFollower, SimProducer, topic } from "../sim/workload.js";
 import { DiaryFile } from "./diary-file.js";

@@ -14,7 +14,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import type { Prng } from "@millrace/runtime/sim";
+import type { Prng } from "@millrace/simulation";
 import { loseAtRandom, loseEverything, type Tree } from "../../support/power-cut/disk-image.js";
 import { cutPower, readTree, shimEnvironment } from "../../support/power-cut/real-disk.js";
 

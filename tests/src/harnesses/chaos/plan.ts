@@ -1,6 +1,6 @@
 // What a round is made of, drawn from its seed: how many partitions, which faults, and what the machines need for them.
 
-import { Prng } from "@millrace/runtime/sim";
+import { Prng } from "@millrace/simulation";
 import { drawSchedule, type Fault, losesRecords } from "../sim/cluster/faults.js";
 import {
   type ChaosKind,

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Admin, type PartitionDescription } from "@millrace/client-admin";
 import { type ServerRuntime, silentLogger } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
-import { Prng } from "@millrace/runtime/sim";
+import { Prng } from "@millrace/simulation";
 import { SharedNumber } from "../../support/power-cut/shared-number.js";
 import { ClusterProcesses } from "../../support/process/cluster-processes.js";
 import { type Anomaly, findAnomalies } from "../../support/rules/anomalies.js";

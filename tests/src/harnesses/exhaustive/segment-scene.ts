@@ -4,7 +4,7 @@
 import { batchHeaders, RecordBatchBuilder } from "@millrace/protocol";
 import type { CompressionCodec, Compute } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { LogManager, parseLogConfig } from "@millrace/storage";
 import type { FileImage } from "./frozen-files.js";
 

@@ -3,7 +3,7 @@
 
 import { RecordBatchBuilder } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { LogManager, parseLogConfig } from "@millrace/storage";
 import { TOPIC, TOPIC_ID } from "./segment-scene.js";
 

@@ -2,7 +2,7 @@
 
 import { openSync, readdirSync, readlinkSync, readSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Prng } from "@millrace/runtime/sim";
+import type { Prng } from "@millrace/simulation";
 import type { BrokerProcess } from "../../support/process/broker-process.js";
 import type { NativeCorpus } from "./corpus.js";
 import { type Door, doors, Line } from "./doors.js";

@@ -4,8 +4,8 @@
 // Time is nothing here: any node's patience may end at any moment. Votes are stored at once: had the power failed before, no other
 // node would know of them.
 
+import { type Letter, type ModelNode, nextState } from "@millrace/models/raft";
 import type { Message } from "@millrace/raft";
-import { type Letter, type ModelNode, nextState } from "@millrace/raft/testing";
 import { loadAltered } from "../sim/raft/altered-core.js";
 
 /** Private fields become ordinary ones, so that nodes can be copied and compared. */

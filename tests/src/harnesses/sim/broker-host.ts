@@ -3,8 +3,8 @@
 
 import { parseBrokerConfig } from "@millrace/broker";
 import type { Logger, ServerRuntime } from "@millrace/runtime";
-import type { CrashOptions, SimNode, Simulation } from "@millrace/runtime/sim";
 import { type Node, type NodeConfig, type StartNodeOptions, startNode } from "@millrace/server";
+import type { CrashOptions, SimNode, Simulation } from "@millrace/simulation";
 import { withMethod } from "./cluster/planted-bugs.js";
 import { type PlantedBug, plant, plantedProducerState } from "./planted-bugs.js";
 import { watchingWakeUps } from "./wake-ups.js";

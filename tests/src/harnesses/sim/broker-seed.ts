@@ -8,7 +8,7 @@ import {
   type SimNode,
   Simulation,
   swarmFaults,
-} from "@millrace/runtime/sim";
+} from "@millrace/simulation";
 import type { StorageConfig } from "@millrace/storage";
 import { Ledger, type Verdict } from "../crash/ledger.js";
 import { BrokerHost, brokerPort } from "./broker-host.js";

@@ -4,7 +4,7 @@
 import { Consumer } from "@millrace/client-consumer";
 import { ClusterClient } from "@millrace/client-core";
 import { LateTransactions, Producer } from "@millrace/client-producer";
-import { type SimNode, Simulation } from "@millrace/runtime/sim";
+import { type SimNode, Simulation } from "@millrace/simulation";
 import { expect, it } from "vitest";
 import { Site } from "./site.js";
 

@@ -1,7 +1,7 @@
 // New nodes form a cluster while their machines stall, freeze and die.
 // FORMATION_SEEDS=1000 runs more seeds.
 
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { expect, it } from "vitest";
 import { ClusterHost } from "./cluster/cluster-host.js";
 import type { FaultKind } from "./cluster/faults.js";

@@ -1,7 +1,7 @@
 // HTTP clients behind a load balancer in a storm. They meet starting nodes and former leaders.
 // HTTP_SEEDS=100 runs more seeds.
 
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { expect, it } from "vitest";
 import { drawSchedule, type FaultKind } from "./cluster/faults.js";
 import { Site } from "./site.js";

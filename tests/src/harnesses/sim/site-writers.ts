@@ -3,7 +3,7 @@
 import { ClusterClient } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
 import { Transactions } from "@millrace/client-producer/transactions";
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import type { Site } from "./site.js";
 
 export const TOPIC = "orders";

@@ -5,7 +5,7 @@ import { ClusterClient, errorFromItem } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
 import { batchHeaders, MillraceError, readBatch, SCHEDULE_TIME_HEADER } from "@millrace/protocol";
 import type { Logger, ObjectStore } from "@millrace/runtime";
-import type { SimNode, Simulation } from "@millrace/runtime/sim";
+import type { SimNode, Simulation } from "@millrace/simulation";
 import { ClusterHost } from "./cluster/cluster-host.js";
 import type { Planted } from "./cluster/planted-bugs.js";
 

@@ -1,6 +1,6 @@
 // A planted bug proves that the check of wake-ups looks: a topic tells no reader of its records.
 
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
 import { afterEach, expect, it, vi } from "vitest";
 import { Partition } from "../../../../packages/broker/src/partitions/partition.js";

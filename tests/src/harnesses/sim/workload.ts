@@ -5,7 +5,7 @@ import { Consumer } from "@millrace/client-consumer";
 import { isDefinite, Producer } from "@millrace/client-producer";
 import { isMillraceError } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import type { Ledger } from "../crash/ledger.js";
 
 export const topic = "journal";

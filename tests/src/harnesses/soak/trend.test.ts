@@ -1,4 +1,4 @@
-import { Prng } from "@millrace/runtime/sim";
+import { Prng } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { grows, type Point, trendOf } from "./trend.js";
 

@@ -1,4 +1,4 @@
-import { Prng } from "@millrace/runtime/sim";
+import { Prng } from "@millrace/simulation";
 import { expect, it } from "vitest";
 import { verdictOn } from "./verdict.js";
 

@@ -1,7 +1,7 @@
 // Seeded topologies, records and interruptions. Each case has one right result, whatever the order
 // in which a task reads its inputs.
 
-import { Prng } from "@millrace/runtime/sim";
+import { Prng } from "@millrace/simulation";
 
 export const ROUNDS = 3;
 export const RECORDS_PER_ROUND = 10_000;

@@ -1,7 +1,7 @@
 // Seeded random inputs for every window and join. Times are small and close together, so that
 // records often lie exactly on a bound.
 
-import { Prng } from "@millrace/runtime/sim";
+import { Prng } from "@millrace/simulation";
 
 export interface Shape {
   readonly operator:

@@ -2,7 +2,7 @@
 
 import { Consumer } from "@millrace/client-consumer";
 import { GroupResults } from "@millrace/client-producer/transactions";
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
 import type { Site } from "../../harnesses/sim/site.js";
 import { valuesOf } from "./world.js";

@@ -1,7 +1,7 @@
 // A simulated cluster "prod" that makes backups in a simulated object store.
 
 import { type Backup, loadBackups, type RestoreReport } from "@millrace/broker";
-import { SimObjectStore, Simulation } from "@millrace/runtime/sim";
+import { SimObjectStore, Simulation } from "@millrace/simulation";
 import type { Planted } from "../../harnesses/sim/cluster/planted-bugs.js";
 import { Site } from "../../harnesses/sim/site.js";
 

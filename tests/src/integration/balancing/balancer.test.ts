@@ -1,5 +1,5 @@
 import { balanceHints } from "@millrace/controller";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { inThreeRacks, ModelCluster } from "./model-cluster.js";
 

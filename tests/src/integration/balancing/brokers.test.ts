@@ -1,7 +1,7 @@
 // The balancer with whole brokers, in virtual time.
 
 import { Producer } from "@millrace/client-producer";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { expect, it } from "vitest";
 import { Site } from "../../harnesses/sim/site.js";
 

@@ -1,4 +1,4 @@
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
 import { expect, it } from "vitest";
 import { ClusterHost } from "../../harnesses/sim/cluster/cluster-host.js";

@@ -3,7 +3,7 @@
 import { ClusterClient } from "@millrace/client-core";
 import { decodeResponse, encodeRequest } from "@millrace/kafka-protocol";
 import { errorName } from "@millrace/protocol";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
 import { expect, it } from "vitest";
 import { cluster } from "../operating/operated-cluster.js";

@@ -1,6 +1,6 @@
 // A broker that learns of a new topic later than the others must not call that topic deleted.
 
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { defineQueue } from "millrace";
 import { expect, it } from "vitest";
 import { cluster } from "../operating/operated-cluster.js";

@@ -6,8 +6,8 @@ import { Admin } from "@millrace/client-admin";
 import { Consumer } from "@millrace/client-consumer";
 import { ClusterClient } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
-import { Simulation } from "@millrace/runtime/sim";
 import { type Node, type NodeConfig, startNode } from "@millrace/server";
+import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 
 const base: NodeConfig = {

@@ -1,5 +1,5 @@
 import { Admin } from "@millrace/client-admin";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { expect, it } from "vitest";
 import { ClusterHost } from "../../harnesses/sim/cluster/cluster-host.js";
 import { planted } from "../../harnesses/sim/cluster/planted-bugs.js";

@@ -1,6 +1,6 @@
 // An idle reader's request waits for ten seconds. Each event must reach the reader long before that.
 
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { defineQueue, json, Millrace } from "millrace";
 import { describe, expect, it } from "vitest";
 import { Site } from "../../harnesses/sim/site.js";

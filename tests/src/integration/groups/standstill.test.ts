@@ -1,7 +1,7 @@
 // Members of a group when a process stands still, or the coordinator is away, in virtual time.
 
 import { type ClientRuntime, silentLogger } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
 import { describe, expect, it } from "vitest";
 import { BrokerHost, brokerPort } from "../../harnesses/sim/broker-host.js";

@@ -1,7 +1,7 @@
 // A simulated broker with the topic "orders", and the processes of an application that reads it.
 
 import { createNodeRuntime } from "@millrace/runtime/node";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { Millrace, type MillraceOptions } from "millrace";
 import { punctualMachine } from "../../harnesses/sim/everything/machines.js";
 import { UserProcess } from "../../harnesses/sim/handlers/user-process.js";

@@ -1,6 +1,6 @@
 // The events that fork a history, or must not, on simulated clusters.
 
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import type { Site } from "../../harnesses/sim/site.js";
 
 /** Restarts the site's only broker, which raises its leader epochs. */

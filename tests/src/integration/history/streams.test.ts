@@ -1,4 +1,4 @@
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import { memoryStore, type StoreProvider, Streams } from "@millrace/streams";
 import { resetApplication } from "@millrace/streams/internal";
 import { Millrace } from "millrace";

@@ -1,7 +1,7 @@
 // `promote --now --consistent` equals a power cut of the source at its newest cut that has arrived.
 
 import { loadBackups } from "@millrace/broker";
-import { SimObjectStore } from "@millrace/runtime/sim";
+import { SimObjectStore } from "@millrace/simulation";
 import { expect, it } from "vitest";
 import { cutLink, Site } from "../../harnesses/sim/site.js";
 import { openTransaction } from "../backups/open-transaction.js";

@@ -1,6 +1,6 @@
 import type { BrokerOptions } from "@millrace/broker";
 import { Transactions } from "@millrace/client-producer/transactions";
-import { SimObjectStore } from "@millrace/runtime/sim";
+import { SimObjectStore } from "@millrace/simulation";
 import type { LogManager } from "@millrace/storage";
 import { describe, expect, it } from "vitest";
 import { Site } from "../../harnesses/sim/site.js";

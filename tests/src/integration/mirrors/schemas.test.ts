@@ -1,7 +1,7 @@
 import { Producer } from "@millrace/client-producer";
 import { SchemaRegistry } from "@millrace/client-schemas";
-import { Simulation } from "@millrace/runtime/sim";
 import { answerWithoutLog } from "@millrace/schema-registry";
+import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { cutLink, Site } from "../../harnesses/sim/site.js";
 import { World } from "../backups/world.js";

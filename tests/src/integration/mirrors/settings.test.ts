@@ -1,4 +1,4 @@
-import { SimObjectStore } from "@millrace/runtime/sim";
+import { SimObjectStore } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { Site } from "../../harnesses/sim/site.js";
 import { withSites } from "./sites.js";

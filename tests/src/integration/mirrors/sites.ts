@@ -2,7 +2,7 @@
 
 import { loadMirrors } from "@millrace/broker";
 import type { Logger } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { brokerLog } from "../../harnesses/sim/cluster/broker-log.js";
 import { Site, type SiteOptions } from "../../harnesses/sim/site.js";
 

@@ -1,7 +1,7 @@
 // Warnings about stuck groups, and about settings and steps that would lose data. In virtual time.
 
 import { recoverQuorum } from "@millrace/controller";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { Streams, tumbling } from "@millrace/streams";
 import { defineQueue, json } from "millrace";
 import { describe, expect, it } from "vitest";

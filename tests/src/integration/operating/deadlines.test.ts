@@ -2,7 +2,7 @@
 // docs/reference/limits.md lists these states.
 
 import { silentLogger } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { createTestBroker } from "@millrace/testing";
 import { defineQueue, Millrace } from "millrace";
 import { describe, expect, it, vi } from "vitest";

@@ -2,8 +2,8 @@
 
 import { parseBrokerConfig } from "@millrace/broker";
 import { MillraceError } from "@millrace/protocol";
-import { Simulation } from "@millrace/runtime/sim";
 import { serverExitCodeOf, startNode } from "@millrace/server";
+import { Simulation } from "@millrace/simulation";
 import { expect, it } from "vitest";
 import { wrapFiles } from "../../harnesses/sim/seam-wrappers.js";
 import { Site } from "../../harnesses/sim/site.js";

@@ -2,8 +2,8 @@
 
 import type { ClusterProblem } from "@millrace/controller";
 import { type ClientRuntime, type Logger, silentLogger } from "@millrace/runtime";
-import type { Simulation } from "@millrace/runtime/sim";
-import { SimObjectStore } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
+import { SimObjectStore } from "@millrace/simulation";
 import { Millrace } from "millrace";
 import { expect } from "vitest";
 import { type Flags, Machine, type StartOptions } from "../../harnesses/sim/operator/machines.js";

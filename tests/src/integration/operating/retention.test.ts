@@ -1,6 +1,6 @@
 // Retention frees what it says. In virtual time.
 
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { expect, it } from "vitest";
 import { cluster } from "./operated-cluster.js";
 

@@ -1,7 +1,7 @@
 // The reader of a compacted topic is behind for longer than `delete.retention.ms`.
 
 import { silentLogger } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { Millrace, text } from "millrace";
 import { describe, expect, it } from "vitest";
 import { Site } from "../../harnesses/sim/site.js";

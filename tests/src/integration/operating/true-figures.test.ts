@@ -1,6 +1,6 @@
 // Health and the commands give a figure as it is, or say that it is unknown.
 
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { Streams } from "@millrace/streams";
 import { defineQueue, json } from "millrace";
 import { describe, expect, it } from "vitest";

@@ -1,7 +1,7 @@
 // Health's lines beside 1,000 old groups, and the reasons that the commands show. The simulation's
 // suite `services` draws the kinds of services and their troubles.
 
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { defineQueue } from "millrace";
 import { expect, it } from "vitest";
 import { cluster } from "./operated-cluster.js";

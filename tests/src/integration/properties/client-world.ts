@@ -9,7 +9,7 @@ import {
   Simulation,
   SimulationDeadlock,
   SimulationTimeout,
-} from "@millrace/runtime/sim";
+} from "@millrace/simulation";
 import { BrokerHost, type BrokerHostOptions, brokerPort } from "../../harnesses/sim/broker-host.js";
 
 export const topic = "events";

@@ -1,7 +1,7 @@
 // One request creates a queue, and one deletes it.
 
 import { deleteDefinedQueue } from "@millrace/client-admin";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { defineQueue, json, Millrace } from "millrace";
 import { Client } from "millrace/internal";
 import { expect, it } from "vitest";

@@ -1,6 +1,6 @@
 // Ten thousand callers wait for their results at once, while workers and brokers come and go.
 
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
 import { expect, it } from "vitest";
 import { Fleet, reportsWith } from "../../harnesses/sim/jobs/fleet.js";

@@ -6,7 +6,7 @@ import {
   type QueueRecord,
 } from "@millrace/client-consumer";
 import { Producer } from "@millrace/client-producer";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { Site, type SiteOptions } from "../../harnesses/sim/site.js";
 
 export const QUEUE = "mailers";

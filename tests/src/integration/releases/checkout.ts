@@ -46,7 +46,7 @@ interface Modules {
   "packages/schema-registry": {
     answerWithoutLog(request: object, runtime: object): Promise<unknown>;
   };
-  "packages/runtime": typeof import("@millrace/runtime/sim");
+  "packages/simulation": typeof import("@millrace/simulation");
   "packages/storage": typeof import("@millrace/storage");
   "packages/streams": typeof import("@millrace/streams");
 }
@@ -56,8 +56,10 @@ export function load<Folder extends keyof Modules>(
   root: string,
   folder: Folder,
 ): Promise<Modules[Folder]> {
-  // Of the runtime, the samples need the simulation.
-  const entry = join(root, folder, folder === "packages/runtime" ? "dist/sim/index" : "dist/index");
+  // In 0.11.0, the simulation is an entry of the runtime.
+  const isInRuntime =
+    folder === "packages/simulation" && !existsSync(join(root, folder, "package.json"));
+  const entry = join(root, isInRuntime ? "packages/runtime/dist/sim" : `${folder}/dist`, "index");
   // Where a package has a bundle, the other packages import that one.
   const file = existsSync(`${entry}.mjs`) ? `${entry}.mjs` : `${entry}.js`;
   return import(pathToFileURL(file).href);

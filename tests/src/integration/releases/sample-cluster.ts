@@ -3,8 +3,8 @@
 
 import type { ClusterClient } from "@millrace/client-core";
 import type { FileSystem, Logger, ServerRuntime } from "@millrace/runtime";
-import type { SimNode, Simulation } from "@millrace/runtime/sim";
 import type { Node } from "@millrace/server";
+import type { SimNode, Simulation } from "@millrace/simulation";
 import type { Millrace } from "millrace";
 import { load } from "./checkout.js";
 
@@ -55,7 +55,7 @@ export async function loadCode(root: string) {
     core: await load(root, "packages/client-core"),
     protocol: await load(root, "packages/protocol"),
     streams: await load(root, "packages/streams"),
-    simulation: await load(root, "packages/runtime"),
+    simulation: await load(root, "packages/simulation"),
   };
 }
 

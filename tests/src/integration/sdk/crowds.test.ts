@@ -3,7 +3,7 @@
 import { Consumer } from "@millrace/client-consumer";
 import { ClusterClient } from "@millrace/client-core";
 import { LateTransactions } from "@millrace/client-producer";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { describe, expect, it, vi } from "vitest";
 import { Site } from "../../harnesses/sim/site.js";
 import { numbered } from "../mirrors/sites.js";

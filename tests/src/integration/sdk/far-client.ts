@@ -1,7 +1,7 @@
 // A second client beside that of `simulated`, on a machine whose line and process a test controls.
 
 import { silentLogger } from "@millrace/runtime";
-import type { SimNode } from "@millrace/runtime/sim";
+import type { SimNode } from "@millrace/simulation";
 import { Millrace, type MillraceOptions } from "millrace";
 import type { WorldOptions } from "../backups/world.js";
 import { type Scene, simulated } from "./sdk-world.js";

@@ -1,7 +1,7 @@
 // A worker or its broker dies before or after each write of one run, and the notification comes at that moment.
 
 import { silentLogger } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { defineQueue, json, Millrace } from "millrace";
 import { Client } from "millrace/internal";
 import { expect, it } from "vitest";

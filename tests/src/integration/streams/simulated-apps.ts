@@ -1,7 +1,7 @@
 // Stream applications on a simulated cluster, in virtual time.
 
 import { AbortSource } from "@millrace/client-core";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { Streams, type StreamsOptions } from "@millrace/streams";
 import { Millrace } from "millrace";
 import { brokerLog } from "../../harnesses/sim/cluster/broker-log.js";

@@ -1,5 +1,5 @@
 import { RecordBatchBuilder, verdictsOf } from "@millrace/protocol";
-import { createSimRuntime } from "@millrace/runtime/sim";
+import { createSimRuntime } from "@millrace/simulation";
 import { describe, expect, test } from "vitest";
 import { expiriesOf } from "./expiries.js";
 import { LedPositions } from "./led-positions.js";

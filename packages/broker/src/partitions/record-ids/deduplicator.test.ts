@@ -8,7 +8,7 @@ import {
   RECORD_MARK_HEADER,
   RecordBatchBuilder,
 } from "@millrace/protocol";
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import { NameHash } from "@millrace/storage";
 import { afterEach, expect, it, vi } from "vitest";
 import { createTopic, World } from "../../testing/simulated-broker.js";

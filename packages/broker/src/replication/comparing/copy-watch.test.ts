@@ -2,7 +2,7 @@
 
 import { type Loss, losses, lossKey } from "@millrace/controller";
 import { RecordBatchBuilder } from "@millrace/protocol";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { writeFully } from "@millrace/storage";
 import { afterEach, expect, it, vi } from "vitest";
 import { CopyWatch } from "./copy-watch.js";

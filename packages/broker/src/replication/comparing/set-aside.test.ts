@@ -3,7 +3,7 @@
 import { losses, lossKey } from "@millrace/controller";
 import { RecordBatchBuilder } from "@millrace/protocol";
 import { crc32c } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { afterEach, expect, it, vi } from "vitest";
 import { SetAside } from "./set-aside.js";
 

@@ -1,4 +1,4 @@
-import { createSimRuntime } from "@millrace/runtime/sim";
+import { createSimRuntime } from "@millrace/simulation";
 import { LogManager } from "@millrace/storage";
 import { expect, it } from "vitest";
 import { Controller } from "../../controller.js";

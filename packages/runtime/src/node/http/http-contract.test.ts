@@ -1,7 +1,7 @@
 import { request } from "node:http";
 import { buffer } from "node:stream/consumers";
 import { describe, expect, it } from "vitest";
-import { httpContract } from "../../contract/index.js";
+import { httpContract } from "../../test-support/contract/index.js";
 import { nodeNetwork } from "../network/node-network.js";
 import { nodeClock } from "../node-clock.js";
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { testLimits } from "../../contract/network-subject.js";
+import { testLimits } from "../../test-support/contract/network-subject.js";
 import { createNodeNetwork, nodeNetwork } from "./node-network.js";
 
 const MESSAGE_BYTES = 20_000;

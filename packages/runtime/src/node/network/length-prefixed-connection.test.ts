@@ -1,7 +1,11 @@
 import { connect, type Socket } from "node:net";
 import { afterEach, describe, expect, it } from "vitest";
-import { RecordedConnection, testLimits, until } from "../../contract/network-subject.js";
 import type { AcceptedConnection, Listener, ListenOptions } from "../../network.js";
+import {
+  RecordedConnection,
+  testLimits,
+  until,
+} from "../../test-support/contract/network-subject.js";
 import { nodeClock } from "../node-clock.js";
 import { nodeNetwork } from "./node-network.js";
 

@@ -3,9 +3,13 @@ import { connect, type Socket } from "node:net";
 import { networkInterfaces } from "node:os";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
 import { afterEach, describe, expect, it } from "vitest";
-import { networkContract } from "../../contract/index.js";
-import { RecordedConnection, testLimits, until } from "../../contract/network-subject.js";
 import type { AcceptedConnection, Connection, Listener, ListeningNetwork } from "../../network.js";
+import { networkContract } from "../../test-support/contract/index.js";
+import {
+  RecordedConnection,
+  testLimits,
+  until,
+} from "../../test-support/contract/network-subject.js";
 import { createNodeNetwork, nodeNetwork } from "../network/node-network.js";
 import { nodeClock } from "../node-clock.js";
 import { createCertificate } from "./certificates.js";

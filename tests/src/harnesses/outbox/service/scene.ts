@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type Outbox, outbox, schemaSql } from "@millrace/postgres";
 import { isMillraceError } from "@millrace/protocol";
 import { silentLogger } from "@millrace/runtime";
-import { Prng } from "@millrace/runtime/sim";
+import { Prng } from "@millrace/simulation";
 import { Millrace, type Queue } from "millrace";
 import pg, { type PoolClient } from "pg";
 import { type Evidence, judge, type OrderState } from "./judge.js";

@@ -1,7 +1,7 @@
 // The machines of a simulated cluster with a broker each, and the faults of a schedule.
 
 import type { ServerRuntime } from "@millrace/runtime";
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import { BrokerHost, brokerPort } from "../broker-host.js";
 import { CAPACITY_BYTES, deeds, type Member } from "./deeds.js";
 import type { Fault, FaultKind } from "./faults.js";

@@ -3,7 +3,7 @@
 
 import { Admin, type PartitionDescription } from "@millrace/client-admin";
 import { type Diagnostics, type ServerRuntime, silentDiagnostics } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { findAnomalies } from "../../../support/rules/anomalies.js";
 import { CompactedTopic } from "../../../support/rules/compacted-topic.js";
 import { History } from "../../../support/rules/history.js";

@@ -1,6 +1,6 @@
 // What each kind of fault does to the machines of a cluster.
 
-import type { DiskSnapshot, SimNode, Simulation } from "@millrace/runtime/sim";
+import type { DiskSnapshot, SimNode, Simulation } from "@millrace/simulation";
 import type { BrokerHost } from "../broker-host.js";
 import type { FaultKind } from "./faults.js";
 

@@ -2,7 +2,7 @@
 
 import { Consumer } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
-import type { SimNode, Simulation } from "@millrace/runtime/sim";
+import type { SimNode, Simulation } from "@millrace/simulation";
 import type { History } from "../../../support/rules/history.js";
 import { noteRecord, topic } from "../workload.js";
 import { ReaderWitness } from "./witness.js";

@@ -1,6 +1,6 @@
 // What a seed of the cluster suite is made of: how many nodes, which weather and faults, how much work.
 
-import { type FaultOptions, type Simulation, swarmFaults } from "@millrace/runtime/sim";
+import { type FaultOptions, type Simulation, swarmFaults } from "@millrace/simulation";
 import type { WorkloadOptions } from "../workload.js";
 import { drawSchedule, type Fault, faultKinds, losesRecords } from "./faults.js";
 

@@ -1,6 +1,6 @@
 // The rules for a faulty disk, each in the one order of events that needs it.
 
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
 import { expect, it } from "vitest";
 import { asking } from "../cluster/planted-bugs.js";

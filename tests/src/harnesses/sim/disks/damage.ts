@@ -1,7 +1,7 @@
 // The faults of one disk, on a file of any kind.
 
 import type { Random } from "@millrace/runtime";
-import type { SimNode } from "@millrace/runtime/sim";
+import type { SimNode } from "@millrace/simulation";
 import { type FaultKind, pick } from "./plan.js";
 
 type Disk = SimNode["disk"];

@@ -2,7 +2,7 @@
 // drawn order. Nothing acknowledged may be lost, unless no running broker could notice the fault.
 // Then health must report the loss, and a broker must have kept the records.
 
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { loadModules } from "../everything/load-modules.js";
 import { Cluster, type Member } from "../liveness/cluster.js";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";

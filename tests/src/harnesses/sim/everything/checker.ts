@@ -1,6 +1,6 @@
 // Knows what the applications were promised, and what each restore or promotion may take back.
 
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import { Ledger } from "../ledger/ledger.js";
 import type { Site } from "../site.js";
 import { auditOnce } from "./audit.js";

@@ -1,8 +1,8 @@
 // The active cluster, the standby that mirrors it, and their object store.
 
 import { type Backup, loadBackups } from "@millrace/broker";
-import type { Simulation } from "@millrace/runtime/sim";
-import { SimObjectStore } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
+import { SimObjectStore } from "@millrace/simulation";
 import { frozenCopy, openAll } from "../../../integration/backups/world.js";
 import { hurryBalancer, reportingRemovals } from "../cluster/balancing.js";
 import { brokerLog } from "../cluster/broker-log.js";

@@ -1,7 +1,7 @@
 // The suite with everything on: all features run together on two clusters and a store, while faults
 // and an operator's steps follow each other.
 
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";
 import { refillBroker, setDiskBack, upgrade, wipeDisk } from "./cluster-steps.js";
 import { loadModules } from "./load-modules.js";

@@ -1,7 +1,7 @@
 // The records that were sent to one topic, with their order and their offsets. Every value is unique.
 
 import { isDefinite } from "@millrace/client-producer";
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import type { Ledger } from "../ledger/ledger.js";
 import type { Stored } from "../site.js";
 import { demand, type Fork, type Guarantee } from "./guarantees.js";

@@ -1,8 +1,8 @@
 // Virtual time does not wait for an import, so the lazy modules are loaded before a seed.
 
 import { loadMirrors } from "@millrace/broker";
-import { Simulation } from "@millrace/runtime/sim";
 import { answerWithoutLog } from "@millrace/schema-registry";
+import { Simulation } from "@millrace/simulation";
 import { schemaWith } from "./applications/schemas.js";
 
 export async function loadModules(): Promise<void> {

@@ -1,7 +1,7 @@
 // The plan of one seed: the sizes of the clusters, and the operator's steps.
 
 import type { Random } from "@millrace/runtime";
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 
 const moves = ["promote", "restore", "promote --now", "promote --now --consistent"] as const;
 const chores = [

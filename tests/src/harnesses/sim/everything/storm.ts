@@ -1,6 +1,6 @@
 // Faults of both clusters, of the link between them, and of the object store.
 
-import { type SimNode, type Simulation, swarmFaults } from "@millrace/runtime/sim";
+import { type SimNode, type Simulation, swarmFaults } from "@millrace/simulation";
 import { drawSchedule, faultKinds, losesRecords } from "../cluster/faults.js";
 import type { Clusters } from "./clusters.js";
 import { PLANTED_SEEDS_MAX } from "./plan.js";

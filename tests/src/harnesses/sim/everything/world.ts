@@ -1,7 +1,7 @@
 // Two clusters, a store and all applications. The steps of a seed act on them.
 
 import { Producer } from "@millrace/client-producer";
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import type { Planted } from "../cluster/planted-bugs.js";
 import type { Site } from "../site.js";
 import { Alarms } from "./applications/alarms.js";

@@ -1,7 +1,7 @@
 // A member of a group as the protocol asks it to behave. It takes one step at a time, when the seed says so.
 
 import { errorName, isMillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
-import type { Prng } from "@millrace/runtime/sim";
+import type { Prng } from "@millrace/simulation";
 import { listsOf, namesIn, partitionName, partitionOf } from "./names.js";
 import type { Wire } from "./wire.js";
 

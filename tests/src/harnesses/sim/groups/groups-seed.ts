@@ -1,7 +1,7 @@
 // One seed: members come and go, crash, stall and take their time; requests are late, lost and repeated; the broker crashes,
 // stands still and finds its disk full. In the end everything heals, and the members must share the partitions evenly.
 
-import { Prng } from "@millrace/runtime/sim";
+import { Prng } from "@millrace/simulation";
 import type { SeedOptions, SeedResult } from "../suite.js";
 import { events } from "./events.js";
 import { heal } from "./healing.js";

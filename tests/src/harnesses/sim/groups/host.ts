@@ -1,7 +1,6 @@
 // The broker that coordinates the groups: it crashes, and another one loads what the log has committed.
 
 import { type Coordinator, Shard } from "@millrace/coordinator";
-import { ModelLog, type ModelRuntime } from "@millrace/coordinator/testing";
 import {
   type GroupAnswer,
   type GroupCommand,
@@ -11,6 +10,7 @@ import {
   type GroupTopic,
   groupsConfigDefaults,
 } from "@millrace/groups";
+import { ModelLog, type ModelRuntime } from "@millrace/models/coordinator";
 
 /** Short, so that much happens in a seed. */
 export const config = {

@@ -1,8 +1,8 @@
 // Members, their connections and the broker between them, in virtual time. Everything that happens is an event of the seed.
 
-import { createModelRuntime, type ModelRuntime } from "@millrace/coordinator/testing";
+import { createModelRuntime, type ModelRuntime } from "@millrace/models/coordinator";
 import { errorName, isMillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
-import type { Prng } from "@millrace/runtime/sim";
+import type { Prng } from "@millrace/simulation";
 import { Client, type Settings, type Surroundings } from "./client.js";
 import { config, Host } from "./host.js";
 import { namesIn, partitionName, topicIdOf } from "./names.js";

@@ -5,7 +5,7 @@
 //
 // That is the odd seeds. The even ones draw a whole service: see service-scenario.ts.
 
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
 import { withRequestBug } from "../request-bugs.js";
 import { Site } from "../site.js";

@@ -1,6 +1,6 @@
 // One process of a user's service, whose handlers behave as the plan says. It uses the public SDK only.
 
-import type { SimNode } from "@millrace/runtime/sim";
+import type { SimNode } from "@millrace/simulation";
 import { type Consumer, defineQueue, json, Millrace, type RecordContext } from "millrace";
 import {
   COMPUTE_MS_MAX,

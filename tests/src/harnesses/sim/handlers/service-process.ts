@@ -1,7 +1,7 @@
 // One process of a whole service: its client, the work that its readers do, and its shutdown, which it
 // holds to the times that the manual promises.
 
-import type { SimNode } from "@millrace/runtime/sim";
+import type { SimNode } from "@millrace/simulation";
 import { isMillraceError, Millrace } from "millrace";
 import {
   type CloseOptions,

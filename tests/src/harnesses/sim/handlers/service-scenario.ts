@@ -2,7 +2,7 @@
 // moment with any options, while brokers come and go. In the end each record must be done, each output
 // stored once, and only the invalid records may be dead letters.
 
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
 import type { Site } from "../site.js";
 import { pick } from "./plan.js";

@@ -8,7 +8,7 @@ import {
   type Logger,
   silentLogger,
 } from "@millrace/runtime";
-import type { SimNode } from "@millrace/runtime/sim";
+import type { SimNode } from "@millrace/simulation";
 
 export class UserProcess {
   readonly machine: SimNode;

@@ -1,6 +1,6 @@
 // Lets days pass in a simulated cluster, which has timers for every second of them.
 
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import type { Site } from "../site.js";
 
 export const DAY_MS = 86_400_000;

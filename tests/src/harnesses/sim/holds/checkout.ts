@@ -2,7 +2,7 @@
 // must still be there, and that no card is charged again unless a retry has accepted that.
 
 import { isMillraceError } from "@millrace/protocol";
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import { defineQueue, json, type Millrace, originalOf } from "millrace";
 import { demand, type Shop } from "./shop.js";
 

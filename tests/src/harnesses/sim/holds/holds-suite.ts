@@ -4,7 +4,7 @@
 
 import type { ResponseOf } from "@millrace/protocol";
 import { silentLogger } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
 import { type Planted, submitting, withMethod } from "../cluster/planted-bugs.js";
 import { Shell } from "../operator/shell.js";

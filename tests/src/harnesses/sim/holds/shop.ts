@@ -2,7 +2,7 @@
 // knows which records each of them still needs.
 
 import { isMillraceError } from "@millrace/protocol";
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import { defineQueue, json, type Millrace } from "millrace";
 import type { Site } from "../site.js";
 

@@ -1,7 +1,7 @@
 // The programs that use the queue: their machines, clocks and logins, and the workers.
 
 import { REPLAY_ORIGIN_HEADER } from "@millrace/protocol";
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import {
   defineQueue,
   type JobHandler,

@@ -3,7 +3,7 @@
 
 import { REPLAY_ORIGIN_HEADER } from "@millrace/protocol";
 import { silentLogger } from "@millrace/runtime";
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import { defineQueue, type JobOf, json, Millrace } from "millrace";
 import { Client } from "millrace/internal";
 import { punctualMachine } from "../everything/machines.js";

@@ -2,8 +2,8 @@
 // two rules: every accepted job is done in the end, and a run is added only after the last one has ended.
 
 import type { BrokerOptions } from "@millrace/broker";
-import type { Simulation } from "@millrace/runtime/sim";
-import { SIMULATION_EPOCH_MS } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
+import { SIMULATION_EPOCH_MS } from "@millrace/simulation";
 import { defineQueue, type JobOf, json, Millrace, type Queue } from "millrace";
 import { withMethod } from "../cluster/planted-bugs.js";
 import { punctualMachine } from "../everything/machines.js";

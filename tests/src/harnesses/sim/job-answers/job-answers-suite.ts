@@ -1,7 +1,7 @@
 // The job-answers suite: clients with wrong clocks make random calls about a few shared ids. Each
 // answer must be one that the model gives at some moment during the call.
 
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { loadModules } from "../everything/load-modules.js";
 import { withRequestBug } from "../request-bugs.js";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";

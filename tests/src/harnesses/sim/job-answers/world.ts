@@ -1,7 +1,7 @@
 // The cluster that owns the queue, and the callers that use it.
 
-import type { Simulation } from "@millrace/runtime/sim";
-import { SimObjectStore } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
+import { SimObjectStore } from "@millrace/simulation";
 import type { Planted } from "../cluster/planted-bugs.js";
 import { punctualMachine } from "../everything/machines.js";
 import { Site } from "../site.js";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { loadBackups, loadMirrors } from "@millrace/broker";
 import { DialError, FileError } from "@millrace/runtime";
-import { SimObjectStore, Simulation } from "@millrace/runtime/sim";
+import { SimObjectStore, Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
 import { type Code, loadCode } from "../../../integration/releases/sample-cluster.js";
 import { punctualMachine } from "../everything/machines.js";

@@ -2,7 +2,7 @@
 // of orders may run an earlier release.
 
 import assert from "node:assert/strict";
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import { defineQueue, type JobOf, json, Millrace } from "millrace";
 import type { Code } from "../../../integration/releases/sample-cluster.js";
 import { punctualMachine } from "../everything/machines.js";

@@ -2,7 +2,7 @@
 // ledger, and check nothing themselves.
 
 import type { Clock } from "@millrace/runtime";
-import type { SimNode, Simulation } from "@millrace/runtime/sim";
+import type { SimNode, Simulation } from "@millrace/simulation";
 import {
   defineQueue,
   type JobHandler,

@@ -3,7 +3,7 @@
 // and a queue of one partition limits its keys. Every third seed has priorities.
 // A user removes some jobs, in any state.
 
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
 import { type Planted, submitting } from "../cluster/planted-bugs.js";
 import { Answers } from "../ledger/answers.js";

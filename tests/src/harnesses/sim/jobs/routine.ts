@@ -1,6 +1,6 @@
 // The events of ordinary operation. None of them may make a healthy worker lose its job.
 
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import type { BrokerHost } from "../broker-host.js";
 import type { Site } from "../site.js";
 import { type Fleet, reports } from "./fleet.js";

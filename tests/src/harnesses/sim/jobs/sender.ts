@@ -1,7 +1,7 @@
 // Adds jobs in every way that a queue offers, waits for their results, and removes some of them. It
 // reports to the ledger, and checks nothing itself.
 
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import { isMillraceError, type Millrace } from "millrace";
 import { answerOf } from "../ledger/answers.js";
 import { type Books, behaviours, type JobData, type Reports } from "./fleet.js";

@@ -3,7 +3,7 @@
 import { Admin, type ClusterProblem } from "@millrace/client-admin";
 import { ClusterClient } from "@millrace/client-core";
 import type { ClientRuntime } from "@millrace/runtime";
-import type { SimNode, Simulation } from "@millrace/runtime/sim";
+import type { SimNode, Simulation } from "@millrace/simulation";
 import { type BrokerHost, brokerPort } from "../broker-host.js";
 import { brokerLog } from "../cluster/broker-log.js";
 import { ClusterHost } from "../cluster/cluster-host.js";

@@ -1,7 +1,7 @@
 // Only the current leader names an end. The last surviving broker still serves, and says what it cannot know.
 
 import { silentLogger } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
 import { describe, expect, it } from "vitest";
 import { KafkaClient } from "../everything/users/kafka-client.js";

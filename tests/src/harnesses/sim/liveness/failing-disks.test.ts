@@ -2,7 +2,7 @@
 
 import { ClusterClient } from "@millrace/client-core";
 import { errorCode, RecordBatchBuilder } from "@millrace/protocol";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { loadModules } from "../everything/load-modules.js";
 import { Cluster, urlOf } from "./cluster.js";

@@ -1,7 +1,7 @@
 // The cases in which no broker may hand its work over, and what the probes say in them.
 
 import { silentLogger } from "@millrace/runtime";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
 import { describe, expect, it } from "vitest";
 import { Cluster } from "./cluster.js";

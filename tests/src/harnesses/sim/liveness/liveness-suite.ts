@@ -9,7 +9,7 @@
 // 4. A broker that `safe-to-stop` allows is stopped beside that fault. Users must progress.
 // 5. All faults end. Once health says "healthy", any one broker is killed. Users must progress.
 
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { drawSchedule, faultKinds, losesRecords } from "../cluster/faults.js";
 import { loadModules } from "../everything/load-modules.js";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";

@@ -1,7 +1,7 @@
 // The suite `liveness` watches a fault for half a minute. Here one stays until sessions, locks and
 // transactions have timed out many times, and until the balancer has given the broker up.
 
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { expect, it } from "vitest";
 import { loadModules } from "../everything/load-modules.js";
 import { Cluster } from "./cluster.js";

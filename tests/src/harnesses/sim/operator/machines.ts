@@ -1,8 +1,8 @@
 // The machines of the operator's cluster. Each start has its own flags and its own data directory.
 
 import type { ObjectStore } from "@millrace/runtime";
-import type { SimNode, Simulation } from "@millrace/runtime/sim";
 import type { NodeConfig } from "@millrace/server";
+import type { SimNode, Simulation } from "@millrace/simulation";
 import { BrokerHost, type BrokerHostOptions, brokerPort } from "../broker-host.js";
 
 export type Flags = Readonly<Record<string, string>>;

@@ -1,6 +1,6 @@
 // The operator suite: a careless operator works on a cluster whose machines never fail.
 
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { withRequestBug } from "../request-bugs.js";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";
 import { Operator } from "./operator.js";

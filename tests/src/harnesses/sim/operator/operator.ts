@@ -3,8 +3,8 @@
 // `--yes`, so no warning excuses a loss. Only the commands' output says what the cluster's state is.
 
 import { silentLogger } from "@millrace/runtime";
-import type { Simulation } from "@millrace/runtime/sim";
-import { SimObjectStore } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
+import { SimObjectStore } from "@millrace/simulation";
 import { type Flags, Machine } from "./machines.js";
 import type { Output, Shell, Target } from "./shell.js";
 import { Shop } from "./shop.js";

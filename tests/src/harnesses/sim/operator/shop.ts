@@ -2,7 +2,7 @@
 // retention would delete them, and it checks from outside what the cluster still has.
 
 import { silentLogger } from "@millrace/runtime";
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
 
 const AGE_MS = 30 * 86_400_000;

@@ -1,7 +1,7 @@
 // Each kind of position that is kept outside a log, with a reader that relies on it.
 
 import { deepStrictEqual } from "node:assert";
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import { defineQueue, Millrace, type SavedPosition } from "millrace";
 import type { Site } from "../site.js";
 

@@ -3,7 +3,7 @@
 
 import { strictEqual } from "node:assert";
 import { loadBackups, loadMirrors } from "@millrace/broker";
-import { SimObjectStore, Simulation } from "@millrace/runtime/sim";
+import { SimObjectStore, Simulation } from "@millrace/simulation";
 import { Site } from "../site.js";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";
 import { type Kind, kinds, type Stage } from "./kinds.js";

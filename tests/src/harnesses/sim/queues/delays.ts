@@ -5,7 +5,7 @@ import type { Admin } from "@millrace/client-admin";
 import { Consumer } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
 import { isDefinite, LateTransactions, Producer } from "@millrace/client-producer";
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 
 export const REMINDERS = "reminders";
 

@@ -1,7 +1,7 @@
 // The queues suite: queue workers and delayed records, while workers, leaders and coordinators
 // fail.
 
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";
 import { witnessBugs } from "./witness.js";
 import { STORM_MS, World } from "./world.js";

@@ -4,7 +4,7 @@
 import { ClusterClient } from "@millrace/client-core";
 import type { RequestOf, ResponseOf } from "@millrace/protocol";
 import { queueActions } from "@millrace/protocol";
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 
 type Request = ClusterClient["request"];
 type Acknowledgement = RequestOf<"queueAcknowledge">;

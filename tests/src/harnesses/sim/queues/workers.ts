@@ -7,7 +7,7 @@ import {
 } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
-import type { SimNode, Simulation } from "@millrace/runtime/sim";
+import type { SimNode, Simulation } from "@millrace/simulation";
 
 export const GROUP = "workers";
 export const JOBS = "jobs";

@@ -6,7 +6,7 @@ import { readDeadLetters } from "@millrace/client-consumer";
 import { ClusterClient } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
 import type { Clock, ServerRuntime } from "@millrace/runtime";
-import { type Simulation, swarmFaults } from "@millrace/runtime/sim";
+import { type Simulation, swarmFaults } from "@millrace/simulation";
 import { ClusterHost } from "../cluster/cluster-host.js";
 import { describeSchedule, drawSchedule, type Fault } from "../cluster/faults.js";
 import { Delays, REMINDERS } from "./delays.js";

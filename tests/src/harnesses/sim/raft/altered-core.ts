@@ -4,19 +4,21 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { cp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, sep } from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { pathToFileURL } from "node:url";
 
-type Testing = typeof import("@millrace/raft/testing");
+type Testing = typeof import("@millrace/models/raft");
+
+const packages = new URL("../../../../../packages/", import.meta.url);
 
 /** The core's only import. The copy lies outside the workspace, and cannot find it by its package. */
-const assertions = new URL("../../../../../packages/runtime/dist/invariant.js", import.meta.url);
+const assertions = new URL("runtime/dist/invariant.js", packages);
 
 /** `alter` gets each file by its path without the ending, and gives back its new text. */
 export async function loadAltered(alter: (file: string, text: string) => string): Promise<Testing> {
   const folder = mkdtempSync(join(tmpdir(), "millrace-raft-"));
   try {
-    const built = fileURLToPath(new URL("../../../../../packages/raft/dist", import.meta.url));
-    await cp(built, folder, { recursive: true });
+    await cp(new URL("raft/dist", packages), folder, { recursive: true });
+    await cp(new URL("models/dist/raft", packages), join(folder, "models"), { recursive: true });
     writeFileSync(join(folder, "package.json"), '{ "type": "module" }');
     for (const name of readdirSync(folder, { recursive: true, encoding: "utf8" })) {
       if (name.endsWith(".js")) {
@@ -24,11 +26,12 @@ export async function loadAltered(alter: (file: string, text: string) => string)
         // The source map would point to sources that are not copied.
         const text = readFileSync(path, "utf8")
           .replace(/^\/\/# sourceMappingURL=.*$/m, "")
-          .replace('"@millrace/runtime"', () => JSON.stringify(assertions.href));
+          .replace('"@millrace/runtime"', () => JSON.stringify(assertions.href))
+          .replace('"@millrace/raft"', '"../index.js"');
         writeFileSync(path, alter(name.slice(0, -3).replaceAll(sep, "/"), text));
       }
     }
-    const { href } = pathToFileURL(join(folder, "testing", "index.js"));
+    const { href } = pathToFileURL(join(folder, "models", "index.js"));
     return (await import(/* @vite-ignore */ href)) as Testing;
   } finally {
     rmSync(folder, { recursive: true, force: true });

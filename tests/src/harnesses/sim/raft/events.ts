@@ -1,6 +1,6 @@
 // What may happen to nodes, by how often it does.
 
-import type { Letter } from "@millrace/raft/testing";
+import type { Letter } from "@millrace/models/raft";
 import { changeVoters, mayLose } from "./membership.js";
 import { crashWithNewVoters, depose, quarrel } from "./quarrels.js";
 import { type Event, noticeLoss, separate, toLeader, toNode, work } from "./work.js";

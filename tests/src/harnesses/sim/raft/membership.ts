@@ -1,8 +1,8 @@
 // Voters that come and go, and nodes that are none: they fetch what is committed, as brokers do.
 
 import { LEADER_SILENCE_MS } from "@millrace/controller";
+import type { ModelNode } from "@millrace/models/raft";
 import type { Voter } from "@millrace/raft";
-import type { ModelNode } from "@millrace/raft/testing";
 import type { World } from "./world.js";
 
 const isSame = (one: Voter, other: Voter): boolean => one.directoryId === other.directoryId;

@@ -1,7 +1,7 @@
 // Looks at all nodes after each event, and at each message that leaves: what Raft promises, by the names that the paper gives.
 
+import { type Letter, type ModelBatch, type ModelNode, nextState } from "@millrace/models/raft";
 import type { Output } from "@millrace/raft";
-import { type Letter, type ModelBatch, type ModelNode, nextState } from "@millrace/raft/testing";
 
 export class Observer {
   /** By term: who led it. */

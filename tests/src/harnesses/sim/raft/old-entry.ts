@@ -1,7 +1,7 @@
 // Figure 8 of the paper, which chance hardly ever draws: an entry of an old term gets onto a majority, and a node that has a newer
 // one is elected all the same.
 
-import type { ModelNode } from "@millrace/raft/testing";
+import type { ModelNode } from "@millrace/models/raft";
 import { noticeLoss, separate, work } from "./work.js";
 import type { World } from "./world.js";
 

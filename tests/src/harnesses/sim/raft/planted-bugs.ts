@@ -1,7 +1,7 @@
 // Bugs planted in the built core: each changes a line of it, so that a node makes a classic mistake. The simulation must catch
 // every one of them; that is the proof that it looks.
 
-import type { ModelNode } from "@millrace/raft/testing";
+import type { ModelNode } from "@millrace/models/raft";
 import { loadAltered } from "./altered-core.js";
 
 interface Change {
@@ -18,7 +18,7 @@ const bugs: Readonly<Record<string, Change>> = {
     becomes: "if (true)",
   },
   "forgets-its-vote": {
-    file: "testing/model-node",
+    file: "models/model-node",
     line: "this.raft = new Raft({ self, stored,",
     becomes: "this.raft = new Raft({ self, stored: { ...stored, votedFor: null },",
   },

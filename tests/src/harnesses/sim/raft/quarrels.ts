@@ -1,6 +1,6 @@
 // Events in which two nodes lead, or believe so: several steps that chance would hardly ever put in a row.
 
-import type { ModelNode } from "@millrace/raft/testing";
+import type { ModelNode } from "@millrace/models/raft";
 import { changeVoters } from "./membership.js";
 import { noticeLoss, separate, toLeader, work } from "./work.js";
 

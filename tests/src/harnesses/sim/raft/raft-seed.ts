@@ -1,7 +1,7 @@
 // One seed of the Raft suite: a cluster with a mixture of faults, then the end of all faults.
 
-import { ModelNode } from "@millrace/raft/testing";
-import { Prng } from "@millrace/runtime/sim";
+import { ModelNode } from "@millrace/models/raft";
+import { Prng } from "@millrace/simulation";
 import type { SeedOptions, SeedResult } from "../suite.js";
 import { events } from "./events.js";
 import { heal } from "./healing.js";

@@ -1,6 +1,6 @@
 // What events are made of: whom they happen to, who hears whom, and the ordinary course of things.
 
-import type { ModelNode } from "@millrace/raft/testing";
+import type { ModelNode } from "@millrace/models/raft";
 import { fetchAsObserver, fetchSnapshot } from "./membership.js";
 import type { World } from "./world.js";
 

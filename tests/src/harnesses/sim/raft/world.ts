@@ -1,9 +1,9 @@
 // Nodes with disks, the messages between them, and a clock that moves on request. Everything that happens is an event of the
 // seed.
 
+import type { Letter, ModelNode, ModelSnapshot } from "@millrace/models/raft";
 import type { Output, Voter } from "@millrace/raft";
-import type { Letter, ModelNode, ModelSnapshot } from "@millrace/raft/testing";
-import type { Prng } from "@millrace/runtime/sim";
+import type { Prng } from "@millrace/simulation";
 import { Observer } from "./observer.js";
 
 export class World {

@@ -4,7 +4,7 @@
 import type { FollowerSession, LeaderAnswer, Leadership } from "@millrace/broker";
 import { mustStartAgain } from "@millrace/broker";
 import { errorCode } from "@millrace/protocol";
-import type { Prng } from "@millrace/runtime/sim";
+import type { Prng } from "@millrace/simulation";
 import type { ModelController, PartitionEntry } from "./model-controller.js";
 import { type Entry, ModelLog } from "./model-log.js";
 import type { Rules } from "./rules.js";

@@ -1,7 +1,7 @@
 // One seed: three replicas of a partition that crash, lose their connections and their disks, hear of changes late and in
 // part, and are fenced while they live. In the end everything heals.
 
-import { Prng } from "@millrace/runtime/sim";
+import { Prng } from "@millrace/simulation";
 import type { SeedOptions, SeedResult } from "../suite.js";
 import { events } from "./events.js";
 import { heal } from "./healing.js";

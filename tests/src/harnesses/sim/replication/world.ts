@@ -1,6 +1,6 @@
 // Replicas of one partition, the controller, and the messages between them. Everything that happens is an event of the seed.
 
-import type { Prng } from "@millrace/runtime/sim";
+import type { Prng } from "@millrace/simulation";
 import { ModelController } from "./model-controller.js";
 import { Observer } from "./observer.js";
 import { plant } from "./planted-bugs.js";

@@ -1,6 +1,6 @@
 // A drawn service, as its judge sees it. The service knows the truth, because it causes its own trouble.
 
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import type { Millrace } from "millrace";
 
 /** The name of the service's topic, and of its group or queue. */

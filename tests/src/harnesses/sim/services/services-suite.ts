@@ -2,7 +2,7 @@
 // trouble within three minutes, blame no sound service or record, and print a remedy that loses nothing.
 
 import { silentLogger } from "@millrace/runtime";
-import { SimObjectStore, Simulation } from "@millrace/runtime/sim";
+import { SimObjectStore, Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
 import { Machine } from "../operator/machines.js";
 import { type Output, Shell } from "../operator/shell.js";

@@ -1,6 +1,6 @@
 // Jobs whose data is a drawn program of steps, and the ledger of all that their handlers have seen.
 
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import { defineQueue, type Job, json, type RecordContext } from "millrace";
 
 export type Part = "step" | "flaky" | "broken" | "all" | "race" | "sleep" | "approval" | "children";

@@ -1,7 +1,7 @@
 // A shop beside the agents, whose tenants' orders meet the other features of queues: keys, outcomes by hand,
 // replacements, forwarded headers, and an operator who cancels, clears, pauses and retries. Its ledger is outside Millrace.
 
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import { defineQueue, type Job, json, type Millrace, type Queue } from "millrace";
 
 /** The value that each part gives. That of an offer is its confirmed answer. */

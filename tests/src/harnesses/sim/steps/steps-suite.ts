@@ -7,7 +7,7 @@
 import { loadBackups, loadMirrors } from "@millrace/broker";
 import type { MirrorDescription } from "@millrace/client-admin";
 import { silentLogger } from "@millrace/runtime";
-import { SimObjectStore, Simulation } from "@millrace/runtime/sim";
+import { SimObjectStore, Simulation } from "@millrace/simulation";
 import { Millrace, type Queue } from "millrace";
 import { Client } from "millrace/internal";
 import { cutLink, Site } from "../site.js";

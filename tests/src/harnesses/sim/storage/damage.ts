@@ -2,7 +2,7 @@
 // files. Tells the model what may be missed afterwards; everything else must be there.
 
 import type { Random } from "@millrace/runtime";
-import type { SimDisk } from "@millrace/runtime/sim";
+import type { SimDisk } from "@millrace/simulation";
 import { isEqual } from "./compare.js";
 import type { Tally } from "./life.js";
 import type { ModelBatch, ModelLog } from "./model-log.js";

@@ -1,7 +1,7 @@
 // What must hold of a data directory as a whole: the tool that only looks agrees with the model, a clean stop is honoured,
 // and damage that a start has found is written down.
 
-import type { SimNode } from "@millrace/runtime/sim";
+import type { SimNode } from "@millrace/simulation";
 import { type Finding, verifyDirectory } from "@millrace/storage";
 import { isMarked } from "./damage.js";
 import type { Life } from "./life.js";

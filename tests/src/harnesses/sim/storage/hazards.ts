@@ -2,7 +2,7 @@
 // testing: each seed has its own mixture.
 
 import type { Random } from "@millrace/runtime";
-import type { MutationKind } from "@millrace/runtime/sim";
+import type { MutationKind } from "@millrace/simulation";
 import type { StorageConfig } from "@millrace/storage";
 
 export interface Hazards {

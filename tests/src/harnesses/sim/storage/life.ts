@@ -2,7 +2,7 @@
 // way in which they touch a log.
 
 import { FileError, type ServerRuntime } from "@millrace/runtime";
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import type { EpochEnd, Log, LogManager } from "@millrace/storage";
 import type { CompactedModel } from "./compacted-model.js";
 import type { Hazards } from "./hazards.js";

@@ -3,7 +3,7 @@
 
 import { batchHeaders } from "@millrace/protocol";
 import type { Random, ServerRuntime } from "@millrace/runtime";
-import type { SimNode } from "@millrace/runtime/sim";
+import type { SimNode } from "@millrace/simulation";
 import { type RepairedRange, type RepairReport, repairLog } from "@millrace/storage";
 import { isError } from "./compare.js";
 import type { Tally } from "./life.js";

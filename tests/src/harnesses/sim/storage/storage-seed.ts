@@ -1,6 +1,6 @@
 // One seed of the storage suite: one data directory through several lives, and what it saw.
 
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import type { SeedOptions, SeedResult } from "../suite.js";
 import { drawHazards } from "./hazards.js";
 import { plantStorageBug, type StorageBug } from "./planted-bugs.js";

@@ -8,7 +8,7 @@ import type {
   SimDisk,
   SimNode,
   Simulation,
-} from "@millrace/runtime/sim";
+} from "@millrace/simulation";
 
 const crashKinds: readonly MutationKind[] = [
   "create",

@@ -1,6 +1,6 @@
 // The storage suite on a disk with Windows' rules, beside a program that holds files.
 
-import type { SimDisk, Simulation } from "@millrace/runtime/sim";
+import type { SimDisk, Simulation } from "@millrace/simulation";
 import type { Hazards } from "./hazards.js";
 import type { PlantedRuntime } from "./planted-bugs.js";
 

@@ -2,7 +2,7 @@
 // its disk failing and damaged in between; and the model that says what must be left.
 
 import type { Logger, ServerRuntime } from "@millrace/runtime";
-import type { MutationKind, SimNode, Simulation } from "@millrace/runtime/sim";
+import type { MutationKind, SimNode, Simulation } from "@millrace/simulation";
 import { type Finding, LogManager } from "@millrace/storage";
 import { administrator, create } from "./administration.js";
 import { checkAfterStart } from "./after-start.js";

@@ -1,7 +1,7 @@
 // Checks that an event sees every row that was acknowledged before the event was sent. Each probe
 // stores a new version of a row in two tables, and then sends an event with that version.
 
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import type { Streams } from "@millrace/streams";
 import type { Millrace, TopicSettings } from "millrace";
 

@@ -1,7 +1,7 @@
 // The streams suite: real workers and brokers fail while flights arrive. In the end every window
 // and join has the results of SQL, each exactly once, and no event has missed an earlier row.
 
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
 import { type Flight, loadFlights } from "../../../support/flights/flights.js";
 import { FlightsRun } from "../../../support/flights/flights-run.js";

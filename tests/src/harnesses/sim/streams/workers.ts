@@ -1,7 +1,7 @@
 // The workers of the flights application in a simulated cluster. They start, stop, crash and freeze.
 
 import { AbortSource } from "@millrace/client-core";
-import type { SimNode, Simulation } from "@millrace/runtime/sim";
+import type { SimNode, Simulation } from "@millrace/simulation";
 import { memoryStore, type StateStore, type StoreProvider, Streams } from "@millrace/streams";
 import { Millrace } from "millrace";
 import { Client } from "millrace/internal";

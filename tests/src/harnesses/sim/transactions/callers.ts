@@ -4,7 +4,7 @@
 import { AbortSource, type ClusterClient } from "@millrace/client-core";
 import { Transactions } from "@millrace/client-producer/transactions";
 import { isMillraceError, reasonOf } from "@millrace/protocol";
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import { keyOn } from "millrace/internal";
 import { reusingEncoder } from "../../../support/reused-buffer.js";
 

@@ -1,6 +1,6 @@
 // The transaction-rules suite: the pure coordinator, with clients and partitions that are as simple as the protocol allows.
 
-import { ModelWorld, plantedBugs } from "@millrace/transactions/testing";
+import { ModelWorld, plantedBugs } from "@millrace/models/transactions";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";
 
 /** For each seed. A schedule is short, so that a problem has a short story. */

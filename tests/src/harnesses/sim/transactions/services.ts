@@ -4,7 +4,7 @@ import { Consumer, type ResultsOutlet } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
 import { GroupResults } from "@millrace/client-producer/transactions";
-import type { SimNode, Simulation } from "@millrace/runtime/sim";
+import type { SimNode, Simulation } from "@millrace/simulation";
 import { keyOn } from "millrace/internal";
 import { reusingEncoder } from "../../../support/reused-buffer.js";
 

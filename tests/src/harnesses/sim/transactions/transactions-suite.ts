@@ -1,6 +1,6 @@
 // The transactions suite: real members and brokers in trouble.
 
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";
 import { clientBugs, clientWith } from "./clients.js";
 import { STORM_MS, World } from "./world.js";

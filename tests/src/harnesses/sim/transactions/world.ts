@@ -6,7 +6,7 @@ import { Consumer } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
 import type { ClientRuntime } from "@millrace/runtime";
-import { type FaultOptions, type Simulation, swarmFaults } from "@millrace/runtime/sim";
+import { type FaultOptions, type Simulation, swarmFaults } from "@millrace/simulation";
 import { ClusterHost } from "../cluster/cluster-host.js";
 import { describeSchedule, drawSchedule, type Fault } from "../cluster/faults.js";
 import type { Planted } from "../cluster/planted-bugs.js";

@@ -1,8 +1,8 @@
 // The cluster on which a twin plays, and its moves to another one.
 
 import { loadBackups } from "@millrace/broker";
-import type { Simulation } from "@millrace/runtime/sim";
-import { SimObjectStore } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
+import { SimObjectStore } from "@millrace/simulation";
 import { Millrace } from "millrace";
 import { punctualMachine } from "../everything/machines.js";
 import { Site } from "../site.js";

@@ -1,6 +1,6 @@
 // One twin plays the scenario, and writes down everything that must not depend on its variant.
 
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import { isMillraceError, type Millrace } from "millrace";
 import { schemaHeader, schemaWith } from "../everything/applications/schemas.js";
 import { type Change, recordIds, type Scenario, type Send, topics } from "./scenario.js";

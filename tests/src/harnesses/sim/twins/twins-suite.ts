@@ -1,7 +1,7 @@
 // Twin runs: one scenario with and without delays, and with and without a restore or a switch-over.
 // No model says what is right. The twins' records, refusals and ids only have to agree.
 
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { difference } from "../everything/guarantees.js";
 import { loadModules } from "../everything/load-modules.js";
 import { withRequestBug } from "../request-bugs.js";

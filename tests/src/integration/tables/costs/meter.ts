@@ -5,7 +5,7 @@
 
 import { apis, decodeCbor } from "@millrace/protocol";
 import type { ClientRuntime } from "@millrace/runtime";
-import type { SimNode, SimObjectStore } from "@millrace/runtime/sim";
+import type { SimNode, SimObjectStore } from "@millrace/simulation";
 
 export interface Costs {
   requests: number;

@@ -1,7 +1,7 @@
 // Three simulated brokers, of which one leads all that the waits ask for.
 
 import type { ClientRuntime } from "@millrace/runtime";
-import { type SimNode, Simulation } from "@millrace/runtime/sim";
+import { type SimNode, Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
 import { Client } from "millrace/internal";
 import { Site } from "../../../harnesses/sim/site.js";

@@ -8,7 +8,7 @@ import {
   queueActions,
   RecordBatchBuilder,
 } from "@millrace/protocol";
-import { Simulation } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
 import { expect, it } from "vitest";
 import { JobNotes } from "../jobs/job-notes.js";
 import { QueueHolder } from "../jobs/queue-holder.js";

@@ -1,7 +1,7 @@
 // A program that runs against the active cluster, and moves with it.
 
 import type { ClientRuntime } from "@millrace/runtime";
-import type { Simulation } from "@millrace/runtime/sim";
+import type { Simulation } from "@millrace/simulation";
 import { brokerLog } from "../../cluster/broker-log.js";
 import type { Site } from "../../site.js";
 import type { Checker } from "../checker.js";

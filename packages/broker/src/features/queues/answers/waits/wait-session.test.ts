@@ -1,4 +1,4 @@
-import { createSimRuntime } from "@millrace/runtime/sim";
+import { createSimRuntime } from "@millrace/simulation";
 import { expect, it, vi } from "vitest";
 import { checkWait } from "./check-wait.js";
 import { WaitSession } from "./wait-session.js";
