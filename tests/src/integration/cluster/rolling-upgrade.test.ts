@@ -43,13 +43,13 @@ it(
       await restart(1, newerApis);
       // Two releases side by side: what the older one cannot read is not written, and it is asked as it understands.
       const last = cluster.broker(2).listening["nodeId"];
-      expect(await quorum.upgrade()).toEqual({ from: 19, to: 19, olderBrokers: [last] });
+      expect(await quorum.upgrade()).toEqual({ from: 20, to: 20, olderBrokers: [last] });
       await restart(2, newerApis);
       console.log(
         `rolling upgrade: a partition stood still for ${application.takeLongestGap()} ms`,
       );
       expect(await quorum.upgrade()).toEqual({
-        from: 19,
+        from: 20,
         to: METADATA_VERSION_MAX,
         olderBrokers: [],
       });

@@ -19,6 +19,9 @@ topics describe notes
 topics describe stuck -b {second}
 topics alter notes --set retention.ms=2d
 topics alter notes accounts --replication-factor 1
+topics role notes
+topics role notes --set letters
+topics role notes --clear --yes
 topics add-partitions notes --to 3 --yes
 topics add-partitions notes --to 4 --allow-reordering --yes
 topics trim notes --partition 0 --before 1 --yes
