@@ -111,7 +111,7 @@ export const clusterCases: Cases = {
     await scene.logIn("root");
     await scene.press("Retry 3,000…");
     await scene.sees("Retry 3,000 records");
-    await scene.page.waitForLoadState("networkidle");
+    await scene.hasAllCode();
     await scene.press("Retry");
     await servers[letters?.leaderId ?? 0]?.stop();
     await scene.sees("Nothing is waiting here");

@@ -39,6 +39,7 @@ export const outageCases: Cases = {
     await scene.logIn("root", { stays: true });
     await scene.page.reload();
     await scene.sees("2 names");
+    await scene.hasAllCode();
     await servers[0]?.stop();
     await scene.sees("a reload would fail");
     await scene.press("Create a user…");

@@ -6,6 +6,7 @@ import { silentLogger } from "@millrace/runtime";
 import { type RunningServer, type ServerOptions, startServer } from "@millrace/server";
 import { type AclRule, Millrace } from "millrace";
 import type { Locator, Page } from "playwright-core";
+import { until } from "../../../support/process/until.js";
 
 export const PASSWORD = "correct horse battery";
 
@@ -91,6 +92,13 @@ export class Scene {
 
   async open(view: string): Promise<void> {
     await this.page.goto(`${this.base}/#/${view}`);
+  }
+
+  /** The page fetches its other views half a second after its start, and needs its broker until then. */
+  async hasAllCode(): Promise<void> {
+    const isFetched = `document.querySelector("meta[name=later]").content.split(" ").every((file) =>
+      performance.getEntriesByName(new URL("./assets/" + file + ".js", location.href).href).length > 0)`;
+    await until("the page's code", () => this.page.evaluate<boolean>(isFetched));
   }
 
   async logIn(username: string, { stays = false } = {}): Promise<void> {
