@@ -175,8 +175,7 @@ export class Access {
 
   #once(key: string, build: () => MillraceError): MillraceError {
     this.#refusals ??= new Map();
-    const refusal = this.#refusals.getOrInsertComputed(key, build);
-    return refusal;
+    return this.#refusals.getOrInsertComputed(key, build);
   }
 
   #unknownId(): MillraceError {

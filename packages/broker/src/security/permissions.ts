@@ -208,8 +208,7 @@ const ofTokens = new WeakMap<readonly TokenRight[], Permissions>();
 
 /** Returns the permissions that the token names, whether or not its owner has them. */
 export function permissionsOfToken(rights: readonly TokenRight[]): Permissions {
-  const own = ofTokens.getOrInsertComputed(rights, () => new Permissions(rights.map(ruleOf)));
-  return own;
+  return ofTokens.getOrInsertComputed(rights, () => new Permissions(rights.map(ruleOf)));
 }
 
 /**

@@ -186,8 +186,7 @@ class QuotaTable {
     const name = key + textOf(found.user, found.clientId);
     // A percentage is one of a second's milliseconds.
     const perSecond = key === "request_percentage" ? found.limit * 10 : found.limit;
-    const meter = this.#meters.getOrInsertComputed(name, () => new Meter(found, perSecond));
-    return meter;
+    return this.#meters.getOrInsertComputed(name, () => new Meter(found, perSecond));
   }
 
   /** Clients call themselves what they like, each time something else. */

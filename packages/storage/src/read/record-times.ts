@@ -43,8 +43,7 @@ export class RecordTimes {
   }
 
   static of(log: LogState, segment: Segment): RecordTimes {
-    const times = bySegment.getOrInsertComputed(segment, () => new RecordTimes(log, segment));
-    return times;
+    return bySegment.getOrInsertComputed(segment, () => new RecordTimes(log, segment));
   }
 
   noteLate(bytes: number): void {

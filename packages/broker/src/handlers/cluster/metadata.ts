@@ -57,8 +57,7 @@ export class EncodedTopics {
   }
 
   of(topic: TopicImage): Uint8Array {
-    const bytes = this.#byId.getOrInsertComputed(topic.topicId, () => this.#encode(topic));
-    return bytes;
+    return this.#byId.getOrInsertComputed(topic.topicId, () => this.#encode(topic));
   }
 }
 

@@ -139,8 +139,5 @@ function flushedByOs(image: MetadataImage, { policy }: Return): PartitionTest {
     const defaults = { ...policy.topicDefaults, ...clusterTopicDefaults(image, name) };
     return parseLogConfig({ ...defaults, ...own }).flush === "os";
   };
-  return ({ topicId }) => {
-    const isFlushedByOs = byTopic.getOrInsertComputed(topicId, () => look(topicId));
-    return isFlushedByOs;
-  };
+  return ({ topicId }) => byTopic.getOrInsertComputed(topicId, () => look(topicId));
 }

@@ -47,10 +47,8 @@ export function keyRoutes(
 ): Route[] {
   const appender = new KeyAppender(broker, encoding);
   const polls = new Map<NodeId, KeyPoll>();
-  const pollAt = (leader: NodeId): KeyPoll => {
-    const poll = polls.getOrInsertComputed(leader, () => createPoll(broker, leader));
-    return poll;
-  };
+  const pollAt = (leader: NodeId): KeyPoll =>
+    polls.getOrInsertComputed(leader, () => createPoll(broker, leader));
   const parts = { broker, shared, pollAt, pending: new PendingKeys() };
   const checked = slashWarner(broker.runtime.logger);
   return [

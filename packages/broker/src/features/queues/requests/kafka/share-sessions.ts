@@ -48,8 +48,7 @@ function nameOf({ groupId, memberId }: SessionRequest): MemberName {
 }
 
 function sessionsOf(queues: Queues): Map<string, ShareSession> {
-  const known = sessions.getOrInsertComputed(queues, () => new Map<string, ShareSession>());
-  return known;
+  return sessions.getOrInsertComputed(queues, () => new Map<string, ShareSession>());
 }
 
 /** Member ids are no secret, so a session is hidden from other principals. */
